@@ -5,17 +5,19 @@
 RELEASE := --manifest-cache none -c release -Xswiftc -cross-module-optimization -Xswiftc -enforce-exclusivity=unchecked
 
 # Suites that take long, or need programs and namespaces: `make check` leaves them to `make test`.
-LONG := Compatibility|Dissection|Fixtures|Interop|Program|Sides|Simulation
+LONG := Compatibility|Dissection|Fixtures|Interop|Program|Sides|Simulation|WiresharkPlugin
 
-.PHONY: help build build-tests demo check test lint package bench bench-decode clean
+.PHONY: help build build-tests demo check test fuzz sanitize lint package bench bench-decode clean
 
 help:
 	@echo "make demo   build, and upgrade a small cluster on the loopback interface"
 	@echo "make test   build, and run every test; TESTS=NAME runs those whose names match"
 	@echo "make check  debug build of what changed, the quick unit tests, formatting"
 	@echo "make build  the program: .build/release/ringbridge"
-	@echo "make package  one static executable, a tar archive and a Debian package, in dist/"
+	@echo "make package  one static executable, and packages of it, in dist/"
 	@echo "make lint   check the formatting"
+	@echo "make fuzz   every parser and engine, for MINUTES=n in all"
+	@echo "make sanitize  tests of whole programs under the address and thread sanitisers"
 	@echo "make bench  the benchmarks"
 	@echo "make bench-decode  the decoder against tshark and tcpdump"
 
@@ -42,6 +44,16 @@ check:
 	swift build --build-tests
 	swift test --skip-build --skip '^($(LONG))Tests\.'
 	@$(MAKE) --no-print-directory lint
+
+MINUTES ?= 12
+
+fuzz:
+	@scripts/setup build
+	scripts/fuzz all $$(($(MINUTES) * 60))
+
+sanitize: build-tests
+	scripts/sanitize address
+	scripts/sanitize thread
 
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Tests Benchmarks Fuzzing

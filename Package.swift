@@ -52,6 +52,7 @@ let package = Package(
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
+        .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
     ],
     targets: [
         // Bytes and engine contracts.
@@ -80,9 +81,24 @@ let package = Package(
         // Packets.
         .systemLibrary(name: "CPcap", pkgConfig: "libpcap", providers: [.apt(["libpcap-dev"])]),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
-        hotModule("Captures", ["WireFormat", "CPcap", "CZlib"]),
+        .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
+        .systemLibrary(name: "CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
+        hotModule("Captures", ["WireFormat", "CPcap", "CZlib", "CZstd", "CLZ4"]),
         hotModule("Dissection", ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "WireFormat"]),
-        hotModule("Analysis", ["CmanWire", "TotemWire", "Captures", "Dissection", "WireFormat"]),
+        hotModule("WiresharkPlugin", ["Dissection", "CmanWire", "TotemWire", "WireFormat"]),
+        // What pages for browsers share. Styles and scripts are compiled into the program, which so stays one file.
+        .target(
+            name: "Pages",
+            dependencies: ["CCrypto"],
+            resources: [.embedInCode("house.css")],
+            swiftSettings: settings
+        ),
+        .target(
+            name: "Analysis",
+            dependencies: ["Pages", "CmanWire", "TotemWire", "Captures", "Dissection", "WireFormat"],
+            resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
+            swiftSettings: settings + optimised
+        ),
         .systemLibrary(name: "CLibYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
         module("YAMLReading", ["CLibYAML"]),
         hotModule(
@@ -95,8 +111,8 @@ let package = Package(
         hotModule(
             "Simulation",
             [
-                "VirtualNetworking", "Sides", "Bridging", "RingRelay", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire",
-                "Captures", "EngineKit", "WireFormat",
+                "VirtualNetworking", "Sides", "Bridging", "RingRelay", "CmanNode", "CmanWire", "ClusterServices", "KnetNode", "TotemNode",
+                "TotemWire", "Captures", "EngineKit", "WireFormat",
             ]
         ),
 
@@ -110,14 +126,27 @@ let package = Package(
             ]
         ),
         module("UpgradePreparation", ["Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat"]),
+        .target(
+            name: "Rehearsal",
+            dependencies: [
+                "Pages", "UpgradePreparation", "Configuration", "Simulation", "Sides", "Bridging", "CmanNode", "ClusterServices",
+                "TotemNode", "TotemWire", "EngineKit", "WireFormat",
+            ],
+            resources: [.embedInCode("Report/rehearsal.css")],
+            swiftSettings: settings + optimised
+        ),
         .target(name: "CLinuxNet"),
         hotModule(
             "HostRuntime",
             [
-                "Configuration", "Captures", "CLinuxNet", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit", "WireFormat",
+                "Configuration", "Captures", "CLinuxNet", "ClusterServices", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire",
+                "EngineKit", "WireFormat",
                 .product(name: "Logging", package: "swift-log"),
             ]
         ),
+
+        // What other hosts say when they are asked.
+        module("UpgradeSurvey", ["HostRuntime", "UpgradePreparation", "Configuration", "TotemSecurity", "EngineKit", "WireFormat"]),
 
         // Programs.
         hotModule(
@@ -130,17 +159,29 @@ let package = Package(
         hotModule(
             "BridgeProgram",
             [
-                "HostRuntime", "Configuration", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices", "KnetNode", "TotemNode",
-                "TotemSecurity",
+                "HostRuntime", "UpgradePreparation", "Configuration", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices",
+                "UpgradeSurvey", "KnetNode", "TotemNode", "TotemSecurity",
                 "TotemWire", "Captures", "EngineKit", "WireFormat", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         hotModule(
             "RelayProgram",
             [
-                "HostRuntime", "Configuration", "RingRelay", "KnetNode", "TotemSecurity", "TotemWire", "EngineKit", "WireFormat",
+                "HostRuntime", "UpgradePreparation", "Configuration", "RingRelay", "KnetNode", "TotemSecurity", "TotemWire", "EngineKit",
+                "WireFormat",
                 .product(name: "Logging", package: "swift-log"),
             ]
+        ),
+        // The only module that speaks HTTP.
+        .target(
+            name: "MonitorProgram",
+            dependencies: [
+                "BridgeProgram", "RelayProgram", "HostRuntime", "Configuration", "Pages", "Bridging", "EngineKit", "WireFormat",
+                .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"), .product(name: "Logging", package: "swift-log"),
+            ],
+            resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
+            swiftSettings: settings
         ),
         module("DemoProgram", ["BridgeProgram", "NodeProgram", "HostRuntime", "Captures", "EngineKit", "WireFormat"]),
         .target(name: "CBuild", cSettings: [.define("BUILD_COMMIT", to: "\"\(commit)\"")]),
@@ -148,9 +189,9 @@ let package = Package(
             name: "ringbridge",
             dependencies: [
                 "CBuild", "CLinuxNet",
-                "BridgeProgram", "RelayProgram", "NodeProgram", "DemoProgram", "Configuration", "HostRuntime", "Fixtures", "Analysis",
-                "Dissection", "TotemSecurity",
-                "UpgradePreparation", "Captures", "WireFormat",
+                "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram", "Configuration", "HostRuntime", "Fixtures",
+                "Analysis", "Dissection", "TotemSecurity", "WiresharkPlugin",
+                "UpgradePreparation", "UpgradeSurvey", "Rehearsal", "ClusterServices", "Captures", "WireFormat",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: settings
@@ -159,7 +200,7 @@ let package = Package(
         // What several test suites need: the recorded captures, folders that go away, texts as datagrams.
         .target(
             name: "TestSupport",
-            dependencies: ["HostRuntime", "TotemWire", "TotemSecurity", "Captures", "CZlib", "WireFormat"],
+            dependencies: ["HostRuntime", "TotemWire", "TotemSecurity", "Captures", "CZlib", "CZstd", "WireFormat"],
             path: "Tests/TestSupport",
             swiftSettings: settings
         ),
@@ -185,7 +226,7 @@ let package = Package(
         ),
         tests("RingRelay", ["TestSupport", "RingRelay", "TotemWire", "EngineKit", "WireFormat"]),
         tests("RelayProgram", ["TestSupport", "RelayProgram", "Configuration", "HostRuntime", "RingRelay", "EngineKit", "WireFormat"]),
-        tests("Captures", ["TestSupport", "Captures", "CPcap", "WireFormat"]),
+        tests("Captures", ["TestSupport", "Captures", "CPcap", "CLZ4", "CZstd", "WireFormat"]),
         tests(
             "Simulation",
             [
@@ -206,7 +247,13 @@ let package = Package(
             swiftSettings: settings + optimised
         ),
         tests("Fixtures", ["Fixtures", "DaemonReplay", "CmanNode", "TestSupport", "Captures", "Dissection", "WireFormat"]),
-        tests("Analysis", ["TestSupport", "Analysis", "Fixtures", "Captures", "Dissection", "TotemSecurity", "WireFormat"]),
+        // Reads all that tshark writes of all captures.
+        .testTarget(
+            name: "WiresharkPluginTests",
+            dependencies: ["TestSupport", "WiresharkPlugin", "Captures", "Dissection", "WireFormat"],
+            swiftSettings: settings + optimised
+        ),
+        tests("Analysis", ["TestSupport", "Pages", "Analysis", "Fixtures", "Captures", "Dissection", "TotemSecurity", "WireFormat"]),
         tests("Dissection", ["TestSupport", "Dissection", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "WireFormat"]),
         tests(
             "Configuration",
@@ -216,6 +263,8 @@ let package = Package(
             ]
         ),
         tests("UpgradePreparation", ["TestSupport", "UpgradePreparation", "Configuration", "TotemWire"]),
+        tests("UpgradeSurvey", ["UpgradeSurvey", "UpgradePreparation", "HostRuntime", "Configuration", "TotemSecurity", "WireFormat"]),
+        tests("Rehearsal", ["TestSupport", "Rehearsal", "UpgradePreparation", "Configuration"]),
         tests(
             "HostRuntime",
             ["TestSupport", "HostRuntime", "Configuration", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat"]
@@ -225,6 +274,13 @@ let package = Package(
             [
                 "TestSupport", "BridgeProgram", "HostRuntime", "Configuration", "Sides", "Bridging", "TotemNode", "TotemWire", "Captures",
                 "EngineKit", "WireFormat",
+            ]
+        ),
+        tests(
+            "MonitorProgram",
+            [
+                "TestSupport", "MonitorProgram", "BridgeProgram", "RelayProgram", "HostRuntime", "EngineKit", "WireFormat",
+                .product(name: "Logging", package: "swift-log"),
             ]
         ),
         tests("NodeProgram", ["NodeProgram", "Configuration", "EngineKit", "WireFormat"]),
@@ -248,7 +304,7 @@ let package = Package(
         // Whole programs against real corosync in network namespaces; needs root.
         .testTarget(
             name: "InteropTests",
-            dependencies: ["ringbridge", "TestSupport"],
+            dependencies: ["ringbridge", "TestSupport", "Captures"],
             exclude: ["Client", "Pacemaker/Host"],
             swiftSettings: settings
         ),

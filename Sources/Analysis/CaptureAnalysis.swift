@@ -15,10 +15,14 @@ public struct CaptureAnalysis {
     private(set) var links = LinkWatch()
     private(set) var messages = MessageWatch()
     private(set) var quorum = QuorumWatch()
+    private(set) var fencing = FencingWatch()
     private(set) var legacy = LegacyWatch()
     private(set) var places: PlaceWatch
     private(set) var identities = IdentityWatch()
     private(set) var recording = RecordingWatch()
+    /// What a page shows beside the findings; nil when none is wanted.
+    private(set) var history: ActivityHistory?
+    private(set) var excerpt: PacketExcerpt?
 
     /// The recorded places, by the names of their files.
     let inputs: [String]
@@ -26,10 +30,12 @@ public struct CaptureAnalysis {
     let clockOffsets: [Int64?]
 
     /// An analysis of what was recorded at `inputs`, of which several are merged by time; `clockOffsets` are those of `ClockAlignment`.
-    public init(inputs: [String], clockOffsets: [Int64?] = []) {
+    /// `appendPage` needs one that `keepsPackets`.
+    public init(inputs: [String], clockOffsets: [Int64?] = [], keepsPackets: Bool = false) {
         self.inputs = inputs
         self.clockOffsets = clockOffsets
         places = PlaceWatch(places: inputs.count)
+        if keepsPackets { (history, excerpt) = (ActivityHistory(), PacketExcerpt()) }
     }
 
     /// The longest time that a node had the token since the last call.
@@ -38,29 +44,57 @@ public struct CaptureAnalysis {
     /// Takes the next packet; `message` is what it says when it is one of ICMP.
     public mutating func take(_ packet: Dissection, _ message: ICMPMessage? = nil) {
         recording.take(packet)
-        if let message { return links.take(message, packet) }
+        if let message {
+            if message.failure != nil { excerpt?.take(packet, isRemarkable: true) }
+            return links.take(message, packet)
+        }
         guard packet.dialect != nil else { return }
         places.take(packet)
         // What was recorded twice happened once.
         guard packet.earlierRecording == nil, let node = nodes.take(packet) else { return }
-        if packet.dialect?.generation == nil { return legacy.take(packet, from: node, nodes.activities, &quorum) }
+        if packet.dialect?.generation == nil {
+            history?.take(packet, from: node)
+            excerpt?.take(packet, isRemarkable: !packet.message.isOne(of: "hello", "ack") || packet.facts.repetition != nil)
+            return legacy.take(packet, from: node, to: nodes[packet.content.destination], nodes.activities, &quorum)
+        }
         identities.take(packet, node)
-        if packet.message.isOne(of: "ping", "pong") { membership.takeSign(packet, of: node) }
+        if packet.message.isOne(of: "ping", "pong") {
+            membership.takeSign(packet, of: node)
+            excerpt?.take(packet, isRemarkable: false)
+        }
         if packet.message.isOne(of: "ping") {
             links.takePing(packet, from: node)
         } else if packet.message.isOne(of: "pong") {
-            links.takePong(packet, from: node, to: nodes[packet.content.destination])
+            let delay = links.takePong(packet, from: node, to: nodes[packet.content.destination])
+            if let delay { nodes.takePong(of: node, at: Moment(packet), after: delay) }
         } else {
             // knet's copies over other links say nothing new of the ring.
             if packet.facts.repetition?.kind == .copy { return }
             membership.take(packet, from: node, nodes.activities, &tokens)
             if packet.message.isOne(of: "token") {
                 tokens.take(packet, from: node, to: nodes[packet.content.destination], nodes.activities[node])
+                history?.take(packet, from: node, holding: tokens.newest.holding, rotation: tokens.newest.rotation)
             } else if packet.message.isOne(of: "mcast") {
                 messages.take(packet, from: packet.node ?? node)
-                if !packet.carries.isEmpty { quorum.take(packet) }
+                history?.take(packet, from: packet.node ?? node)
+                if !packet.carries.isEmpty {
+                    quorum.take(packet)
+                    fencing.take(packet)
+                }
+            }
+            if excerpt != nil {
+                let isRemarkable = isRemarkable(packet)
+                excerpt?.take(packet, isRemarkable: isRemarkable)
             }
         }
+    }
+
+    /// Whether a packet of Totem shows that something happens, and is not one of thousands.
+    private func isRemarkable(_ packet: Dissection) -> Bool {
+        if packet.message.isOne(of: "token") {
+            return packet.facts.repetition != nil || tokens.newest.holding.map { $0 >= TokenWatch.longHolding } == true
+        }
+        return packet.facts.repetition != nil || packet.message.isOne(of: "join", "commit-token")
     }
 }
 

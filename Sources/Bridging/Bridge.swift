@@ -26,6 +26,8 @@ public struct Bridge: Sendable {
     var quorum = PerSide<SideQuorum?>(both: nil)
     /// Expected votes as an administrator of either side set them last.
     var expectedVotes: UInt32?
+    /// The version of cluster.conf as either side told it last.
+    var configurationVersion: UInt32?
     /// Receipts that are not given yet, by the side whose sender waits.
     var unacknowledged = PerSide<Set<Receipt>>(both: [])
     var acknowledgements = Fifo<PendingAcknowledgement>()
@@ -76,6 +78,18 @@ public struct Bridge: Sendable {
             guard expectedVotes != votes, proxies[side.other][node]?.isMember == true else { return }
             expectedVotes = votes
             actions.append(.order(.setExpectedVotes(votes, proxy: node), on: side.other))
+        case .configurationVersion(let version, let node):
+            // The order's own echo from the other side goes no further.
+            guard configurationVersion != version else { return }
+            configurationVersion = version
+            guard has(.configurationVersion, side.other), proxies[side.other][node]?.isMember == true else { return }
+            actions.append(.order(.setConfigurationVersion(version, proxy: node), on: side.other))
+        case .barrier(let step, let name, let node):
+            if has(.barriers, side.other), proxies[side.other][node]?.isMember == true {
+                actions.append(.order(.barrier(step, name, proxy: node), on: side.other))
+            } else if step == .waiting {
+                refuse(.barrier, of: node, from: side, at: now, into: &actions)
+            }
         case .unheard: counters.withoutListener[side] += 1
         case .refused(let refusal, let node):
             // What a side does not take of a proxy was meant by the node behind it.
@@ -84,6 +98,8 @@ public struct Bridge: Sendable {
         case .doubleIdentity(let node, let holder): yield(node, on: side, to: holder, at: now, into: &actions)
         }
     }
+
+    private func has(_ ability: SideAbilities, _ side: SideID) -> Bool { configuration.traits[side].abilities.contains(ability) }
 
     /// Lets everything expire that is due.
     public mutating func advance(to now: Instant, into actions: inout [BridgeAction]) {

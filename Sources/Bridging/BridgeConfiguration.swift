@@ -17,6 +17,18 @@ public struct BridgeNode: Sendable, Hashable {
     }
 }
 
+/// What only some protocols have. The core asks a side for it, and never which side it is.
+public struct SideAbilities: OptionSet, Sendable, Hashable {
+    public let rawValue: UInt8
+
+    public init(rawValue: UInt8) { self.rawValue = rawValue }
+
+    /// Programs of several nodes can wait for each other.
+    public static let barriers = SideAbilities(rawValue: 1)
+    /// Members tell each other that cluster.conf has another version.
+    public static let configurationVersion = SideAbilities(rawValue: 2)
+}
+
 /// What the core has to know of a side's protocol.
 public struct SideTraits: Sendable, Hashable {
     /// Whether proxies may be the first members of the side. Where they may not, they wait until a native member is seen.
@@ -27,13 +39,22 @@ public struct SideTraits: Sendable, Hashable {
     public var sendWindow: Int
     /// The largest payload its messages carry, in bytes.
     public var largestPayload: Int
+    /// What it has that others may not have.
+    public var abilities: SideAbilities
 
     /// Traits with all their values.
-    public init(proxiesFormAlone: Bool, readmission: Interval, sendWindow: Int, largestPayload: Int) {
+    public init(
+        proxiesFormAlone: Bool,
+        readmission: Interval,
+        sendWindow: Int,
+        largestPayload: Int,
+        abilities: SideAbilities = []
+    ) {
         self.proxiesFormAlone = proxiesFormAlone
         self.readmission = readmission
         self.sendWindow = sendWindow
         self.largestPayload = largestPayload
+        self.abilities = abilities
     }
 }
 

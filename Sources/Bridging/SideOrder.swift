@@ -20,6 +20,10 @@ public enum SideOrder: Sendable, Hashable {
     case setVotes(UInt32, proxy: UInt32)
     /// The expected votes of the cluster have changed, at the word of the node behind a proxy.
     case setExpectedVotes(UInt32, proxy: UInt32)
+    /// cluster.conf has this version now, at the word of the node behind a proxy.
+    case setConfigurationVersion(UInt32, proxy: UInt32)
+    /// Say in the name of a proxy what a program of its node says at a barrier.
+    case barrier(BarrierStep, String, proxy: UInt32)
 }
 
 /// As whom a proxy joins.

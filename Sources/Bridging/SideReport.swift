@@ -27,12 +27,24 @@ public enum SideReport: Sendable, Hashable {
     case killed(proxy: UInt32, by: UInt32)
     /// A native member changed the expected votes of the cluster.
     case expectedVotes(UInt32, by: UInt32)
+    /// A native member has told its side that cluster.conf has this version now.
+    case configurationVersion(UInt32, by: UInt32)
+    /// What a program of a native member says at a barrier.
+    case barrier(BarrierStep, String, node: UInt32)
     /// A message of a native member is not carried across, because no program of the other side is known to listen on its port.
     case unheard(node: UInt32)
     /// Something of a native member cannot be carried across; it was answered as the protocol demands.
     case refused(Refusal, node: UInt32)
     /// A native member uses the id of a proxy.
     case doubleIdentity(UInt32, holder: String)
+}
+
+/// What a program says at a barrier, which lets a number of nodes wait for each other.
+public enum BarrierStep: Sendable, Hashable {
+    /// It waits.
+    case waiting
+    /// It has seen that all wait.
+    case complete
 }
 
 /// A native member.
@@ -178,7 +190,7 @@ public enum Refusal: String, Sendable, Hashable, CaseIterable {
     case proxyLost
     /// The sender left, and its queue could not be emptied in time.
     case senderGone
-    /// A barrier: not carried across.
+    /// A barrier: the other side has none, or no proxy that could wait there.
     case barrier
     /// A message of a service group: not carried across.
     case serviceGroup

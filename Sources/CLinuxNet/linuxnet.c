@@ -1,11 +1,12 @@
 #define _GNU_SOURCE
-#include "CLinuxNet.h"
+#include "addresses.h"
 
 #include <arpa/inet.h>
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
+#include <linux/capability.h>
 #include <linux/fib_rules.h>
 #include <linux/if_packet.h>
 #include <linux/inet_diag.h>
@@ -22,6 +23,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/random.h>
 #include <sys/socket.h>
@@ -36,8 +38,7 @@ static const int socket_priority = 6;
 // Room for a burst of a whole ring's window from every sender.
 static const int socket_buffer = 4 << 20;
 
-// Writes no more of `out` than the family needs.
-static socklen_t to_sockaddr(const linuxnet_address *address, uint16_t port, void *out) {
+socklen_t linuxnet_sockaddr(const linuxnet_address *address, uint16_t port, void *out) {
     if (address->family == 4) {
         struct sockaddr_in in = {.sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl((uint32_t)address->low)};
         memcpy(out, &in, sizeof(in));
@@ -50,7 +51,7 @@ static socklen_t to_sockaddr(const linuxnet_address *address, uint16_t port, voi
     return sizeof(in6);
 }
 
-static void from_sockaddr(const struct sockaddr *source, linuxnet_address *address, uint16_t *port) {
+void linuxnet_from_sockaddr(const struct sockaddr *source, linuxnet_address *address, uint16_t *port) {
     memset(address, 0, sizeof(*address));
     if (source->sa_family == AF_INET) {
         const struct sockaddr_in *in = (const struct sockaddr_in *)source;
@@ -85,7 +86,7 @@ static int needs_scope(const linuxnet_address *address) {
 
 int linuxnet_udp_open(const linuxnet_address *address, uint16_t port, int options, int interface_index) {
     struct sockaddr_storage local;
-    socklen_t length = to_sockaddr(address, port, &local);
+    socklen_t length = linuxnet_sockaddr(address, port, &local);
     if (needs_scope(address)) ((struct sockaddr_in6 *)&local)->sin6_scope_id = (uint32_t)interface_index;
     int descriptor = socket(local.ss_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (descriptor < 0) return -errno;
@@ -123,7 +124,7 @@ int linuxnet_udp_is_taken(int diagnosis, const linuxnet_address *address, uint16
     request.message.idiag_states = ~0U;
     // Of a datagram that is to find its socket: the kernel has source and destination the other way round here (udp_diag.c).
     struct sockaddr_storage target;
-    to_sockaddr(address, port, &target);
+    linuxnet_sockaddr(address, port, &target);
     if (address->family == 4) memcpy(request.message.id.idiag_dst, &((struct sockaddr_in *)&target)->sin_addr, 4);
     else memcpy(request.message.id.idiag_dst, &((struct sockaddr_in6 *)&target)->sin6_addr, 16);
     request.message.id.idiag_dport = htons(port);
@@ -153,7 +154,7 @@ int linuxnet_udp_port(int socket) {
     if (getsockname(socket, (struct sockaddr *)&local, &length) < 0) return -errno;
     linuxnet_address address;
     uint16_t port = 0;
-    from_sockaddr((struct sockaddr *)&local, &address, &port);
+    linuxnet_from_sockaddr((struct sockaddr *)&local, &address, &port);
     return port;
 }
 
@@ -161,7 +162,7 @@ int linuxnet_group_join(int socket, const linuxnet_address *group, int interface
     struct group_req request;
     memset(&request, 0, sizeof(request));
     request.gr_interface = (uint32_t)interface_index;
-    to_sockaddr(group, 0, &request.gr_group);
+    linuxnet_sockaddr(group, 0, &request.gr_group);
     int level = group->family == 4 ? IPPROTO_IP : IPPROTO_IPV6;
     // Otherwise the socket receives what comes over interfaces on which another socket has joined the group, too. For IPv6 kernels before
     // 4.20 have no choice, and only a ring with one group on two networks would miss it.
@@ -236,7 +237,7 @@ linuxnet_datagram linuxnet_batch_get(const linuxnet_batch *batch, int index) {
         .count = message->msg_len,
         .truncated = (message->msg_hdr.msg_flags & MSG_TRUNC) != 0,
     };
-    from_sockaddr((const struct sockaddr *)&batch->ends[index], &datagram.address, &datagram.port);
+    linuxnet_from_sockaddr((const struct sockaddr *)&batch->ends[index], &datagram.address, &datagram.port);
     const struct cmsghdr *control = CMSG_FIRSTHDR(&message->msg_hdr);
     if (control && control->cmsg_level == SOL_UDP && control->cmsg_type == UDP_GRO) {
         int segment;
@@ -251,7 +252,7 @@ void linuxnet_batch_put(
     uint16_t port) {
     batch->vectors[index] = (struct iovec){.iov_base = (void *)bytes, .iov_len = count};
     struct msghdr *header = &batch->messages[index].msg_hdr;
-    header->msg_namelen = to_sockaddr(address, port, &batch->ends[index]);
+    header->msg_namelen = linuxnet_sockaddr(address, port, &batch->ends[index]);
     header->msg_control = segment ? &batch->segments[index] : NULL;
     header->msg_controllen = segment ? CMSG_SPACE(sizeof(segment)) : 0;
     if (!segment) return;
@@ -283,8 +284,8 @@ int linuxnet_batch_send_segments(linuxnet_batch *batch, int socket, int index, i
     return taken;
 }
 
-int linuxnet_udp_receive_together(int socket) {
-    return set_int(socket, SOL_UDP, UDP_GRO, 1) < 0 ? -errno : 0;
+int linuxnet_udp_receive_together(int socket, int is_wanted) {
+    return set_int(socket, SOL_UDP, UDP_GRO, is_wanted) < 0 ? -errno : 0;
 }
 
 int linuxnet_epoll_open(void) {
@@ -327,6 +328,7 @@ int linuxnet_signals_open(void) {
     sigemptyset(&wanted);
     sigaddset(&wanted, SIGTERM);
     sigaddset(&wanted, SIGINT);
+    sigaddset(&wanted, SIGUSR1);
     // With nohup, SIGHUP stays ignored.
     struct sigaction hangup;
     if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN) sigaddset(&wanted, SIGHUP);
@@ -397,7 +399,7 @@ static uint32_t broadcast_of(const struct ifaddrs *each) {
 static int is_host_address(const struct ifaddrs *each) {
     linuxnet_address mask;
     if (!each->ifa_netmask) return 0;
-    from_sockaddr(each->ifa_netmask, &mask, NULL);
+    linuxnet_from_sockaddr(each->ifa_netmask, &mask, NULL);
     return mask.family == 4 ? mask.low == 0xFFFFFFFF : mask.high == UINT64_MAX && mask.low == UINT64_MAX;
 }
 
@@ -407,7 +409,7 @@ int linuxnet_local_addresses(linuxnet_address *addresses, int capacity, int only
     int count = 0;
     for (struct ifaddrs *each = all; each && count < capacity; each = each->ifa_next) {
         if (!each->ifa_addr || (only_host_addresses && !is_host_address(each))) continue;
-        from_sockaddr(each->ifa_addr, &addresses[count], NULL);
+        linuxnet_from_sockaddr(each->ifa_addr, &addresses[count], NULL);
         if (addresses[count].family) count++;
     }
     freeifaddrs(all);
@@ -424,7 +426,7 @@ int linuxnet_interface_holding(
     for (struct ifaddrs *each = all; each; each = each->ifa_next) {
         if (!each->ifa_addr) continue;
         linuxnet_address held;
-        from_sockaddr(each->ifa_addr, &held, NULL);
+        linuxnet_from_sockaddr(each->ifa_addr, &held, NULL);
         if (held.family != address->family) continue;
         int same = held.high == address->high && held.low == address->low;
         if (!same && !(is_loopback && (each->ifa_flags & IFF_LOOPBACK))) continue;
@@ -507,10 +509,32 @@ static int carry_out(const struct netlink_request *request) {
     return answer.error.error;
 }
 
+int linuxnet_routing_watch(void) {
+    int descriptor = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
+    if (descriptor < 0) return -errno;
+    // Without an address of its own it would hear nothing.
+    const struct sockaddr_nl own = {.nl_family = AF_NETLINK};
+    if (bind(descriptor, (const struct sockaddr *)&own, sizeof(own)) < 0) return failed_close(descriptor);
+    // An interface or address that goes takes its IPv4 routes along without a word of them.
+    const int groups[] = {RTNLGRP_IPV4_RULE, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_RULE, RTNLGRP_IPV6_ROUTE, RTNLGRP_LINK};
+    for (size_t index = 0; index < sizeof(groups) / sizeof(groups[0]); index++) {
+        if (set_int(descriptor, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, groups[index]) < 0) return failed_close(descriptor);
+    }
+    return descriptor;
+}
+
+int linuxnet_routing_has_changed(int watch) {
+    int changed = 0;
+    uint8_t byte;
+    // Whatever was said is thrown away, also that more was said than there was room for.
+    while (recv(watch, &byte, sizeof(byte), 0) >= 0 || errno == ENOBUFS || errno == EINTR) changed = 1;
+    return changed;
+}
+
 // The 4 or 16 bytes of an address in network order; returns how many.
 static size_t address_bytes(const linuxnet_address *address, uint8_t *bytes) {
     struct sockaddr_storage local;
-    to_sockaddr(address, 0, &local);
+    linuxnet_sockaddr(address, 0, &local);
     size_t size = address->family == 4 ? 4 : 16;
     memcpy(bytes, size == 4 ? (void *)&((struct sockaddr_in *)&local)->sin_addr : (void *)&((struct sockaddr_in6 *)&local)->sin6_addr, size);
     return size;
@@ -614,7 +638,7 @@ int linuxnet_unix_connect(const char *path) {
     return descriptor;
 }
 
-int linuxnet_unix_notify(const char *path, const void *bytes, size_t count) {
+int linuxnet_unix_notify(const char *path, const void *bytes, size_t count, int waits) {
     struct sockaddr_un address;
     int result = unix_address(path, &address);
     if (result < 0) return result;
@@ -622,7 +646,8 @@ int linuxnet_unix_notify(const char *path, const void *bytes, size_t count) {
     if (path[0] == '@') address.sun_path[0] = 0;
     int descriptor = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (descriptor < 0) return -errno;
-    if (sendto(descriptor, bytes, count, MSG_NOSIGNAL, (struct sockaddr *)&address, length) < 0) return failed_close(descriptor);
+    int flags = MSG_NOSIGNAL | (waits ? 0 : MSG_DONTWAIT);
+    if (sendto(descriptor, bytes, count, flags, (struct sockaddr *)&address, length) < 0) return failed_close(descriptor);
     close(descriptor);
     return 0;
 }
@@ -638,6 +663,25 @@ int linuxnet_unix_listen(const char *path) {
     if (bind(descriptor, (struct sockaddr *)&address, sizeof(address)) < 0) return failed_close(descriptor);
     if (listen(descriptor, 16) < 0) return failed_close(descriptor);
     return descriptor;
+}
+
+int linuxnet_capabilities_keep(uint64_t kept, int binds_children) {
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct sets[2];
+    if (syscall(SYS_capget, &header, sets) < 0) return -errno;
+    if (binds_children) {
+        // Needs a capability that goes below. Without it this process is no root, and what it runs gains nothing by it.
+        for (int number = 0; prctl(PR_CAPBSET_READ, number) >= 0; number++) {
+            if (!(number < 64 && kept >> number & 1)) prctl(PR_CAPBSET_DROP, number);
+        }
+        if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0) return -errno;
+    }
+    for (int half = 0; half < 2; half++) {
+        sets[half].permitted &= (uint32_t)(kept >> 32 * half);
+        sets[half].effective &= sets[half].permitted;
+        sets[half].inheritable = 0;
+    }
+    return syscall(SYS_capset, &header, sets) < 0 ? -errno : 0;
 }
 
 void linuxnet_resolve_without_modules(void) {

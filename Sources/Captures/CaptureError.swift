@@ -4,7 +4,7 @@ public struct CaptureError: Error, Hashable, Sendable, CustomStringConvertible {
     public struct Place: Hashable, Sendable {
         /// How many frames were read before, which is the number of the last one.
         public var framesBefore: Int
-        /// Bytes before the place, counted as they are when a gzip'd file is inflated.
+        /// Bytes before the place, counted as they are when a compressed file is inflated.
         public var offset: Int
     }
 

@@ -1,6 +1,6 @@
 import Glibc
 
-/// The bytes of a capture file from its beginning to its end, inflated where it is gzip'd. Whoever reads it sees a window of bytes that
+/// The bytes of a capture file from its beginning to its end, inflated where it is compressed. Whoever reads it sees a window of bytes that
 /// moves on, so that memory does not depend on the size of the file. Pipes hand on what they have without waiting for more.
 final class CaptureStream {
     /// How the file is called in errors.
@@ -11,7 +11,7 @@ final class CaptureStream {
     let fileSize: Int?
 
     private let descriptor: Int32
-    private var inflater: Inflater?
+    private var inflater: (any FileInflater)?
     private var buffer: UnsafeMutableRawBufferPointer
     private var start = 0
     private var end = 0
@@ -34,8 +34,9 @@ final class CaptureStream {
         mayWait = !isRegular
         fileSize = isRegular ? Int(status.st_size) : nil
         buffer = .allocate(byteCount: Self.pieceSize, alignment: 16)
-        if try hold(2), bytes(2).elementsEqual(Inflater.magic) {
-            inflater = try Inflater(name: name, beginning: UnsafeRawBufferPointer(rebasing: buffer[start..<end]))
+        _ = try hold(Compression.magicSize)
+        if let inflater = try Compression.inflater(name: name, beginning: bytes(held)) {
+            self.inflater = inflater
             end = start
         }
     }

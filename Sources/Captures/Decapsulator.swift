@@ -64,6 +64,13 @@ public struct Decapsulation: Sendable {
         if case .frame(let range) = payload { range.start } else { nil }
     }
 
+    /// The payload where it lies in `packet`, which this is of; nil when it was put together from fragments.
+    @inline(__always)
+    public func payload(in packet: CapturedPacket) -> UnsafeRawBufferPointer? {
+        guard case .frame(let range) = payload else { return nil }
+        return UnsafeRawBufferPointer(rebasing: packet.bytes[range.range])
+    }
+
     /// Of a frame that is nothing known.
     public init() {}
 

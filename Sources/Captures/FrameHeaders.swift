@@ -10,26 +10,43 @@ public protocol HeaderSink: FieldSink {
 
 /// Shows every field of the headers that `Decapsulator` goes over, for listings that show the whole frame. The places are those in the
 /// frame.
-public struct FrameHeaders<Sink: HeaderSink> {
-    private let packet: CapturedPacket
-    private var offset = 0
-    private var sink: Sink
-
+public enum FrameHeaders<Sink: HeaderSink> {
     /// Reports the headers of `packet`, of which `content` tells the protocols, to `sink`. Headers that are cut are shown as far as they go.
     public static func dissect(_ packet: CapturedPacket, _ content: Decapsulation, into sink: Sink) {
-        var headers = FrameHeaders(packet: packet, sink: sink)
+        var headers = HeaderDissector(packet: packet, sink: AnyHeaderSink(sink: sink))
         for layer in content.protocols {
             guard headers.dissect(layer) else { return }
         }
     }
+}
 
-    private init(packet: CapturedPacket, sink: Sink) {
+/// A sink of any type, so that the layouts of the headers are compiled here, once, whoever receives the fields.
+private struct AnyHeaderSink: FieldSink {
+    var sink: any HeaderSink
+
+    mutating func field(_ name: StaticString, _ value: FieldValue, at range: ByteRange, _ format: FieldFormat) {
+        sink.field(name, value, at: range, format)
+    }
+
+    mutating func beginGroup(_ name: StaticString, _ kind: FieldGroup, at offset: Int) { sink.beginGroup(name, kind, at: offset) }
+
+    mutating func endGroup(at offset: Int) { sink.endGroup(at: offset) }
+
+    func wantsField(_ name: StaticString) -> Bool { sink.wantsField(name) }
+}
+
+private struct HeaderDissector {
+    let packet: CapturedPacket
+    private var offset = 0
+    private var sink: AnyHeaderSink
+
+    init(packet: CapturedPacket, sink: AnyHeaderSink) {
         self.packet = packet
         self.sink = sink
     }
 
     /// Whether another header can follow.
-    private mutating func dissect(_ layer: FrameProtocol) -> Bool {
+    mutating func dissect(_ layer: FrameProtocol) -> Bool {
         switch layer {
         case .ethernet: return show(EthernetHeader(), layer) != nil
         case .vlan: return show(VLANTag(), layer) != nil
@@ -77,13 +94,13 @@ public struct FrameHeaders<Sink: HeaderSink> {
     /// Shows one header at the current place and goes behind it; nil when the frame ends inside it.
     private mutating func show<Header: WireStructure>(_ empty: Header, _ layer: FrameProtocol) -> Header? {
         var header = empty
-        sink.beginHeader(layer, at: offset)
+        sink.sink.beginHeader(layer, at: offset)
         var dissector = WireDissector(packet.bytes, offset: offset, byteOrder: .big, sink: sink)
         var isWhole = true
         do throws(WireError) { try header.visit(&dissector) } catch { isWhole = false }
         sink = dissector.sink
         offset = dissector.offset
-        sink.endHeader(at: offset)
+        sink.sink.endHeader(at: offset)
         return isWhole ? header : nil
     }
 }

@@ -1,7 +1,7 @@
 import CZlib
 
 /// Inflates a gzip'd file piece by piece (RFC 1952), with any number of members.
-final class Inflater {
+final class Inflater: FileInflater {
     /// What a gzip'd file begins with.
     static let magic: [UInt8] = [0x1F, 0x8B]
 
@@ -39,8 +39,6 @@ final class Inflater {
         stream.pointee.avail_in = UInt32(count)
     }
 
-    /// Puts inflated bytes into `room` and says how many; 0 at the end of the file. `read` reads on in the file itself, and says 0 at its
-    /// end.
     func inflate(
         into room: UnsafeMutableRawBufferPointer,
         read: (UnsafeMutableRawBufferPointer) throws(CaptureError) -> Int

@@ -10,6 +10,7 @@ package struct EthernetHeader: WireStructure {
     package var source = InlineArray<6, UInt8>(repeating: 0)
     package var type: UInt16 = 0
 
+    @inline(__always)
     package init() {}
 
     package init(destination: InlineArray<6, UInt8>, source: InlineArray<6, UInt8>, type: UInt16) {

@@ -33,6 +33,9 @@ public enum LinkType: Hashable, Sendable {
         }
     }
 
+    /// Its number in a file (LINKTYPE_...).
+    var fileNumber: Int32 { self == .rawIP ? 101 : dataLink }
+
     /// libpcap's number for it.
     var dataLink: Int32 {
         switch self {

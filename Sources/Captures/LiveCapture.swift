@@ -41,9 +41,9 @@ public final class LiveCapture: PacketSource {
     private var hasEnded = false
 
     /// How long the kernel may hold packets back to hand over several at once, in milliseconds.
-    private static let batchTime: Int32 = 50
+    static let batchTime: Int32 = 50
     /// How often a capture looks for a signal, in milliseconds when no packets come, and in packets when they never cease.
-    private static let signalInterval: Int32 = 100
+    static let signalInterval: Int32 = 100
     private static let packetsBetweenSignals = 256
     /// What the kernel keeps while nobody reads, in bytes.
     private static let bufferSize: Int32 = 8 << 20
@@ -99,33 +99,41 @@ public final class LiveCapture: PacketSource {
     public func receive() throws(CaptureError) -> PacketArrival {
         while !hasEnded {
             if frame % Self.packetsBetweenSignals == 0, stop.isPending { break }
-            var header: UnsafeMutablePointer<pcap_pkthdr>?
-            var data: UnsafePointer<UInt8>?
-            switch pcap_next_ex(handle, &header, &data) {
-            case 1:
+            if let packet = try packetAtHand() {
                 hasSaidIdle = false
-                guard let header, let data else { continue }
-                return .packet(packet(header.pointee, data))
-            case 0:
-                guard hasSaidIdle else {
-                    hasSaidIdle = true
-                    return .idle
-                }
-                hasEnded = waitForPackets()
-            default:
-                hasEnded = true
-                throw CaptureError(path: name, reason: String(cString: pcap_geterr(handle)))
+                return .packet(packet)
             }
+            guard hasSaidIdle else {
+                hasSaidIdle = true
+                return .idle
+            }
+            hasEnded = waitForPackets()
         }
         hasEnded = true
         return .end
     }
 
+    /// The next packet if there is one already. Its bytes are valid until the next call.
+    func packetAtHand() throws(CaptureError) -> CapturedPacket? {
+        var header: UnsafeMutablePointer<pcap_pkthdr>?
+        var data: UnsafePointer<UInt8>?
+        switch pcap_next_ex(handle, &header, &data) {
+        case 1: return if let header, let data { packet(header.pointee, data) } else { nil }
+        case 0: return nil
+        default:
+            hasEnded = true
+            throw CaptureError(path: name, reason: String(cString: pcap_geterr(handle)))
+        }
+    }
+
+    /// What can be polled for packets.
+    var descriptor: Int32 { pcap_get_selectable_fd(handle) }
+
     /// Waits until there may be packets; true when the capture is to end.
     private func waitForPackets() -> Bool {
-        var descriptor = pollfd(fd: pcap_get_selectable_fd(handle), events: Int16(POLLIN), revents: 0)
+        var request = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
         while !stop.isPending {
-            if poll(&descriptor, 1, Self.signalInterval) != 0 { return false }
+            if poll(&request, 1, Self.signalInterval) != 0 { return false }
         }
         return true
     }

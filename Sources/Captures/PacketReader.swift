@@ -1,23 +1,19 @@
 import WireFormat
 
-/// Reads the packets of a capture file one after the other: pcap and pcapng, plain or gzip'd, from a file or a pipe.
+/// Reads the packets of a capture file one after the other: pcap and pcapng, plain or compressed, from a file or a pipe.
 ///
 /// Memory use does not depend on the size of the file, and reading a packet allocates nothing.
 public final class PacketReader: PacketSource {
     /// The longest frame that is read and written (libpcap's MAXIMUM_SNAPLEN).
-    static let frameLimit = 262_144
+    package static let frameLimit = 262_144
 
     /// The file, as the caller named it.
     public let path: String
 
-    /// The kinds of files. They are told apart here, so that the way from the file to a packet is known when this is compiled.
-    private enum Format {
-        case pcap(PcapFormat)
-        case pcapng(PcapngFormat)
-    }
-
     private let stream: CaptureStream
-    private let format: Format
+    private let format: any CaptureFormat
+    /// The same, where it is pcap: the way from such a file to a packet is known when this is compiled.
+    private let pcap: PcapFormat?
     private var frame = 0
     private var hasEnded = false
     private var hasSaidIdle = false
@@ -31,20 +27,19 @@ public final class PacketReader: PacketSource {
         }
         let magic = stream.bytes(CaptureNumber.size)
         if let byteOrder = PcapFormat.byteOrder(of: magic) {
-            format = .pcap(try PcapFormat(stream, byteOrder: byteOrder))
+            format = try PcapFormat(stream, byteOrder: byteOrder)
         } else if CaptureNumber(magic, .little).value == PcapngBlockType.sectionHeader {
-            format = .pcapng(try PcapngFormat(stream))
+            format = try PcapngFormat(stream)
         } else {
             throw CaptureError(path: stream.name, reason: Self.reason(for: magic, path))
         }
+        pcap = format as? PcapFormat
     }
 
     /// Why a file that begins with `magic` is not read, and what to do when another program can inflate it.
     private static func reason(for magic: UnsafeRawBufferPointer, _ path: String) -> String {
         let program: (name: String, command: String)? =
             switch (magic[0], magic[1], magic[2], magic[3]) {
-            case (0x28, 0xB5, 0x2F, 0xFD): ("zstd", "zstd")
-            case (0x04, 0x22, 0x4D, 0x18): ("lz4", "lz4")
             case (0xFD, 0x37, 0x7A, 0x58): ("xz", "xz")
             case (0x42, 0x5A, 0x68, _): ("bzip2", "bzip2")
             default: nil
@@ -53,27 +48,11 @@ public final class PacketReader: PacketSource {
         return "it is compressed with \(program.name): \(program.command) -dc \(path) | ringbridge decode -"
     }
 
-    public var interfaces: [CaptureInterface] {
-        switch format {
-        case .pcap(let format): format.interfaces
-        case .pcapng(let format): format.interfaces
-        }
-    }
-
-    /// Whether the next packet is there without waiting for a pipe.
-    private var hasNext: Bool {
-        switch format {
-        case .pcap(let format): format.hasNext
-        case .pcapng(let format): format.hasNext
-        }
-    }
+    public var interfaces: [CaptureInterface] { format.interfaces }
 
     @inline(__always)
     private func nextPacket() throws(CaptureError) -> CapturedPacket? {
-        switch format {
-        case .pcap(let format): try format.next(frame + 1)
-        case .pcapng(let format): try format.next(frame + 1)
-        }
+        if let pcap { try pcap.next(frame + 1) } else { try format.next(frame + 1) }
     }
 
     public var inputs: [String] { [path] }
@@ -83,9 +62,10 @@ public final class PacketReader: PacketSource {
         stream.fileSize.map { (stream.fileOffset, $0) }
     }
 
+    @inline(__always)
     public func receive() throws(CaptureError) -> PacketArrival {
         if hasEnded { return .end }
-        if stream.mayWait, !hasSaidIdle, !hasNext {
+        if stream.mayWait, !hasSaidIdle, !format.hasNext {
             hasSaidIdle = true
             return .idle
         }

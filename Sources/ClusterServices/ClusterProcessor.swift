@@ -68,8 +68,21 @@ public struct ClusterProcessor: NodeEngine {
     /// Votes and quorum as they stand now; nil without a quorum provider.
     public var quorum: VoteQuorum? { services.quorum }
 
+    /// Whether the ring is primary; nil until that is decided, and without `ProcessorConfiguration.usesYKD`.
+    public var isPrimary: Bool? { services.isPrimary }
+
+    /// When member `node` started, in nanoseconds since 1970, as it told CLM on the present ring; nil before the services are synchronised,
+    /// and from corosync 2 on.
+    public func bootTime(of node: UInt32) -> UInt64? {
+        guard isSynchronised, let time = services.events.bootTimes[node], time != 0 else { return nil }
+        return time
+    }
+
     /// What has happened on the ring so far, in numbers.
     public var counters: TotemCounters { totem[0].counters }
+
+    /// How long tokens took to come back.
+    package var rotations: DurationHistogram { totem[0].rotations }
 
     /// The processes of group `group`, ascending.
     public func processes(in group: String) -> [CPGProcess] {

@@ -23,6 +23,7 @@ package struct ServiceStack: Sendable {
     /// Members of the last transitional configuration.
     private var transitional: [UInt32] = []
     private var syncRing: SyncRing
+    private var primaryComponent: PrimaryComponent?
 
     var configurationService: ConfigurationService
     var processGroups: ProcessGroupService
@@ -58,11 +59,15 @@ package struct ServiceStack: Sendable {
         processGroups = ProcessGroupService(
             node: node,
             generation: generation,
-            reportsUnheard: configuration.reportsUnheardMessages
+            reportsUnheard: configuration.reportsUnheardMessages,
+            keptBytes: configuration.keptBytesOfPieces
         )
         clusterMembership = ClusterMembershipService(of: generation, configuration)
         events = EventService(node: node, of: generation)
         checkpoints = CheckpointService(node: node)
+        if configuration.usesYKD, generation == .openais080 {
+            primaryComponent = PrimaryComponent(node: node, addresses: configuration.totem.addresses)
+        }
         if let settings = configuration.cman, generation == .openais080 || generation == .corosync1 {
             cman = CmanOnTotemService(
                 node: node,
@@ -84,6 +89,9 @@ package struct ServiceStack: Sendable {
 
     /// Votes and quorum as they stand now; nil without a quorum provider.
     package var quorum: VoteQuorum? { voteQuorum?.current ?? corosync1VoteQuorum?.current }
+
+    /// Whether the ring is primary; nil until that is decided, and without the filter `ykd`.
+    var isPrimary: Bool? { primaryComponent?.isPrimary }
 
     /// The processes of group `name`, ascending.
     package func processes(in name: CPGName) -> [CPGProcess] { processGroups.processes(in: name) }
@@ -109,6 +117,7 @@ package struct ServiceStack: Sendable {
     package mutating func receive(_ membership: TotemMembership, at now: Instant, into effects: inout ProcessorEffects) {
         isSynchronised = false
         effects.report(.membership(membership))
+        primaryComponent?.abort()
         rounds.abort()
         synchroniser.abort()
         processGroups.abort()
@@ -126,7 +135,7 @@ package struct ServiceStack: Sendable {
         syncRing = generation < .corosync3 ? SyncRing(membership.ring.addressedWire) : SyncRing(membership.ring.wire)
         transitional.removeAll { !membership.members.contains($0) }
         initialise(at: now)
-        beginSynchronisation(into: &effects)
+        if primaryComponent == nil { beginSynchronisation(into: &effects) } else { primaryComponent?.start(members: membership.members) }
     }
 
     /// Tells the services of the new ring.
@@ -165,6 +174,7 @@ package struct ServiceStack: Sendable {
 
     /// The token has been passed on: the service whose turn it is says what it has to say.
     package mutating func tokenSent() {
+        primaryComponent?.tokenSent(into: &serviceMessages)
         switch rounds.takeTurn() {
         case .barrier: serviceMessages.add(SyncBarrier(rounds.ring, of: generation), to: .synchronisation)
         case .process(let service): if process(service) { rounds.finishService() }
@@ -264,7 +274,7 @@ package struct ServiceStack: Sendable {
             receiveOf2005(payload, byteOrder: byteOrder, from: sender, into: &effects)
             return
         }
-        guard let group = ServiceGroup(name: group), group != .ykd, group != .cman || cman != nil else {
+        guard let group = ServiceGroup(name: group), group != .ykd || primaryComponent != nil, group != .cman || cman != nil else {
             effects.report(.refused(.unknownGroup(from: sender)))
             return
         }
@@ -272,6 +282,12 @@ package struct ServiceStack: Sendable {
         do throws(WireError) {
             guard group != .cman else {
                 try cman?.receive(payload, byteOrder: byteOrder, from: sender, into: &serviceMessages, &effects)
+                return
+            }
+            guard group != .ykd else {
+                if try primaryComponent?.receive(payload, byteOrder: byteOrder, from: sender) == true {
+                    beginSynchronisation(into: &effects)
+                }
                 return
             }
             let header = try ServiceHeader(reading: payload, of: generation, byteOrder: byteOrder)

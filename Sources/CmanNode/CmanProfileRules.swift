@@ -56,6 +56,8 @@ package struct CmanProfileRules: Sendable, Hashable {
     package var refusesLateCopies = false
     /// A node that dies is no longer waited for.
     package var forgetsDeadNodes = false
+    /// A COMPLETE that waits at the end of a transition goes before the messages of programs that have waited longer.
+    package var completesFirst = false
     /// After a timeout the next queued message goes out before the silent nodes are declared dead.
     package var sendsQueuedBeforeDeaths = false
     /// Copies of an unacknowledged message in one retransmission interval of the original. A node is given up after the same time.
@@ -163,6 +165,7 @@ package struct CmanProfileRules: Sendable, Hashable {
             readsSwappedFlags = true
             verifiesAddressFirst = true
             forgetsDeadNodes = true
+            completesFirst = true
             marksImmediateMessages = false
             acknowledgesUnknownCommands = true
             refusesStrangers = true

@@ -42,14 +42,20 @@ public struct BridgeSettings: Sendable {
     public var cluster: String
     /// cluster.conf.
     public var clusterConf: ClusterConf
-    /// corosync.conf.
+    /// corosync.conf, or what cman on Totem makes of `totemClusterConf`.
     public var corosyncConf: CorosyncConf
+    /// The cluster.conf of the ring's side, where cman runs above the ring.
+    public var totemClusterConf: ClusterConf?
     /// How packets of the ring are protected; nil for not at all.
     public var totemSecurity: RingSecurity?
     /// Interface of the legacy side; nil when it follows from the addresses.
     public var legacyInterface: String?
     /// Interface of the Totem side; nil when it follows from the addresses.
     public var totemInterface: String?
+    /// Interface of the second network of a redundant ring; nil when it follows from the addresses.
+    public var secondInterface: String?
+    /// Addresses of all nodes of the ring on that network, by id; empty with one network.
+    public var secondAddresses: [UInt32: IPAddress] = [:]
     /// The legacy group address, where it is not that of the interface or of cluster.conf.
     public var legacyGroup: IPAddress?
     /// Every node, ascending by id.
@@ -72,6 +78,8 @@ public struct BridgeSettings: Sendable {
     public var adminSocket: String
     /// Where packets are recorded.
     public var capture: String?
+    /// Folder for the last packets before and after an event; nil keeps none.
+    package var recordings: String?
     /// Which packets are recorded.
     package var captureDirection = CaptureDirection.all
     /// What had no effect.
@@ -106,6 +114,7 @@ public struct BridgeSettings: Sendable {
         self.place = place
         legacyTimers = CmanTimers()
         stateFile = "/var/lib/ringbridge/\(cluster).state"
+        recordings = "/var/lib/ringbridge/recordings"
         adminSocket = "/run/ringbridge/\(cluster).sock"
         warnings = clusterConf.warnings + corosyncConf.warnings
     }

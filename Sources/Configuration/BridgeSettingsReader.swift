@@ -16,19 +16,23 @@ struct BridgeSettingsReader {
     mutating func read() throws(ConfigurationError) -> BridgeSettings {
         try root.allowOnly([
             "cluster", "legacy", "totem", "ports", "manageAddresses", "addressHook", "state", "admin", "capture", "captureDirection",
+            "recordings",
         ])
         let cluster = try root.requiredText("cluster")
         let legacy = try root.requiredSection("legacy")
         try legacy.allowOnly(["clusterConf", "interface", "addresses", "ids", "port", "group", "timers", "obeyStrangers"])
         let totem = try root.requiredSection("totem")
-        try totem.allowOnly(["corosyncConf", "interface"])
+        try totem.allowOnly(["corosyncConf", "clusterConf", "interface", "dialect", "addresses", "secondInterface", "secondAddresses"])
 
         let clusterPath = ConfigurationPath.resolve(try legacy.requiredText("clusterConf"), from: folder)
-        let corosyncPath = ConfigurationPath.resolve(try totem.requiredText("corosyncConf"), from: folder)
-        let files = try Self.readBoth(clusterPath, corosyncPath)
-        var clusterConf = files.cluster
-        let corosyncConf = files.corosync
-        guard corosyncConf.multicast != TotemNetwork.broadcast else {
+        let files = try Self.both(
+            { () throws(ConfigurationError) in try ClusterConf(contentsOf: clusterPath) },
+            { () throws(ConfigurationError) in try BridgedRingReader(section: totem, folder: folder).read() }
+        )
+        var clusterConf = files.0
+        let ring = files.1
+        let corosyncConf = ring.corosyncConf
+        guard !corosyncConf.networks.contains(where: { $0.group == TotemNetwork.broadcast }) else {
             throw ConfigurationError(
                 corosyncConf.place,
                 "broadcast: yes is not spoken by Ringbridge",
@@ -45,7 +49,9 @@ struct BridgeSettingsReader {
         }
         try refuseSplits(clusterConf, corosyncConf)
         let nodes = try readNodes(legacy, clusterConf: clusterConf, corosyncConf: corosyncConf)
-        warnings += UpgradeCautions.all(clusterConf, corosyncConf)
+        // One cluster.conf may be for both sides.
+        if ring.clusterConf?.place.file == clusterConf.place.file { clusterConf.signsOfTotem = [] }
+        warnings += UpgradeCaution.all(clusterConf, corosyncConf).map(\.warning)
         var result = BridgeSettings(
             cluster: cluster,
             clusterConf: clusterConf,
@@ -55,10 +61,11 @@ struct BridgeSettingsReader {
             manageAddresses: try root.flag("manageAddresses") ?? false,
             place: root.place
         )
+        result.totemClusterConf = ring.clusterConf
         result.furtherNodes = try readFurtherNodes(clusterConf, corosyncConf, besides: nodes)
         try corosyncConf.knet?.check(corosyncConf.nodes.map(\.id))
         result.totemSecurity = try corosyncConf.security.security(
-            of: .corosync3,
+            of: corosyncConf.generation,
             over: corosyncConf.transport,
             place: corosyncConf.place,
             warnings: &warnings
@@ -67,9 +74,15 @@ struct BridgeSettingsReader {
         result.legacyObeysStrangers = try legacy.flag("obeyStrangers") ?? false
         result.legacyInterface = try legacy.text("interface")
         result.totemInterface = try totem.text("interface")
+        result.secondInterface = try totem.text("secondInterface")
+        result.secondAddresses = try readSecondAddresses(corosyncConf, besides: nodes)
         result.legacyGroup = try readGroup(legacy, clusterConf)
         result.addressHook = try root.text("addressHook").map { ConfigurationPath.resolve($0, from: folder) }
         result.stateFile = try root.text("state").map { ConfigurationPath.resolve($0, from: folder) } ?? result.stateFile
+        result.recordings = "\(ConfigurationPath.folder(of: result.stateFile))/recordings"
+        if let path = try root.text("recordings") {
+            result.recordings = path == "none" ? nil : ConfigurationPath.resolve(path, from: folder)
+        }
         result.adminSocket = try root.text("admin").map { ConfigurationPath.resolve($0, from: folder) } ?? result.adminSocket
         result.capture = try root.text("capture").map { ConfigurationPath.resolve($0, from: folder) }
         if let direction = try root.captureDirection() { result.captureDirection = direction }
@@ -78,19 +91,16 @@ struct BridgeSettingsReader {
     }
 
     /// Reads both files before one of them is refused, so that all their faults are told at once.
-    private static func readBoth(
-        _ cluster: String,
-        _ corosync: String
-    ) throws(ConfigurationError) -> (cluster: ClusterConf, corosync: CorosyncConf) {
-        var faults: [ConfigurationError] = []
-        var clusterConf: ClusterConf?
-        var corosyncConf: CorosyncConf?
-        do throws(ConfigurationError) { clusterConf = try ClusterConf(contentsOf: cluster) } catch { faults.append(error) }
-        do throws(ConfigurationError) { corosyncConf = try CorosyncConf(contentsOf: corosync) } catch { faults.append(error) }
-        guard let clusterConf, let corosyncConf else {
-            throw ConfigurationError(faults) ?? ConfigurationError(ConfigurationPlace(file: cluster), "cannot be read", remedy: "try again")
+    private static func both<First, Second>(
+        _ first: () throws(ConfigurationError) -> First,
+        _ second: () throws(ConfigurationError) -> Second
+    ) throws(ConfigurationError) -> (First, Second) {
+        let one: First
+        do throws(ConfigurationError) { one = try first() } catch {
+            do throws(ConfigurationError) { _ = try second() } catch let other { throw ConfigurationError([error, other]) ?? error }
+            throw error
         }
-        return (clusterConf, corosyncConf)
+        return (one, try second())
     }
 
     /// Refuses what lets a part of the cluster go on that should not.
@@ -187,6 +197,26 @@ struct BridgeSettingsReader {
             further[node.id] = try corosyncConf.resolvedAddress(of: node)
         }
         return further
+    }
+
+    /// What the nodes have on the second network of a redundant ring.
+    private func readSecondAddresses(_ conf: CorosyncConf, besides nodes: [BridgeSettings.Node]) throws(ConfigurationError) -> [UInt32:
+        IPAddress]
+    {
+        guard conf.knet == nil, conf.networks.count > 1 else { return [:] }
+        var taken = Set(nodes.flatMap { [$0.legacyAddress, $0.totemAddress] })
+        var result: [UInt32: IPAddress] = [:]
+        for node in conf.nodes {
+            guard let address = try conf.resolvedAddresses(of: node).dropFirst().first, taken.insert(address).inserted else {
+                throw ConfigurationError(
+                    node.place,
+                    "the ring has two networks, and \(node.name) has no address of its own on the second one",
+                    remedy: "give every node a ring1_addr, or an altname, that stands nowhere else"
+                )
+            }
+            result[node.id] = address
+        }
+        return result
     }
 
     private func legacyAddress(of member: ClusterConf.Node, _ addresses: YAMLSection?) throws(ConfigurationError) -> IPAddress {

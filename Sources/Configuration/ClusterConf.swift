@@ -30,6 +30,10 @@ public struct ClusterConf: Sendable, Hashable {
     public var multicast: String?
     /// It has a quorum disk (`<quorumd>`), whose votes are not among those of the nodes.
     package var hasQuorumDisk = false
+    /// Its votes, where the file tells them.
+    package var quorumDiskVotes: UInt32 = 0
+    /// Where it first names a cluster file system (`<clusterfs>`).
+    package var clusterFileSystem: ConfigurationPlace?
     /// A node has a way to be switched off.
     package var hasFencing = false
     /// `post_join_delay` of `<fence_daemon>`, in seconds: how long fenced waits for nodes before it has them switched off; -1 for ever.

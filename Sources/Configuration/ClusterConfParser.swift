@@ -116,7 +116,13 @@ final class ClusterConfParser: XMLElementHandler {
         let parent = path.last
         let name = parent.map { $0.isEmpty ? "" : "\($0)/\(element)" } ?? element
         if element == "device", attributes["name"] != nil { result?.hasFencing = true }
-        if name == "cluster/quorumd" { result?.hasQuorumDisk = true }
+        if element == "clusterfs", result?.clusterFileSystem == nil {
+            result?.clusterFileSystem = ConfigurationPlace(file: file, line: line)
+        }
+        if name == "cluster/quorumd" {
+            result?.hasQuorumDisk = true
+            result?.quorumDiskVotes = attributes["votes"].flatMap { UInt32($0) } ?? 0
+        }
         if name == "cluster/fence_daemon" { result?.postJoinDelay = attributes["post_join_delay"].flatMap { Int($0) } }
         if !isOnTotem, Self.knownOnTotem[name] != nil, Self.known[name] == nil { result?.signsOfTotem.append("<\(element)>") }
         guard let known = knownAttributes(of: name) else {

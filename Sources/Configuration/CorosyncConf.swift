@@ -49,6 +49,8 @@ public struct CorosyncConf: Sendable, Hashable {
     public var knet: KnetSettings?
     /// `totem.secauth`, `totem.crypto_cipher` and the like.
     var security = SecuritySettings()
+    /// Addresses of host names for which no resolver is asked.
+    var standIns: [String: IPAddress] = [:]
     /// `totem.ip_version`.
     var addressOrder = AddressOrder.ipv4First
     /// `totem.netmtu`.
@@ -67,8 +69,12 @@ public struct CorosyncConf: Sendable, Hashable {
     var ownVotes: UInt32?
     /// How votes are counted.
     public var quorumOptions: VoteQuorumOptions
+    /// Whether the daemon gives itself real-time priority (`system.sched_rr`).
+    public var usesRealTimePriority = true
+    /// `totem.vsftype` of openais 0.80 is `ykd`.
+    package var usesYKD = false
     /// The number of the cluster whose cman runs above the ring; nil without cman.
-    var cmanClusterID: UInt16?
+    package var cmanClusterID: UInt16?
     /// What had no effect.
     public var warnings: [ConfigurationWarning]
     /// The file.

@@ -72,11 +72,11 @@ extension CorosyncConfReader {
     /// Reads what only knet has (corosync.conf.5). Its networks, the links, are there already.
     func readKnet(_ totem: CorosyncSection, into conf: inout CorosyncConf) throws(ConfigurationError) {
         let compression = totem.value("knet_compression_model")
-        if let compression, !["none", "zlib"].contains(compression.value) {
+        if let compression, !["none", "zlib", "zstd"].contains(compression.value) {
             throw ConfigurationError(
                 compression.place,
                 "knet_compression_model: \(compression.value) is not spoken by Ringbridge",
-                remedy: "set it to zlib or none on every node"
+                remedy: "set it to zlib, zstd or none on every node"
             )
         }
         if totem.value("netmtu") == nil { conf.networkMTU = KnetSettings.largestPacket }

@@ -20,7 +20,7 @@ struct CorosyncConfReader {
         self.generation = generation
     }
 
-    /// Keys that only other parts of the daemon care about, so that they need no warning.
+    /// Keys that only other parts of the daemon than the ring care about, so that they need no warning.
     private static let withoutEffectOnTheWire: Set<String> = [
         "threads", "block_unlisted_ips", "cluster_uuid", "vsftype", "clear_node_high_bit",
     ]
@@ -58,6 +58,8 @@ struct CorosyncConfReader {
             quorum: quorum,
             place: totem.place
         )
+        conf.usesRealTimePriority = root.sections.last { $0.name == "system" }?.value("sched_rr")?.value != "no"
+        conf.usesYKD = generation == .openais080 && totem.value("vsftype")?.value == "ykd"
         conf.addressOrder = AddressOrder(totem.value("ip_version")?.value, generation, conf.transport)
         let isRead = attempt { () throws(ConfigurationError) in
             try readTotem(totem, into: &conf)

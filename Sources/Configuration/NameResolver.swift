@@ -65,7 +65,7 @@ extension CorosyncConf {
     func resolvedAddresses(of node: Node) throws(ConfigurationError) -> [IPAddress] {
         var result: [IPAddress] = []
         for (ring, text) in node.addresses.enumerated() {
-            guard let resolved = NameResolver.address(of: text, addressOrder) else {
+            guard let resolved = standIns[text] ?? NameResolver.address(of: text, addressOrder) else {
                 throw ConfigurationError(
                     node.place,
                     "ring\(ring)_addr \(text) is unknown to the resolver",

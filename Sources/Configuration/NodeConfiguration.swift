@@ -57,6 +57,8 @@ public struct NodeConfiguration: Sendable {
         public var cman: CmanOnTotem?
         /// What only knet has; nil with another transport.
         public var knet: KnetSettings?
+        /// Whether members ask the filter `ykd` which ring is primary.
+        public var usesYKD = false
 
         /// The node with `id`, after every node was found to have an address on every network.
         package func own(_ id: UInt32, place: ConfigurationPlace) throws(ConfigurationError) -> Peer {
@@ -294,6 +296,7 @@ public struct NodeConfiguration: Sendable {
             )
         }
         totem.knet = conf.knet
+        totem.usesYKD = conf.usesYKD && totem.cman == nil
         try conf.knet?.check(peers.map(\.id))
         totem.redundantRing.nodeID = id
         let own = try totem.own(id, place: conf.place)

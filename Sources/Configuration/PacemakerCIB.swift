@@ -36,6 +36,8 @@ public struct PacemakerCIB: Sendable, Hashable {
     public var resourceDefaults: [String: String] = [:]
     /// The fencing devices, in the file's order.
     public var fencingDevices: [FencingDevice] = []
+    /// The agents of all resources, e.g. `ocf:pacemaker:controld`, with the place where each stands first.
+    public var agents: [String: ConfigurationPlace] = [:]
     /// The file.
     public var place: ConfigurationPlace
 

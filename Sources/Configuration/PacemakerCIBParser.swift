@@ -41,8 +41,12 @@ final class PacemakerCIBParser: XMLElementHandler {
         switch element {
         case "node" where path == ["cib", "configuration", "nodes", "node"]: beginNode(attributes, place)
         case "cluster_property_set": propertySet = attributes["id"]
-        case "primitive" where attributes["class"] == "stonith" && path.contains("resources"):
-            device = PacemakerCIB.FencingDevice(id: attributes["id"] ?? "", agent: attributes["type"] ?? "", place: place)
+        case "primitive" where path.contains("resources"):
+            let agent = ["class", "provider", "type"].compactMap { attributes[$0] }.joined(separator: ":")
+            if cib.agents[agent] == nil { cib.agents[agent] = place }
+            if attributes["class"] == "stonith" {
+                device = PacemakerCIB.FencingDevice(id: attributes["id"] ?? "", agent: attributes["type"] ?? "", place: place)
+            }
         case "nvpair": if let name = attributes["name"], let value = attributes["value"] { set(name, value) }
         default: break
         }

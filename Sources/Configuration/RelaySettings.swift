@@ -21,6 +21,15 @@ public struct RelaySettings: Sendable, Hashable {
 
         /// Its address on the first network and the first link.
         public var address: IPAddress { addresses[0] }
+
+        /// A node with all its values.
+        package init(id: UInt32, name: String, addresses: [IPAddress], links: [IPAddress], votes: UInt32) {
+            self.id = id
+            self.name = name
+            self.addresses = addresses
+            self.links = links
+            self.votes = votes
+        }
     }
 
     /// `totem.cluster_name` of the new file.
@@ -43,6 +52,8 @@ public struct RelaySettings: Sendable, Hashable {
     public var newSecurity: RingSecurity?
     /// What only knet has; nil when upgraded nodes use udpu.
     public var knet: KnetSettings?
+    /// `totem.netmtu` of the new file: the bytes of its largest packet on the wire, with the headers of IP and UDP.
+    package var networkMTU: Int
     /// The time after which a ring loses its token, the same everywhere.
     public var token: Interval
     /// Whether corosync gives itself real-time priority on upgraded nodes (`system.sched_rr`).
@@ -58,10 +69,19 @@ public struct RelaySettings: Sendable, Hashable {
 
     /// Reads the files at the two paths and brings them together.
     public init(old oldPath: String, new newPath: String) throws(ConfigurationError) {
+        try self.init(old: oldPath, new: newPath, isRehearsal: false)
+    }
+
+    /// The same for whoever sends nothing, with `isRehearsal`: no key is read, so that packets count as plain, and no resolver is asked.
+    package init(old oldPath: String, new newPath: String, isRehearsal: Bool) throws(ConfigurationError) {
         // Old nodes may run corosync 3, too, to which silence means something else (docs/udpu-to-knet.md).
-        let old = try CorosyncConf(contentsOf: oldPath, generation: .corosync2)
-        let text = try ConfigurationFile.text(of: newPath)
-        let new = try CorosyncConf(text: text, file: newPath, generation: .corosync3)
+        var old = try CorosyncConf(contentsOf: oldPath, generation: .corosync2)
+        var new = try CorosyncConf(contentsOf: newPath, generation: .corosync3)
+        if isRehearsal {
+            (old.security, new.security) = (SecuritySettings(isOn: false), SecuritySettings(isOn: false))
+            let names = AddressStandIns.table(old, new)
+            (old.standIns, new.standIns) = (names, names)
+        }
         try RelaySettings.check(old, [.udpu, .udp])
         try RelaySettings.check(new, [.udpu, .knet])
         cluster = new.clusterName
@@ -70,9 +90,9 @@ public struct RelaySettings: Sendable, Hashable {
         newPorts = new.networks.prefix(nodes[0].links.count).map(\.port)
         relayPort = (newPorts.max() ?? 0) &+ 1
         knet = new.knet
+        networkMTU = new.networkMTU
         token = new.timers.token
-        let system = try CorosyncSection.parse(text, file: newPath).sections.last { $0.name == "system" }
-        usesRealTimePriority = system?.value("sched_rr")?.value != "no"
+        usesRealTimePriority = new.usesRealTimePriority
         warnings = old.warnings + new.warnings
         guard let security = try old.security.security(of: .corosync2, over: .udpu, place: old.place, warnings: &warnings) else {
             preconditionFailure("packets of corosync 2 always have an envelope")

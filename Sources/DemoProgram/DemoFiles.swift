@@ -7,6 +7,8 @@ import WireFormat
 struct DemoFiles {
     /// Its path.
     let path: String
+    /// The ring to which the bridge joins the legacy cluster.
+    let ring: DemoRing
     private let site: LoopbackSite
 
     /// Names of all nodes; their ids are their places from 1.
@@ -27,8 +29,9 @@ struct DemoFiles {
     }
 
     /// Makes the folder at `path`, or one of its own below the system's folder for temporary files.
-    init(path: String?, site: LoopbackSite) throws {
+    init(path: String?, site: LoopbackSite, ring: DemoRing) throws {
         self.site = site
+        self.ring = ring
         if let path {
             self.path = path
         } else {
@@ -43,8 +46,13 @@ struct DemoFiles {
                 throw Unusable(path: self.path, reason: "is not empty")
             }
             try write("cluster.conf", clusterConf)
-            try write("corosync.conf", corosyncConf(nodes: Self.names.count, port: site.totemPort))
-            try write("relay-old.conf", corosyncConf(nodes: 3, port: site.totemPort, "crypto_cipher: none", "crypto_hash: none"))
+            if ring.hasCman {
+                try write("ring-cluster.conf", ringClusterConf)
+            } else {
+                let isPlain = ring == .corosync3 ? [] : ["crypto_cipher: none", "crypto_hash: none"]
+                try write("corosync.conf", corosyncConf(nodes: Self.names.count, port: site.totemPort, isPlain))
+            }
+            try write("relay-old.conf", corosyncConf(nodes: 3, port: site.totemPort, ["crypto_cipher: none", "crypto_hash: none"]))
             // The relay takes the port above it.
             try write("relay-new.conf", corosyncConf(nodes: 3, port: site.legacyPort))
             try write("bridge.yaml", bridge)
@@ -88,6 +96,22 @@ struct DemoFiles {
 
     func totemAddress(_ id: Int) -> IPAddress { site.address(100 + id) }
 
+    /// What the members of a ring with cman read; plain packets, so that the recording shows them.
+    private var ringClusterConf: String {
+        let nodes = Self.names.enumerated().map { "    <clusternode name=\"\($0.element)\" nodeid=\"\($0.offset + 1)\"/>" }
+        return """
+            <?xml version="1.0"?>
+            <cluster name="\(Self.cluster)" config_version="1">
+              <cman port="\(site.totemPort)"><multicast addr="239.192.99.1"/></cman>
+              \(ring == .totem2005 ? "" : "<totem token=\"\(Self.token)\" consensus=\"400\" secauth=\"off\"/>")
+              <clusternodes>
+            \(nodes.joined(separator: "\n"))
+              </clusternodes>
+            </cluster>
+
+            """
+    }
+
     private var clusterConf: String {
         let nodes = Self.names.enumerated().map { "    <clusternode name=\"\($0.element)\" nodeid=\"\($0.offset + 1)\" votes=\"1\"/>" }
         return """
@@ -102,7 +126,7 @@ struct DemoFiles {
             """
     }
 
-    private func corosyncConf(nodes count: Int, port: UInt16, _ more: String...) -> String {
+    private func corosyncConf(nodes count: Int, port: UInt16, _ more: [String] = []) -> String {
         let nodes = Self.names.prefix(count).enumerated().map {
             "    node {\n        nodeid: \($0.offset + 1)\n        name: \($0.element)\n        ring0_addr: \(totemAddress($0.offset + 1))\n    }"
         }
@@ -141,7 +165,10 @@ struct DemoFiles {
             \(addresses.joined(separator: "\n"))
               timers: \(Self.legacyTimers)
             totem:
-              corosyncConf: corosync.conf
+              \(ring.hasCman ? "clusterConf: ring-cluster.conf" : "corosyncConf: corosync.conf")
+              dialect: \(ring.rawValue)
+              addresses:
+            \(Self.names.enumerated().map { "    \($0.element): \(totemAddress($0.offset + 1))" }.joined(separator: "\n"))
             state: bridge.state
             admin: bridge.sock
             capture: bridge.pcap
@@ -172,12 +199,12 @@ struct DemoFiles {
         }
         return """
             protocol: corosync
+            dialect: \(ring.rawValue)
             cluster: \(Self.cluster)
             id: \(id)
-            port: \(site.totemPort)
+            \(ring.hasCman ? "clusterConf: ring-cluster.conf" : "port: \(site.totemPort)\ntransport: udpu\ntimers: { token: \(Self.token) }")
             nodes:
             \(nodes.joined(separator: "\n"))
-            timers: { token: \(Self.token) }
             capture: \(Self.name("pcap", of: id, .totem))
             captureDirection: sent
 

@@ -22,15 +22,18 @@ public final class Demonstration {
     var joiner: ChildProcess?
     var traffic = DemoTraffic()
     private var step = 0
+    private let showsRelay: Bool
 
     /// Longest wait for anything, in seconds.
     private static let patience: Int64 = 20
 
-    /// Prepares a demonstration in the folder `path`, or in a new one. `executable` is the command itself.
-    public init(path: String?, executable: String) throws {
+    /// Prepares a demonstration in the folder `path`, or in a new one. `executable` is the command itself. With a `ring` it shows the bridge to
+    /// that one only, otherwise the relay and the bridge to corosync 3.
+    public init(path: String?, executable: String, ring: DemoRing? = nil) throws {
         self.executable = executable
         site = try LoopbackSite()
-        files = try DemoFiles(path: path, site: site)
+        files = try DemoFiles(path: path, site: site, ring: ring ?? .corosync3)
+        showsRelay = ring == nil
     }
 
     /// Runs it; true when everything held.
@@ -50,7 +53,7 @@ public final class Demonstration {
 
     private func play() throws {
         introduce()
-        try upgradeThroughRelay()
+        if showsRelay { try upgradeThroughRelay() }
         introduceBridge()
         try startMembers()
         try startBridge()
@@ -66,7 +69,7 @@ public final class Demonstration {
     private func introduce() {
         say(
             """
-            Two small clusters, in each of which node3 is upgraded while the others go on. Nothing leaves this host, and nothing needs root.
+            \(showsRelay ? "Two small clusters, in each of which" : "A small cluster, in which") node3 is upgraded while the others go on. Nothing leaves this host, and nothing needs root.
 
             folder   \(files.path)
             """
@@ -77,7 +80,7 @@ public final class Demonstration {
         say(
             """
 
-            A legacy cluster, as of cman (node1 node2 node3), and a Totem ring, as of corosync 3 (node4 node5 node6), are to be one cluster of six
+            A legacy cluster, as of cman (node1 node2 node3), and a Totem ring, as of \(files.ring.rawValue) (node4 node5 node6), are to be one cluster of six
             votes, with the bridge between them. Then node3 moves from the one side to the other.
 
             network  legacy \(files.legacyAddress(1))-\(files.legacyAddress(6)) port \(site.legacyPort), Totem \(files.totemAddress(1))-\(files.totemAddress(6)) port \(site.totemPort)
@@ -91,7 +94,18 @@ public final class Demonstration {
     private func startMembers() throws {
         begin("start the six nodes, without a bridge")
         for id in 1...3 { nodes.append(try DemoNode(id, .legacy, executable: executable, files: files)) }
-        for id in 4...6 { nodes.append(try DemoNode(id, .totem, executable: executable, files: files)) }
+        for id in 4...6 {
+            let node = try DemoNode(id, .totem, executable: executable, files: files)
+            nodes.append(node)
+            // The first cman takes in one node at a time.
+            guard files.ring == .totem2005 else { continue }
+            try wait("node\(id) is a member") {
+                if node.view?.votes == id - 3 { return true }
+                node.ask()
+                usleep(100_000)
+                return false
+            }
+        }
         try waitForViews("each side forms a cluster of its own three nodes") { node in
             DemoNode.View(members: node.side == .legacy ? [1, 2, 3] : [4, 5, 6], isQuorate: false, votes: 3, needed: 4)
         }
@@ -130,6 +144,11 @@ public final class Demonstration {
             "the other five go on, quorate",
             afterwards: Self.complete,
             "node3 is back, on the totem side; all six again",
+            preparing: {
+                try wait("the proxy of node3 has given back its address") {
+                    (try? StatusClient.ask(files.path("bridge.sock")))?.totem.proxies.contains { $0.id == 3 } == false
+                }
+            },
             awaiting: { try waitForBridge("the bridge reports no problem", natives: [.legacy: [1, 2], .totem: [3, 4, 5, 6]]) }
         )
     }

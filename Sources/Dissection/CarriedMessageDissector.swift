@@ -87,6 +87,7 @@ struct CarriedMessageDissector {
         do throws(WireError) {
             if let row {
                 try dissect(bytes, row: row, &dissector, &carried, into: result)
+                dissectProgram(in: content, carried.kind, position.byteOrder, into: result)
             } else {
                 try dissectUnknown(bytes, in: group, &dissector, into: result)
             }
@@ -126,6 +127,48 @@ struct CarriedMessageDissector {
             $0.append(left)
             $0.append(" bytes behind ")
             $0.append(row.name)
+        }
+    }
+
+    /// The fields of a program's message, if `message`, which is of `kind`, carries one of a program that is known.
+    private func dissectProgram(
+        in message: UnsafeRawBufferPointer,
+        _ kind: ServiceMessageKind?,
+        _ byteOrder: ByteOrder,
+        into result: Dissection
+    ) {
+        let start = kind == .cpgMulticast ? CPGMulticast.prefixCount : kind == .cman(.data) ? CmanOnTotemHeader.byteCount : message.count
+        guard message.count > start else { return }
+        let content = UnsafeRawBufferPointer(rebasing: message[start...])
+        if kind == .cman(.data) {
+            guard message[0] == RgmanagerRequest.port, RgmanagerRequest.matches(content) else { return }
+            dissect(RgmanagerRequest(), RgmanagerRequest.protocolName, message, start, byteOrder, into: result) { $1.append($0) }
+        } else if PacemakerMessage.matches(content, byteOrder) {
+            dissect(PacemakerMessage(), PacemakerMessage.protocolName, message, start, byteOrder, into: result) { $1.append($0) }
+        } else if GroupdNotice.matches(content) {
+            dissect(GroupdNotice(), GroupdNotice.protocolName, message, start, byteOrder, into: result) { $1.append($0) }
+        }
+    }
+
+    /// The fields of a program's message, which begins at `start`, and what it says.
+    private func dissect<Message: WireStructure>(
+        _ empty: Message,
+        _ protocolName: StaticString,
+        _ message: UnsafeRawBufferPointer,
+        _ start: Int,
+        _ byteOrder: ByteOrder,
+        into result: Dissection,
+        _ summarise: (Message, inout TextBuffer) -> Void
+    ) {
+        result.tree.beginProtocol(protocolName, at: start)
+        var dissector = WireDissector(message, offset: start, byteOrder: byteOrder, sink: result.tree)
+        defer { result.tree.endProtocol(at: dissector.offset) }
+        var content = empty
+        do throws(WireError) {
+            try content.visit(&dissector)
+            if result.interest.contains(.text) { result.notes.add { summarise(content, &$0) } }
+        } catch {
+            result.problems.add { $0.append(error.description) }
         }
     }
 

@@ -6,9 +6,9 @@ extension TextBuffer {
     /// recording cut off is left out.
     mutating func append(_ carried: CarriedMessage, in tree: FieldTree) {
         append(carried.message)
-        guard let row = carried.row else { return }
+        guard let parts = carried.row?.summary else { return }
         let summary = CarriedMessageSummary(tree: tree, nodes: carried.contentNodes, sender: carried.sender)
-        for part in row.summary { summary.append(part, to: &self) }
+        for part in parts { summary.append(part, to: &self) }
     }
 }
 

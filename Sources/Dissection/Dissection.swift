@@ -33,6 +33,7 @@ public enum Dialect: UInt8, Sendable, Hashable, CaseIterable {
     }
 
     /// Its name.
+    @inline(__always)
     public var name: StaticString {
         switch self {
         case .cman2a: "cman-2a"
@@ -189,6 +190,12 @@ public final class Dissection {
     @inline(__always)
     var hasRemarks: Bool { !problems.isEmpty || !notes.isEmpty }
 
+    /// Whether there is anything to say of the frame below cluster protocols.
+    @inline(__always)
+    var hasRemarkableHeaders: Bool {
+        if case .some = content.problem { true } else { comment != nil || content.fragments > 1 || content.abandonedDatagrams > 0 }
+    }
+
     /// Whether files were merged.
     var isOfSeveralInputs: Bool { inputCount > 1 }
 
@@ -220,6 +227,7 @@ public final class Dissection {
     var looksForCarried: Bool { !interest.isDisjoint(with: [.carried, .text, .fields]) }
 
     /// Forgets the packet before. `content` is that of `packet` already.
+    @inline(__always)
     func begin(_ packet: CapturedPacket, firstTime: Int64) {
         timeSincePrevious = frame == 0 ? 0 : packet.time &- time
         frame = packet.frame

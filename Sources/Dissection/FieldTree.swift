@@ -157,6 +157,11 @@ public final class FieldTree: FieldSink {
 
     @inline(__always)
     func removeAll() {
+        // Most packets that are shown as a line leave nothing here.
+        if hasSelection || entries.count > 0 || !runs.isEmpty || formats.count > Self.plainFormatCount { forget() }
+    }
+
+    private func forget() {
         selected.removeAll()
         formats.truncate(to: Self.plainFormatCount)
         entries.truncate(to: 0)

@@ -66,18 +66,14 @@ public struct PacketDissector {
             FrameHeaders.dissect(packet, result.content, into: result.headers)
         }
         guard !result.interest.isEmpty else { return }
-        if result.interest.contains(.text) { noteHeaders(of: result) }
+        if result.interest.contains(.text), result.hasRemarkableHeaders { noteHeaders(of: result) }
         switch result.content.kind {
         case .datagram:
             result.message = "unknown"
-            decapsulator.withPayload(of: result.content, in: packet) { payload in
-                if result.looksForCarried { noteRecording(of: payload, into: result) }
-                let outcome = totem.dissect(payload, into: result)
-                if case .recognised = outcome { return }
-                if cman.dissect(payload, into: result) { return }
-                if case .encrypted(let suspicion) = outcome, totem.describe(suspicion, into: result) { return }
-                result.detail.append(result.content.length)
-                result.detail.append(" bytes")
+            if let payload = result.content.payload(in: packet) {
+                dissect(datagram: payload, into: result)
+            } else {
+                decapsulator.withPayload(of: result.content, in: packet) { dissect(datagram: $0, into: result) }
             }
         case .fragment: result.message = "fragment"
         case .icmp:
@@ -107,6 +103,17 @@ public struct PacketDissector {
             }
         }
         if !result.isTakenApart { appendUnclaimed(packet, into: result) }
+    }
+
+    @inline(__always)
+    private mutating func dissect(datagram payload: UnsafeRawBufferPointer, into result: Dissection) {
+        if result.looksForCarried { noteRecording(of: payload, into: result) }
+        let outcome = totem.dissect(payload, into: result)
+        if case .recognised = outcome { return }
+        if cman.dissect(payload, into: result) { return }
+        if case .encrypted(let suspicion) = outcome, totem.describe(suspicion, into: result) { return }
+        result.detail.append(result.content.length)
+        result.detail.append(" bytes")
     }
 
     /// Finds out whether the datagram stands in the recording already.

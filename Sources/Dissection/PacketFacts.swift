@@ -23,7 +23,7 @@ public struct PacketFacts: Sendable {
 
     /// Token: the last message sent on the ring. Mcast: its own number.
     public internal(set) var sequence: UInt32 = 0
-    /// Token: number of this hop.
+    /// Token, commit token: number of this hop.
     public internal(set) var tokenSequence: UInt32 = 0
     /// Token: everybody has every message up to this one.
     public internal(set) var allReceivedUpTo: UInt32 = 0
@@ -76,6 +76,7 @@ public struct PacketFacts: Sendable {
     }
 
     mutating func take<Dialect: TotemDialect>(_ token: CommitToken<Dialect>) {
+        tokenSequence = token.tokenSequence
         for address in token.addresses { processors.append(address.nodeID) }
     }
 

@@ -1,48 +1,64 @@
 /// Numbers by which payloads are told apart. They are different in every run, so that nobody can prepare payloads that have the same.
 struct PayloadDigest: Sendable {
-    private let seed = UInt64.random(in: .min ... .max)
-    private static let factor: UInt64 = 0x9E37_79B9_7F4A_7C15
+    private let seeds = (UInt64.random(in: .min ... .max), UInt64.random(in: .min ... .max), UInt64.random(in: .min ... .max))
 
-    /// The number of `bytes`. Four words at once, because each step waits for the one before.
-    func digest(of bytes: UnsafeRawBufferPointer) -> UInt64 {
-        var (first, second, third, fourth) = (seed, seed &+ 1, seed &+ 2, seed &+ 3)
+    /// The number of `bytes`.
+    func digest(of bytes: UnsafeRawBufferPointer) -> UInt64 { digest(of: bytes, with: 0, 0, 0) }
+
+    /// The number of `bytes` together with three words.
+    @inline(__always)
+    func digest(of bytes: UnsafeRawBufferPointer, with first: UInt64, _ second: UInt64, _ third: UInt64) -> UInt64 {
+        // Two at once, because each step waits for the one before.
+        var left = Self.mix(first ^ seeds.0, second ^ seeds.1)
+        var right = Self.mix(third ^ seeds.1, UInt64(bytes.count) ^ seeds.2)
         var place = 0
         while place &+ 32 <= bytes.count {
-            Self.mix(&first, bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self))
-            Self.mix(&second, bytes.loadUnaligned(fromByteOffset: place &+ 8, as: UInt64.self))
-            Self.mix(&third, bytes.loadUnaligned(fromByteOffset: place &+ 16, as: UInt64.self))
-            Self.mix(&fourth, bytes.loadUnaligned(fromByteOffset: place &+ 24, as: UInt64.self))
+            take(bytes, at: place, &left, &right)
             place &+= 32
         }
+        if place < bytes.count {
+            if bytes.count >= 32 {
+                // The last 32 bytes, some of which were taken already.
+                take(bytes, at: bytes.count &- 32, &left, &right)
+            } else {
+                takeShort(bytes, &left)
+            }
+        }
+        return Self.mix(left ^ seeds.2, right ^ seeds.0)
+    }
+
+    /// 32 bytes at `place`, which are there.
+    @inline(__always)
+    private func take(_ bytes: UnsafeRawBufferPointer, at place: Int, _ left: inout UInt64, _ right: inout UInt64) {
+        let words = (
+            bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self),
+            bytes.loadUnaligned(fromByteOffset: place &+ 8, as: UInt64.self),
+            bytes.loadUnaligned(fromByteOffset: place &+ 16, as: UInt64.self),
+            bytes.loadUnaligned(fromByteOffset: place &+ 24, as: UInt64.self)
+        )
+        left = Self.mix(words.0 ^ left, words.1 ^ seeds.0)
+        right = Self.mix(words.2 ^ right, words.3 ^ seeds.1)
+    }
+
+    /// Fewer than 32 bytes.
+    private func takeShort(_ bytes: UnsafeRawBufferPointer, _ state: inout UInt64) {
+        var place = 0
         while place &+ 8 <= bytes.count {
-            Self.mix(&first, bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self))
+            state = Self.mix(bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self) ^ state, seeds.0)
             place &+= 8
         }
         var rest: UInt64 = 0
         while place < bytes.count {
-            rest = rest << 8 ^ UInt64(bytes[place])
+            rest = rest << 8 | UInt64(bytes[place])
             place &+= 1
         }
-        Self.mix(&first, second)
-        Self.mix(&first, third)
-        Self.mix(&first, fourth)
-        Self.mix(&first, rest)
-        Self.mix(&first, UInt64(bytes.count))
-        return first
+        state = Self.mix(rest ^ state, seeds.1)
     }
 
-    /// The number of `bytes` together with three words.
-    func digest(of bytes: UnsafeRawBufferPointer, with first: UInt64, _ second: UInt64, _ third: UInt64) -> UInt64 {
-        var number = digest(of: bytes)
-        Self.mix(&number, first)
-        Self.mix(&number, second)
-        Self.mix(&number, third)
-        return number
-    }
-
+    /// Both halves of the product.
     @inline(__always)
-    private static func mix(_ state: inout UInt64, _ word: UInt64) {
-        let (high, low) = (state ^ word).multipliedFullWidth(by: factor)
-        state = high ^ low
+    private static func mix(_ left: UInt64, _ right: UInt64) -> UInt64 {
+        let (high, low) = left.multipliedFullWidth(by: right)
+        return high ^ low
     }
 }

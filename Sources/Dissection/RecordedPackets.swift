@@ -24,42 +24,72 @@ struct RecordedPackets {
         var time: Int64 = 0
     }
 
-    /// A packet's place is in one of `setCount` sets of `setSize` entries; of a full set the oldest entry goes.
-    private static let setCount = 2048
-    private static let setSize = 8
+    /// Finds eight entries without looking at them. Of a full one the oldest goes.
+    private struct Finder {
+        /// One byte of the digest of each.
+        var marks: UInt64 = 0
+        /// Their places among the entries.
+        var places = InlineArray<8, UInt16>(repeating: 0)
+        /// The one that goes next.
+        var oldest = 0
+
+        @inline(__always)
+        mutating func add(_ mark: UInt64, at place: Int) {
+            let shift = UInt64(truncatingIfNeeded: 8 &* oldest)
+            marks = marks & ~(0xFF &<< shift) | mark &<< shift
+            places[oldest] = UInt16(truncatingIfNeeded: place)
+            oldest = (oldest &+ 1) & 7
+        }
+    }
+
+    private static let entryCount = 16_384
+    private static let finderCount = 2048
     /// How far apart two recordings of a packet can be, in nanoseconds: what clocks of hosts differ by. Numbers of packets come again later.
     private static let longestDelay: Int64 = 60_000_000_000
     /// The same for packets that only time tells apart. A token is sent again after 30 ms at the earliest (docs/protocol/totem-ring.md).
     private static let longestDelayOfUnnumbered: Int64 = 5_000_000
 
     private let identity = PacketIdentity()
-    private var entries = [Entry](repeating: Entry(), count: setCount * setSize)
+    /// In the order of the packets, round and round: places all over the memory would each have to be waited for.
+    private var entries = [Entry](repeating: Entry(), count: entryCount)
+    private var next = 0
+    private var finders = [Finder](repeating: Finder(), count: finderCount)
 
     /// The frame that had the same datagram before; nil when it is new, and then it is remembered.
+    @inline(__always)
     mutating func earlier(_ packet: Dissection, _ payload: UnsafeRawBufferPointer) -> EarlierRecording? {
-        let (content, frame, time) = (packet.content, packet.frame, packet.time)
-        guard content.source != nil, !payload.isEmpty else { return nil }
-        let number = identity.digest(of: content, payload)
-        let start = (Int(truncatingIfNeeded: number >> 32) & (Self.setCount - 1)) * Self.setSize
-        return entries.withUnsafeMutableBufferPointer { entries in
-            var oldest = start
-            for index in start..<start + Self.setSize {
-                if entries[index].digest == number, entries[index].frame > 0 {
-                    let delay = time &- entries[index].time
-                    if Self.isSame(content, payload, delay) {
-                        return EarlierRecording(frame: entries[index].frame, input: entries[index].input, delay: delay)
-                    }
-                    // It was sent again: a later recording is one of this.
-                    oldest = index
-                    break
-                }
-                if entries[index].frame < entries[oldest].frame { oldest = index }
+        guard packet.content.source != nil, !payload.isEmpty else { return nil }
+        let number = identity.digest(of: packet.content, payload)
+        let set = Int(truncatingIfNeeded: number >> 32) & (Self.finderCount - 1)
+        let mark = UInt64(UInt8(truncatingIfNeeded: number))
+        var found = Self.places(of: mark, in: finders[set].marks)
+        while found != 0 {
+            let index = Int(finders[set].places[found.trailingZeroBitCount &>> 3])
+            found &= found &- 1
+            let entry = entries[index]
+            guard entry.digest == number, entry.frame > 0 else { continue }
+            let delay = packet.time &- entry.time
+            if Self.isSame(packet.content, payload, delay) {
+                return EarlierRecording(frame: entry.frame, input: entry.input, delay: delay)
             }
-            entries[oldest] = Entry(digest: number, frame: frame, input: packet.input, time: time)
-            return nil
+            // It was sent again: a later recording is one of this.
+            entries[index].frame = 0
+            break
         }
+        entries[next] = Entry(digest: number, frame: packet.frame, input: packet.input, time: packet.time)
+        finders[set].add(mark, at: next)
+        next = (next &+ 1) & (Self.entryCount - 1)
+        return nil
     }
 
+    /// The upper bit of every byte of `marks` that is `mark`, and perhaps of some behind the first of them that are not.
+    @inline(__always)
+    private static func places(of mark: UInt64, in marks: UInt64) -> UInt64 {
+        let differences = marks ^ mark &* 0x0101_0101_0101_0101
+        return (differences &- 0x0101_0101_0101_0101) & ~differences & 0x8080_8080_8080_8080
+    }
+
+    @inline(__always)
     private static func isSame(_ content: Decapsulation, _ payload: UnsafeRawBufferPointer, _ delay: Int64) -> Bool {
         guard delay.magnitude <= longestDelay else { return false }
         return delay.magnitude <= longestDelayOfUnnumbered || PacketIdentity.isUnique(content, payload)

@@ -42,7 +42,7 @@ public struct DialectSequence: RandomAccessCollection, Sendable, Equatable {
     mutating func append(_ dialect: Dialect) {
         assert(endIndex < Dialect.allCases.count)
         guard endIndex < 16 else { return }
-        packed |= UInt64(dialect.rawValue) << UInt64(4 * endIndex)
+        packed |= UInt64(dialect.rawValue) &<< UInt64(4 &* endIndex)
         endIndex += 1
     }
 

@@ -59,7 +59,7 @@ public struct TextBuffer: Sendable {
     }
 
     @inline(__always)
-    private mutating func append(_ more: UnsafeRawBufferPointer) {
+    mutating func append(_ more: UnsafeRawBufferPointer) {
         guard let source = more.baseAddress else { return }
         extend(more.count) {
             UnsafeMutableRawPointer($0).copyMemory(from: source, byteCount: more.count)
@@ -91,7 +91,7 @@ public struct TextBuffer: Sendable {
     /// Makes room for `room` bytes, which `body` writes as far as it needs them.
     @inline(__always)
     mutating func write(atMost room: Int, _ body: (inout TextWriter) -> Void) {
-        extend(room) {
+        extend(room &+ TextWriter.overrun) {
             var writer = TextWriter($0, room: room)
             body(&writer)
             return writer.place - $0
@@ -106,7 +106,7 @@ public struct TextBuffer: Sendable {
 
     /// Calls `body` with the text where it lies.
     @inline(__always)
-    borrowing func withBytes(_ body: (UnsafeRawBufferPointer) -> Void) {
+    package borrowing func withBytes(_ body: (UnsafeRawBufferPointer) -> Void) {
         let count = count
         storage.withUnsafeBytes { body(UnsafeRawBufferPointer(start: $0.baseAddress, count: count)) }
     }
@@ -276,6 +276,7 @@ public struct TextBuffer: Sendable {
 /// Texts that are built and thrown away together.
 public struct TextList: Sendable {
     private var buffer = TextBuffer()
+    /// Where each ends; what stands behind the first `count` is of earlier texts.
     private var ends: [Int] = []
     /// Number of texts.
     public private(set) var count = 0
@@ -287,23 +288,32 @@ public struct TextList: Sendable {
     public var isEmpty: Bool { count == 0 }
 
     mutating func removeAll() {
-        guard count > 0 else { return }
         count = 0
         buffer.removeAll()
-        ends.removeAll(keepingCapacity: true)
     }
 
     /// Adds the text that `build` appends to its argument.
     mutating func add(_ build: (inout TextBuffer) -> Void) {
         build(&buffer)
-        ends.append(buffer.count)
+        if count < ends.count { ends[count] = buffer.count } else { ends.append(buffer.count) }
         count += 1
     }
 
     /// The text at `index` as UTF-8.
     public subscript(index: Int) -> ArraySlice<UInt8> {
-        buffer.bytes[(index == 0 ? 0 : ends[index - 1])..<ends[index]]
+        precondition(index < count)
+        return buffer.bytes[(index == 0 ? 0 : ends[index - 1])..<ends[index]]
     }
+
+    /// Calls `body` with the text at `index` where it lies.
+    @inline(__always)
+    borrowing func withBytes(at index: Int, _ body: (UnsafeRawBufferPointer) -> Void) {
+        let range = (index == 0 ? 0 : ends[index - 1])..<ends[index]
+        buffer.withBytes { body(UnsafeRawBufferPointer(rebasing: $0[range])) }
+    }
+
+    /// Bytes of all texts together.
+    var byteCount: Int { buffer.count }
 
     /// All texts.
     public var strings: [String] { (0..<count).map { String(decoding: self[$0], as: UTF8.self) } }

@@ -115,54 +115,58 @@ struct TextWriter {
 
     // MARK: Numbers
 
-    /// `00` to `99`.
-    private static let pairs: StaticString = """
-        0001020304050607080910111213141516171819202122232425262728293031323334353637383940414243444546474849\
-        5051525354555657585960616263646566676869707172737475767778798081828384858687888990919293949596979899
-        """
+    /// Digits are stored as whole words: so many bytes behind the room may be overwritten.
+    static let overrun = 8
 
-    /// Both digits of a number below 100 at `target`.
+    /// The four digits of a number below 10,000, one in each byte, the first one lowest. The products stand for divisions, which are
+    /// exact in this range, and are made for all parts of the word at once.
     @inline(__always)
-    private static func writePair(_ number: UInt32, at target: UnsafeMutablePointer<UInt8>) {
-        let pair = UnsafeRawPointer(pairs.utf8Start).loadUnaligned(fromByteOffset: 2 &* Int(number), as: UInt16.self)
-        UnsafeMutableRawPointer(target).storeBytes(of: pair, as: UInt16.self)
+    private static func digits(four number: UInt32) -> UInt32 {
+        let hundreds = (number &* 10_486) >> 20
+        let pairs = hundreds | (number &- hundreds &* 100) << 16
+        let tens = (pairs &* 103) >> 10 & 0x000F_000F
+        return tens | (pairs &- tens &* 10) << 8
     }
 
-    /// The last `count` digits of `number`, which has no more of them, at `place`.
+    /// The same for a number below 100,000,000.
     @inline(__always)
-    private func write(_ number: UInt32, digits count: Int) {
-        var rest = number
-        var target = place + count
-        while target - place >= 2 {
-            let quotient = rest / 100
-            target -= 2
-            Self.writePair(rest &- quotient &* 100, at: target)
-            rest = quotient
-        }
-        if target > place { place.pointee = UInt8(ascii: "0") &+ UInt8(truncatingIfNeeded: rest) }
+    private static func digits(eight number: UInt32) -> UInt64 {
+        let halves = UInt64(number / 10_000) | UInt64(number % 10_000) << 32
+        let hundreds = (halves &* 10_486) >> 20 & 0x0000_007F_0000_007F
+        let pairs = hundreds | (halves &- hundreds &* 100) << 16
+        let tens = (pairs &* 103) >> 10 & 0x000F_000F_000F_000F
+        return tens | (pairs &- tens &* 10) << 8
+    }
+
+    /// The digits in a word, without the first `skipped`.
+    @inline(__always)
+    private mutating func append<Word: FixedWidthInteger & BitwiseCopyable>(digits: Word, skipped: Int = 0) {
+        let text = (digits | Word(truncatingIfNeeded: 0x3030_3030_3030_3030 as UInt64)) &>> Word(truncatingIfNeeded: 8 &* skipped)
+        UnsafeMutableRawPointer(place).storeBytes(of: text.littleEndian, as: Word.self)
+        advance(MemoryLayout<Word>.size &- skipped)
     }
 
     @inline(__always)
-    private static func digits(of number: UInt32) -> Int {
-        // Numbers are short far more often than not.
-        if number < 100 { return number < 10 ? 1 : 2 }
-        if number < 10_000 { return number < 1000 ? 3 : 4 }
-        if number < 1_000_000 { return number < 100_000 ? 5 : 6 }
-        if number < 100_000_000 { return number < 10_000_000 ? 7 : 8 }
-        return number < 1_000_000_000 ? 9 : 10
+    private mutating func append(digit: UInt32) {
+        append(byte: UInt8(ascii: "0") &+ UInt8(truncatingIfNeeded: digit))
     }
 
     @inline(__always)
     mutating func append(_ number: UInt32) {
-        let digits = Self.digits(of: number)
-        assert(digits <= room)
-        write(number, digits: digits)
-        place += digits
+        append(UInt64(number))
     }
 
     @inline(__always)
     mutating func append(_ number: UInt64) {
-        if number >> 32 == 0 { append(UInt32(truncatingIfNeeded: number)) } else { append(long: number) }
+        let short = UInt32(truncatingIfNeeded: number)
+        if number < 10 {
+            append(digit: short)
+        } else if number < 10_000 {
+            let digits = Self.digits(four: short)
+            append(digits: digits, skipped: digits.trailingZeroBitCount >> 3)
+        } else {
+            place = appending(long: number)
+        }
     }
 
     @inline(__always)
@@ -181,25 +185,23 @@ struct TextWriter {
     mutating func append(_ number: Int, columns: Int) {
         assert(columns <= 8 && room >= 8)
         let start = place
-        UnsafeMutableRawPointer(start).storeBytes(of: 0x2020_2020_2020_2020, as: UInt64.self)
         append(number)
+        UnsafeMutableRawPointer(place).storeBytes(of: 0x2020_2020_2020_2020, as: UInt64.self)
         if place - start < columns { place = start + columns }
     }
 
-    /// A number with more than 32 bits.
+    /// Writes a number above zero, and says where it ends. A writer that is changed by a call could not stay in registers.
     @inline(never)
-    private mutating func append(long number: UInt64) {
-        let (upper, lower) = number.quotientAndRemainder(dividingBy: 100_000_000)
-        append(upper)
-        append(digits: UInt32(truncatingIfNeeded: lower), count: 8)
-    }
-
-    /// A number with zeros in front, so that it has `count` digits; it has no more of them.
-    @inline(__always)
-    mutating func append(digits number: UInt32, count: Int) {
-        assert(count <= room)
-        write(number, digits: count)
-        place += count
+    private func appending(long number: UInt64) -> UnsafeMutablePointer<UInt8> {
+        var writer = self
+        if number < 100_000_000 {
+            let digits = Self.digits(eight: UInt32(truncatingIfNeeded: number))
+            writer.append(digits: digits, skipped: digits.trailingZeroBitCount >> 3)
+        } else {
+            writer.append(number / 100_000_000)
+            writer.append(digits: Self.digits(eight: UInt32(truncatingIfNeeded: number % 100_000_000)))
+        }
+        return writer.place
     }
 
     /// A number with zeros in front, so that it has at least `width` digits.
@@ -223,7 +225,9 @@ struct TextWriter {
         let seconds = magnitude / 1_000_000_000
         append(seconds)
         append(byte: UInt8(ascii: "."))
-        append(digits: UInt32(truncatingIfNeeded: magnitude &- seconds &* 1_000_000_000), count: 9)
+        let fraction = UInt32(truncatingIfNeeded: magnitude &- seconds &* 1_000_000_000)
+        append(digit: fraction / 100_000_000)
+        append(digits: Self.digits(eight: fraction % 100_000_000))
     }
 
     /// A ring: representative and sequence number.
@@ -279,25 +283,18 @@ struct TextWriter {
     /// Dotted decimal.
     @inline(__always)
     mutating func append(ipv4 number: UInt32) {
-        append(octet: number >> 24)
+        append(number >> 24)
         append(byte: UInt8(ascii: "."))
-        append(octet: number >> 16 & 255)
+        append(number >> 16 & 255)
         append(byte: UInt8(ascii: "."))
-        append(octet: number >> 8 & 255)
+        append(number >> 8 & 255)
         append(byte: UInt8(ascii: "."))
-        append(octet: number & 255)
+        append(number & 255)
     }
 
     @inline(never)
     private mutating func append(ipv6 address: IPAddress) {
         assert(IPAddress.textLimit <= room)
         place += address.writeText(to: place)
-    }
-
-    @inline(__always)
-    private mutating func append(octet: UInt32) {
-        let digits = octet < 10 ? 1 : octet < 100 ? 2 : 3
-        write(octet, digits: digits)
-        place += digits
     }
 }

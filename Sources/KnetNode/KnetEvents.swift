@@ -52,7 +52,7 @@ extension KnetRefusal: CustomStringConvertible {
         case .contradictoryFragment(let host): "it is a fragment of node \(host) that contradicts others"
         case .compressed(let host, let number):
             "node \(host) compresses with \(KnetCompression(rawValue: number).map { "\($0.name)" } ?? "method \(number)"), and it cannot be read: "
-                + "set knet_compression_model to zlib or none there"
+                + "set knet_compression_model to zlib, zstd or none there"
         }
     }
 }

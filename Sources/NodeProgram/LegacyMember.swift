@@ -1,3 +1,4 @@
+import ClusterServices
 import CmanNode
 import CmanWire
 import Configuration
@@ -19,6 +20,7 @@ final class LegacyMember: ClusterMember {
     /// Other clusters that were heard; each is told once.
     private var foreignClusters: Set<UInt16> = []
     private var effects = CmanEffects()
+    private var tracking: MembershipTracking
     private var waiting = WaitingMessages()
     private var wasLeft = false
 
@@ -34,6 +36,7 @@ final class LegacyMember: ClusterMember {
         self.legacy = legacy
         self.output = output
         self.logger = logger
+        tracking = MembershipTracking(output: output)
         let (interface, broadcast) = try NetworkInterface.holding(configuration.local.address)
         guard let group = legacy.group ?? broadcast else {
             throw ConfigurationError(
@@ -111,6 +114,7 @@ final class LegacyMember: ClusterMember {
         case .members:
             let members = engine.members.filter { $0.state == .member }.map(Self.describe)
             output.report(NodeReport("members").with("members", members))
+        case .track(let isWanted): tracking.track(isWanted)
         case .quorum: report(engine.quorum)
         case .status: reportStatus()
         case .kill(let node): engine.kill(node: node, at: now, into: &effects)
@@ -186,9 +190,12 @@ final class LegacyMember: ClusterMember {
     private func handle(_ event: CmanEvent) {
         switch event {
         case .state(let state): output.report(NodeReport("state").with("state", state.rawValue))
-        case .joined(let id): output.report(NodeReport("joined").with("id", id))
+        case .joined(let id):
+            output.report(NodeReport("joined").with("id", id))
+            updateView()
         case .left(let reason):
             wasLeft = true
+            tracking.leave()
             output.report(NodeReport("left").with("reason", "\(reason)"))
         case .memberUp(let member): output.report(NodeReport("member-up").with("id", member.id).with("name", member.name))
         case .memberDown(let member, let reason):
@@ -198,6 +205,7 @@ final class LegacyMember: ClusterMember {
         case .transitionBegan: output.report(NodeReport("transition").with("phase", "began"))
         case .transitionEnded(let generation):
             output.report(NodeReport("transition").with("phase", "ended").with("generation", generation))
+            updateView()
         case .quorum(let quorum): report(quorum)
         case .message(let message): report(message)
         case .unheard(let source, _, let port): output.report(NodeReport("unheard").with("from", source).with("port", port))
@@ -213,6 +221,13 @@ final class LegacyMember: ClusterMember {
             output.report(NodeReport("reconfigured").with("by", node).with("parameter", parameter).with("value", value))
         case .refused(let refusal): report(refusal)
         }
+    }
+
+    private func updateView() {
+        let members = engine.members.filter { $0.state == .member }.map {
+            ClusterView.Node(id: $0.id, name: $0.name, address: $0.addresses.first?.address.description ?? "")
+        }
+        tracking.update(to: members, number: UInt64(engine.generation))
     }
 
     private func report(_ refusal: CmanRefusal) {

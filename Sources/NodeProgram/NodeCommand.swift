@@ -19,6 +19,8 @@ enum NodeCommand: Equatable {
     /// Ask a node whether a program listens on a port.
     case probe(node: UInt32, port: UInt8)
     case members
+    /// Tell who is in the cluster and, from then on, who comes and goes; or stop that.
+    case track(Bool)
     case quorum
     case status
     /// Ask a node to leave at once.
@@ -76,6 +78,8 @@ enum NodeCommand: Equatable {
             }
             return .probe(node: node, port: port)
         case ("members", 0): return .members
+        case ("track", 0): return .track(true)
+        case ("track", 1) where words.first == "off": return .track(false)
         case ("quorum", 0): return .quorum
         case ("status", 0): return .status
         case ("kill", 1):
@@ -98,7 +102,7 @@ enum NodeCommand: Equatable {
         default:
             throw Fault(
                 text:
-                    "unknown command; known: send burst load measure echo listen join close probe barrier members quorum expected votes status kill leave start reenable reread quit"
+                    "unknown command; known: send burst load measure echo listen join close probe barrier members track quorum expected votes status kill leave start reenable reread quit"
             )
         }
     }

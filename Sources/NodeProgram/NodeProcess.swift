@@ -1,3 +1,4 @@
+import ClusterServices
 import Configuration
 import EngineKit
 import Glibc
@@ -13,6 +14,8 @@ public struct NodeProcess: LoopParticipant {
         public var asJSON = false
         /// Go on when the input ends, instead of leaving.
         public var stays = false
+        /// Report a ring's messages only in memberships that are quorate by this rule; nil reports all.
+        public var filter: QuorumFilter.Rule?
 
         /// Text lines; ends with its input.
         public init() {}
@@ -31,8 +34,9 @@ public struct NodeProcess: LoopParticipant {
 
     /// Runs the member that `configuration` describes; returns the exit code.
     public static func run(_ configuration: NodeConfiguration, options: Options) throws -> Int32 {
-        let logger = Logger(label: "node") { _ in LineLogHandler() }
+        let logger = Logger(label: "node", factory: LineLogHandler.init)
         for warning in configuration.warnings { logger.warning("\(warning)") }
+        if let rule = options.filter { try require(rule, of: configuration) }
         let loop = try EventLoop(handlingSignals: true)
         let output = ReportOutput(descriptor: STDOUT_FILENO, asJSON: options.asJSON)
         let recorder = try configuration.capture.map {
@@ -43,13 +47,36 @@ public struct NodeProcess: LoopParticipant {
             case .legacy(let legacy):
                 try LegacyMember(configuration, legacy, output: output, registry: loop.registry, recorder: recorder, logger: logger)
             case .totem(let totem):
-                try TotemMember(configuration, totem, output: output, registry: loop.registry, recorder: recorder, logger: logger)
+                try TotemMember(
+                    configuration,
+                    totem,
+                    filter: options.filter,
+                    output: output,
+                    registry: loop.registry,
+                    recorder: recorder,
+                    logger: logger
+                )
             }
         var process = NodeProcess(member: member, output: output, options: options, registry: loop.registry)
         defer { output.finish() }
         try process.begin()
         try loop.run(&process)
         return 0
+    }
+
+    /// Refuses a filter that would never open.
+    private static func require(_ rule: QuorumFilter.Rule, of configuration: NodeConfiguration) throws(ConfigurationError) {
+        func refusal(_ problem: String, _ remedy: String) -> ConfigurationError {
+            ConfigurationError(configuration.place, "--filter \(rule): \(problem)", remedy: remedy)
+        }
+        guard case .totem(let totem) = configuration.side else { throw refusal("a legacy member has no ring", "leave it out") }
+        switch rule {
+        case .quorum where totem.cman == nil && TotemMember.settings(configuration, totem).quorum == nil:
+            throw refusal("nobody counts votes in this ring", "give every member a quorum provider, or cman")
+        case .ykd where !totem.usesYKD:
+            throw refusal("the members of this ring do not decide so", "it takes openais-0.80 with vsftype: ykd on every member")
+        case .quorum, .ykd: break
+        }
     }
 
     private init(member: any ClusterMember, output: ReportOutput, options: Options, registry: EventLoop.Registry) {

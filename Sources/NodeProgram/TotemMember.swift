@@ -24,6 +24,8 @@ final class TotemMember: ClusterMember {
     var effects = ProcessorEffects()
     /// Listeners that cman's members were asked for.
     var askedListeners: [(node: UInt32, port: UInt8)] = []
+    private var filter: QuorumFilter?
+    private var tracking: MembershipTracking
     private var waiting = WaitingMessages()
     private var measurement: Measurement?
     private var measurements: UInt64 = 0
@@ -46,6 +48,7 @@ final class TotemMember: ClusterMember {
     init(
         _ configuration: NodeConfiguration,
         _ totem: NodeConfiguration.Totem,
+        filter rule: QuorumFilter.Rule?,
         output: ReportOutput,
         registry: EventLoop.Registry,
         recorder: PacketRecorder?,
@@ -55,6 +58,8 @@ final class TotemMember: ClusterMember {
         self.totem = totem
         self.output = output
         self.logger = logger
+        tracking = MembershipTracking(output: output)
+        filter = rule.map { QuorumFilter($0) }
         let (id, log) = (configuration.id, logger)
         transport =
             if let knet = totem.knet {
@@ -73,6 +78,7 @@ final class TotemMember: ClusterMember {
         lastRing: UInt64 = 0
     ) -> ClusterProcessor {
         var settings = settings(configuration, totem)
+        settings.bootTime = UInt64(max(0, WallClock.now()))
         settings.totem.storedRingSequence = state?.all(.ringSequence)[configuration.id] ?? lastRing
         settings.quorum?.storedExpectedVotes = UInt32(clamping: state?.all(.expectedVotes)[configuration.id] ?? 0)
         // A processor that starts twice in a row must not use the same ring sequence numbers for different rings.
@@ -93,6 +99,7 @@ final class TotemMember: ClusterMember {
         // MESSAGE_QUEUE_MAX: as many packets as hold four of the largest messages.
         settings.totem.queueLimit = min(settings.totem.queueLimit, (4 << 20) / settings.totem.networkMTU)
         settings.configurationVersion = totem.configVersion == 0 ? nil : totem.configVersion
+        settings.usesYKD = totem.usesYKD
         settings.addCman(configuration, totem)
         if totem.hasQuorum, totem.generation >= .corosync1 {
             settings.quorum = VoteQuorumConfiguration(
@@ -182,6 +189,7 @@ final class TotemMember: ClusterMember {
             let isListening = engine.processes(in: name(of: .port(port))).contains { $0.node == node }
             output.report(NodeReport("listener").with("node", node).with("port", port).with("listening", isListening))
         case .members: reportMembers()
+        case .track(let isWanted): tracking.track(isWanted)
         case .quorum: engine.quorum.map(report) ?? fail("there is no quorum provider")
         case .status: reportStatus()
         case .kill(let node):
@@ -348,7 +356,7 @@ final class TotemMember: ClusterMember {
             }
         }
         transport.flush()
-        for case .event(let event) in effects.effects { handle(event) }
+        handleEvents()
         effects.removeAll()
         if mustReenable {
             mustReenable = false
@@ -367,16 +375,33 @@ final class TotemMember: ClusterMember {
         carryOut(at: now)
     }
 
-    private func handle(_ event: ProcessorEvent) {
+    private func handleEvents() {
+        guard filter != nil else {
+            for case .event(let event) in effects.effects { handle(event, effects) }
+            return
+        }
+        filter?.pass(effects, isPrimary: ask(&engine) { $0.isPrimary }) { passed, effects in
+            switch passed {
+            case .event(let event): handle(event, effects)
+            case .withheld(let node): output.report(NodeReport("withheld").with("from", node))
+            case .open(let isOpen): output.report(NodeReport("filter").with("open", isOpen))
+            }
+        }
+    }
+
+    private func handle(_ event: ProcessorEvent, _ effects: borrowing ProcessorEffects) {
         switch event {
         case .ring(let state):
             output.report(NodeReport("state").with("state", state.rawValue))
             if state == .left {
                 wasLeft = true
+                tracking.leave()
                 output.report(NodeReport("left").with("reason", leaveReason))
             }
         case .membership(let membership): reportChanges(membership)
-        case .synchronised(let ring): output.report(NodeReport("synchronised").with("ring", ring.description))
+        case .synchronised(let ring):
+            output.report(NodeReport("synchronised").with("ring", ring.description))
+            updateView(of: ring)
         case .quorum(let quorum): report(quorum)
         case .group(let group): report(group)
         case .message(let group, let process, let payload):
@@ -402,7 +427,7 @@ final class TotemMember: ClusterMember {
             case .reload: mustReread = true
             case .shutdown, .setCrypto, .reconfigureCrypto: break
             }
-        case .cman(let event): handle(event)
+        case .cman(let event): handle(event, effects)
         case .duplicateIdentity(let source):
             logger.error("another processor, \(source), uses node id \(configuration.id)")
             output.report(NodeReport("duplicate-identity").with("from", source.description))
@@ -431,6 +456,15 @@ final class TotemMember: ClusterMember {
         }
         knownMembers = membership.members
         output.report(NodeReport("ring").with("ring", membership.ring.description).with("members", membership.members))
+    }
+
+    private func updateView(of ring: TotemRingID) {
+        let members = knownMembers.map { id in
+            let address = totem.peers.first { $0.id == id }?.addresses.first?.description
+            return ClusterView.Node(id: id, name: peerName(id), address: address ?? "", bootTimestamp: engine.bootTime(of: id))
+        }
+        // As openais numbers its views. Rings of corosync 3 may be only one apart.
+        tracking.update(to: members, number: totem.generation < .corosync3 ? ring.sequence / 4 : ring.sequence)
     }
 
     private func report(_ quorum: VoteQuorum) {

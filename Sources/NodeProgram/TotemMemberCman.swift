@@ -60,7 +60,7 @@ extension TotemMember {
         if let failure { throw failure }
     }
 
-    func handle(_ event: CmanOnTotemEvent) {
+    func handle(_ event: CmanOnTotemEvent, _ effects: borrowing ProcessorEffects) {
         switch event {
         case .memberUp(let id): output.report(NodeReport("member-up").with("id", id).with("name", cmanName(id)))
         case .memberDown(let id, let reason):

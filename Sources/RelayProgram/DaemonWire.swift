@@ -39,7 +39,7 @@ final class UDPUDaemonWire: DaemonWire {
     let sockets: [DatagramSocket]
     private let daemon: Endpoint
     private var incoming = ReceiveBatch()
-    private var outgoing = SendBatch()
+    private var outgoing = SendBatch(joinsEqual: true)
 
     /// Talks to `daemon` through `sockets`.
     init(to daemon: Endpoint, through sockets: [DatagramSocket]) {

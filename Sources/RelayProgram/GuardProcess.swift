@@ -28,7 +28,10 @@ public struct GuardProcess: LoopParticipant {
 
     /// Watches the relay that `settings` describes, until a signal; returns the exit code.
     public static func run(_ settings: RelaySettings) throws -> Int32 {
-        let logger = Logger(label: "guard") { _ in LineLogHandler() }
+        let excess = Privileges([.files, .network, .memory, .priority, .ending, .processes]).keep()
+        var logger = Logger(label: "guard", factory: LineLogHandler.init)
+        logger[metadataKey: "cluster"] = settings.cluster.map { "\($0)" }
+        if let excess { logger.warning("\(excess)") }
         let node = try settings.ownNode()
         let loop = try EventLoop(handlingSignals: true)
         try RuntimeFolder.make(containing: settings.heartbeatFile)

@@ -17,9 +17,12 @@ final class KnetDaemonWire: DaemonWire {
     /// Through whose socket `outgoing` leaves.
     private var current = 0
     private var isSilent = false
+    private let ends: [Endpoint]
     private let ports: [PortWatch]
     /// Whether the daemon has its ports, as was found out at that time.
     private var presence = (isThere: false, time: Instant.zero)
+    /// For how long a daemon that has spoken is taken to be there.
+    private static let presenceLasts = Interval.milliseconds(100)
 
     /// Speaks for `nodes`, whose sockets are `sockets`, to the daemon of node `id`, which has its end of each link at one of `ends`.
     init(
@@ -32,6 +35,7 @@ final class KnetDaemonWire: DaemonWire {
     ) throws {
         linkCount = ends.count
         self.sockets = sockets
+        self.ends = ends
         ports = ends.map { PortWatch($0) }
         daemonID = UInt16(truncatingIfNeeded: id)
         for socket in sockets { try socket.keepPacketsWhole() }
@@ -65,6 +69,7 @@ final class KnetDaemonWire: DaemonWire {
         let index = number / linkCount
         incoming.receive(from: sockets[number])
         guard !isSilent else { return }
+        if incoming.count > 0, ends.contains(incoming.source(0)) { presence = (true, now) }
         for datagram in 0..<incoming.count {
             hosts[index].receive(incoming.bytes(datagram), from: incoming.source(datagram), arrival: Arrival(), at: now, into: &effects)
         }
@@ -114,7 +119,9 @@ final class KnetDaemonWire: DaemonWire {
     /// Where nobody listens the kernel would tell the sender so: the real host, whose knet then takes its links to this host down at once
     /// (kronosnet v1.25, libknet/transport_udp.c, 368-404).
     private func isDaemonThere(at now: Instant) -> Bool {
-        if presence.time != now { presence = (ports.allSatisfy(\.isTaken), now) }
+        if presence.isThere ? now > presence.time + Self.presenceLasts : now != presence.time {
+            presence = (ports.allSatisfy(\.isTaken), now)
+        }
         return presence.isThere
     }
 

@@ -16,10 +16,12 @@ final class RelayNetwork {
     private let port: UInt16
     /// Addresses of the other nodes, by their place among them.
     private let others: [IPAddress]
-    private var outgoing = SendBatch()
+    private let recorder: PacketRecorder
+    private var outgoing = SendBatch(joinsEqual: true)
 
     /// Opens the sockets at `address`; relays have port `relayPort`, and `others` are the addresses of the other nodes.
-    init(_ network: TotemNetwork, at address: IPAddress, relayPort: UInt16, others: [IPAddress]) throws {
+    init(_ network: TotemNetwork, at address: IPAddress, relayPort: UInt16, others: [IPAddress], recorder: PacketRecorder) throws {
+        self.recorder = recorder
         old = try DatagramSocket(bindingTo: Endpoint(address, network.port), role: .node)
         relay = try DatagramSocket(bindingTo: Endpoint(address, relayPort), role: .node)
         group = try network.group.map {
@@ -34,7 +36,9 @@ final class RelayNetwork {
 
     /// Sends `datagram` to the old node number `index`; it leaves with `flush` at the latest.
     func send(_ datagram: UnsafeRawBufferPointer, toOld index: Int) {
-        outgoing.add(datagram, to: Endpoint(others[index], port), through: relay)
+        let target = Endpoint(others[index], port)
+        recorder.sent(datagram, from: relay.local, to: target)
+        outgoing.add(datagram, to: target, through: relay)
     }
 
     /// Sends `datagram` to the relay of node number `index`; it leaves with `flush` at the latest.

@@ -12,8 +12,12 @@ public struct RelayProcess: LoopParticipant {
     private let logger: Logger
     private let sockets: RelaySockets
     private let interceptions: [PortInterception]
+    private let routing: RoutingWatch
     private let heartbeat: Heartbeat
     private let status: RelayStatusBoard
+    private let recorder: RelayRecorder
+    /// How many rings the recorder was told of.
+    private var notedRings = 0
     private var engine: RelayEngine
     private var effects = RelayEffects()
     private var refusals = RefusalLog()
@@ -29,15 +33,27 @@ public struct RelayProcess: LoopParticipant {
 
     public private(set) var isFinished = false
 
-    /// How often the rules are looked at, because others change them too: tools for networks and firewalls, and operators. And how often it
-    /// is told how things stand.
+    /// How often rules are mended that others have removed, tools for networks and firewalls, or operators; and how often it is told how
+    /// things stand.
     private static let checkPeriod = Interval.seconds(1)
+    /// Long enough for the daemon to hand the token back, and for the next packet of a burst.
+    private static let busyPolling = Interval(nanoseconds: 100_000)
+    /// How often the guard hears of this relay, and how long that waits for a packet which wakes the relay anyhow: together a quarter of the
+    /// guard's patience, so that a short pause of this process or its host does not end a healthy corosync.
+    private var beatPeriod: Interval { settings.patience / 8 }
+    /// Whether the last attempt to put the rules failed.
+    private var lacksRules = false
 
-    /// Runs the relay that `settings` describes, until a signal; returns the exit code.
-    public static func run(_ settings: RelaySettings) throws -> Int32 {
-        let logger = Logger(label: "relay") { _ in LineLogHandler() }
+    /// Runs the relay that `settings` describes, until a signal; returns the exit code. With `pollsBusily` it stays awake for
+    /// a while after each packet.
+    public static func run(_ settings: RelaySettings, pollsBusily: Bool = false) throws -> Int32 {
+        let excess = Privileges.membership.keep()
+        var logger = Logger(label: "relay", factory: LineLogHandler.init)
+        logger[metadataKey: "cluster"] = settings.cluster.map { "\($0)" }
+        if let excess { logger.warning("\(excess)") }
         for warning in settings.warnings { logger.warning("\(warning)") }
         let loop = try EventLoop(handlingSignals: true)
+        if pollsBusily { loop.busyPolling = busyPolling }
         var process = try RelayProcess(settings, registry: loop.registry, logger: logger)
         if settings.usesRealTimePriority { for problem in RealTimePriority.take() { logger.warning("\(problem)") } }
         process.begin()
@@ -63,9 +79,11 @@ public struct RelayProcess: LoopParticipant {
                 throw RelayError.portInUse(port, isOld: port == network.port)
             }
         }
-        sockets = try RelaySockets(settings, beside: node, registry: registry)
-        status = try RelayStatusBoard(settings, node: node, daemon: daemon)
+        recorder = try RelayRecorder(logger: logger)
+        sockets = try RelaySockets(settings, beside: node, registry: registry, recorder: recorder)
+        status = try RelayStatusBoard(settings, node: node, daemon: daemon, recorder: recorder)
         interceptions = settings.interceptions(beside: node)
+        routing = try RoutingWatch()
         engine = RelayEngine(
             RelayConfiguration(
                 node: node.id,
@@ -89,7 +107,7 @@ public struct RelayProcess: LoopParticipant {
     // MARK: The loop
 
     public var nextDeadline: Instant? {
-        var next = min(nextCheck, nextBeat)
+        var next = min(nextCheck, nextBeat) + beatPeriod
         if let deadline = engine.nextDeadline { next = min(next, deadline) }
         if let deadline = sockets.nextDeadline { next = min(next, deadline) }
         return next
@@ -112,6 +130,7 @@ public struct RelayProcess: LoopParticipant {
         carryOut(at: now)
         sockets.flush()
         latency.end(sockets.arrival)
+        doWhatIsRegular(at: now)
     }
 
     public mutating func advance(to now: Instant) {
@@ -119,8 +138,12 @@ public struct RelayProcess: LoopParticipant {
         carryOut(at: now)
         sockets.advance(to: now)
         sockets.flush()
+        doWhatIsRegular(at: now)
+    }
+
+    private mutating func doWhatIsRegular(at now: Instant) {
         if nextBeat <= now {
-            nextBeat = now + settings.patience / 4
+            nextBeat = now + beatPeriod
             heartbeat.beat(at: now)
         }
         if nextCheck <= now {
@@ -128,6 +151,8 @@ public struct RelayProcess: LoopParticipant {
             check(at: now)
         }
     }
+
+    public mutating func recordingRequested(at now: Instant) { recorder.record("request", at: now) }
 
     public mutating func stopRequested(at now: Instant) {
         if !intercepts || !status.hasDaemon || isStopping { return stop(at: now) }
@@ -165,10 +190,12 @@ public struct RelayProcess: LoopParticipant {
 
     private mutating func handle(_ event: RelayEvent, at now: Instant) {
         switch event {
-        case .standing(let node, let standing): logger.notice("\(name(of: node)) is \(standing)")
-        case .progress(.mixed): logger.notice("not every node is upgraded: packets go through the relays")
-        case .progress(.complete): logger.notice("every node is upgraded: the relays agree to step aside")
-        case .progress(.aside): logger.notice("every node is upgraded: the daemons talk to each other, and this relay can be stopped")
+        case .standing(let node, let standing):
+            tell(.notice, standing == .silent ? .down : .up, node: node, "\(name(of: node)) is \(standing)")
+        case .progress(.mixed): tell(.notice, .progress, "not every node is upgraded: packets go through the relays")
+        case .progress(.complete): tell(.notice, .progress, "every node is upgraded: the relays agree to step aside")
+        case .progress(.aside):
+            tell(.notice, .progress, "every node is upgraded: the daemons talk to each other, and this relay can be stopped")
         case .intercepts(let intercepts):
             if intercepts { intercept(at: now) } else { release(at: now) }
             guard !isReady else { return }
@@ -176,16 +203,31 @@ public struct RelayProcess: LoopParticipant {
             logger.info("ready: corosync can be started")
             ServiceReadiness.announce()
         case .otherConfiguration(let node):
-            logger.error(
+            tell(
+                .error,
+                .alarm,
+                node: node,
                 "the relay of \(name(of: node)) has other nodes, names or addresses and is not listened to; give both nodes the same corosync.conf"
             )
         case .startedToken(let sequence):
-            logger.info("no member would have begun ring \(sequence): its commit token was started in the name of \(node.name)")
+            tell(.info, .ring, "no member would have begun ring \(sequence): its commit token was started in the name of \(node.name)")
         case .refused(let node, let error):
             status.note(error)
             guard let others = refusals.admit(at: now) else { return }
-            logger.warning("refused: a packet\(node.map { " of \(name(of: $0))" } ?? ""): \(error)\(Self.more(others))")
+            recorder.note("refused-packet", at: now)
+            tell(
+                .warning,
+                .refused,
+                node: node,
+                "refused: a packet\(node.map { " of \(name(of: $0))" } ?? ""): \(error)\(Self.more(others))"
+            )
         }
+    }
+
+    /// Writes `text` to the log, and has `ringbridge status` tell it.
+    private func tell(_ level: Logger.Level, _ kind: StatusEvent.Kind, node: UInt32? = nil, _ text: String) {
+        logger.log(level: level, "\(text)", metadata: node.map { ["node": "\($0)"] })
+        status.note(kind, node: node, text)
     }
 
     private func name(of id: UInt32) -> String {
@@ -197,12 +239,16 @@ public struct RelayProcess: LoopParticipant {
     // MARK: What happens regularly
 
     private mutating func check(at now: Instant) {
-        if intercepts { putRules(isRepair: true) }
+        if intercepts, routing.hasChanged || lacksRules { putRules(isRepair: true) }
         if let reason = status.update(engine, sockets, latency.take(), isWatched: heartbeat.isWatched(at: now)),
             let others = unconfirmed.admit(at: now)
         {
             logger.warning("refused: datagrams that the key of \(reason) does not confirm\(Self.more(others))")
+            recorder.note("refused-packet", at: now)
         }
+        if engine.ringCount != notedRings { recorder.note("new-ring", at: now) }
+        notedRings = engine.ringCount
+        recorder.advance(to: now)
         if isStopping, !status.hasDaemon { stop(at: now) }
     }
 
@@ -216,14 +262,16 @@ public struct RelayProcess: LoopParticipant {
         heartbeat.expect(within: settings.patience, at: now)
     }
 
-    private func putRules(isRepair: Bool) {
+    private mutating func putRules(isRepair: Bool) {
         do throws(SystemCallError) {
             var missing: [IPAddress] = []
             for interception in interceptions { missing += try interception.begin() }
             if isRepair, !missing.isEmpty {
                 logger.warning("the rules for \(missing.map(\.description).joined(separator: ", ")) were gone, and are there again")
             }
+            lacksRules = false
         } catch {
+            lacksRules = true
             logger.error("\(error): this node's corosync does not reach the others")
         }
     }

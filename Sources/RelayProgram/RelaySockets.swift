@@ -30,6 +30,9 @@ final class RelaySockets {
     private let others: [RelaySettings.Node]
     private let daemon: any DaemonWire
     private let mayHaveCorosync3: Bool
+    private let recorder: RelayRecorder
+    /// Where the daemon is, on its first link.
+    private let daemonEnd: Endpoint
     private let sealer: EnvelopeSealer
     private let opener: EnvelopeOpener
     private let envelope: KnetEnvelope?
@@ -57,7 +60,8 @@ final class RelaySockets {
     private static let firstNodeToken: UInt64 = 16
 
     /// Opens the sockets beside node `node` and has them watched.
-    init(_ settings: RelaySettings, beside node: RelaySettings.Node, registry: EventLoop.Registry) throws {
+    init(_ settings: RelaySettings, beside node: RelaySettings.Node, registry: EventLoop.Registry, recorder: RelayRecorder) throws {
+        self.recorder = recorder
         let others = settings.nodes.filter { $0.id != node.id }
         self.others = others
         networks = try settings.oldNetworks.enumerated().map { number, network in
@@ -65,7 +69,8 @@ final class RelaySockets {
                 network,
                 at: node.addresses[number],
                 relayPort: settings.relayPort,
-                others: others.map { $0.addresses[number] }
+                others: others.map { $0.addresses[number] },
+                recorder: recorder.old
             )
         }
         mayHaveCorosync3 = settings.mayHaveCorosync3
@@ -85,6 +90,7 @@ final class RelaySockets {
             throw RelayError.notPrivileged
         }
         let ends = zip(node.links, settings.newPorts).map { Endpoint($0, $1) }
+        daemonEnd = ends[0]
         if let knet = settings.knet {
             daemon = try KnetDaemonWire(to: ends, of: node.id, for: others, through: sockets, knet, envelope)
         } else {
@@ -130,6 +136,7 @@ final class RelaySockets {
             guard place < daemon.sockets.count else { return }
             latest = daemon.sockets[place]
             daemon.receive(place, at: now) { packet, index in
+                recorder.daemon.received(packet, from: daemonEnd, at: Endpoint(others[index].address, daemonEnd.port))
                 body(packet, Endpoint(others[index].address, 0), .daemon(to: others[index].id))
             }
         }
@@ -144,6 +151,7 @@ final class RelaySockets {
         read(socket)
         for index in 0..<incoming.count {
             let datagram = incoming.bytes(index)
+            recorder.old.received(datagram, from: incoming.source(index), at: socket.local)
             // corosync 3 has no envelope over udpu.
             let isBare = mayHaveCorosync3 && Corosync3.byteOrder(of: datagram) != nil
             guard let plain = isBare ? datagram : opener.open(datagram) else {
@@ -182,6 +190,7 @@ final class RelaySockets {
             }
         case .daemon(let id):
             guard let index = index(of: id) else { return }
+            recorder.daemon.sent(datagram, from: Endpoint(others[index].address, daemonEnd.port), to: daemonEnd)
             daemon.deliver(datagram, inNameOf: index, at: now)
         }
     }

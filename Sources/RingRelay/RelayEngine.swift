@@ -10,6 +10,8 @@ import WireFormat
 /// caller's affair.
 public struct RelayEngine: Sendable {
     private let configuration: RelayConfiguration
+    /// Which other node has an address, and on which network.
+    private let senders: [IPAddress: (node: UInt32, network: Int)]
     private var translator: RingTranslator
     private var election: Election
     private var neighbours: Neighbours
@@ -17,6 +19,7 @@ public struct RelayEngine: Sendable {
     private var doubles: [UInt32: DoubledPackets] = [:]
     /// Tokens that came in this turn: what was sent before them may still wait to be read.
     private var tokens = HeldTokens()
+    private var rotation = TokenRotation()
     /// Who got the daemon's last token.
     private var successor: UInt32?
     private var join = MemberJoin<Corosync3>()
@@ -27,16 +30,27 @@ public struct RelayEngine: Sendable {
     /// The members of the ring; nil before one has formed since the relay began.
     public private(set) var members: [UInt32]?
 
+    /// How many rings have formed since the relay began.
+    public private(set) var ringCount = 0
+
     /// What has come and gone.
     public private(set) var counters = RelayCounters()
 
     /// A relay that has heard nobody yet. It has to be told to `start`.
     public init(_ configuration: RelayConfiguration) {
         self.configuration = configuration
+        let others = configuration.nodes.filter { $0.id != configuration.node }
+        senders = Dictionary(
+            others.flatMap { node in node.addresses.enumerated().map { ($1, (node.id, $0)) } },
+            uniquingKeysWith: { first, _ in first }
+        )
         translator = RingTranslator(configuration.nodes)
         election = Election(beside: configuration.node, of: configuration.nodes)
         neighbours = Neighbours(configuration)
     }
+
+    /// How long the token took to come back to the daemon, with the time for which an idle ring holds it.
+    package var tokenRotations: DurationHistogram { rotation.histogram }
 
     /// How far the upgrade is.
     public var progress: RelayProgress { neighbours.progress }
@@ -68,7 +82,7 @@ public struct RelayEngine: Sendable {
         at now: Instant,
         into effects: inout RelayEffects
     ) {
-        guard let (node, network) = sender(at: source.address) else {
+        guard let (node, network) = senders[source.address] else {
             return refuse(.unknownAddress(source.address), from: nil, into: &effects)
         }
         guard RingTest.identify(datagram) == nil else { return passOn(test: datagram, from: node, over: network, into: &effects) }
@@ -92,7 +106,7 @@ public struct RelayEngine: Sendable {
         at now: Instant,
         into effects: inout RelayEffects
     ) {
-        guard let (node, network) = sender(at: source) else {
+        guard let (node, network) = senders[source] else {
             return refuse(.unknownAddress(source), from: nil, into: &effects)
         }
         guard !RelayGreeting.begins(datagram) else {
@@ -128,23 +142,20 @@ public struct RelayEngine: Sendable {
         swap(&held, &tokens)
         held.forEach { datagram, origin in
             switch origin {
-            case .old(let node): upgrade(datagram, from: node, at: now, into: &effects)
-            case .relay(let node): hand(datagram, from: node, at: now, into: &effects)
+            case .old(let node):
+                rotation.arrive(at: now)
+                upgrade(datagram, from: node, at: now, into: &effects)
+            case .relay(let node):
+                rotation.arrive(at: now)
+                hand(datagram, from: node, at: now, into: &effects)
             case .daemon(let node):
+                rotation.leave()
                 successor = node
                 send(datagram, to: node, at: now, into: &effects)
             }
         }
         held.removeAll()
         swap(&held, &tokens)
-    }
-
-    /// Which other node has `address`, and on which network.
-    private func sender(at address: IPAddress) -> (node: UInt32, network: Int)? {
-        for node in configuration.nodes where node.id != configuration.node {
-            if let network = node.addresses.firstIndex(of: address) { return (node.id, network) }
-        }
-        return nil
     }
 
     /// False for the double of a packet that has come over the other network.
@@ -270,6 +281,7 @@ public struct RelayEngine: Sendable {
         var reader = WireReader(datagram, byteOrder: byteOrder)
         switch kind {
         case .commitToken:
+            rotation.restart()
             var token = CommitToken<Corosync3>()
             guard (try? token.visit(&reader)) != nil else { return .passOn }
             election.noteRing(token.ring.sequence)
@@ -279,6 +291,7 @@ public struct RelayEngine: Sendable {
             guard let ring = forming, (try? self.token.visit(&reader)) != nil, self.token.ring == ring.ring else { return .passOn }
             // The token of the new ring goes round.
             (members, forming) = (ring.members, nil)
+            ringCount += 1
             return .passOn
         case .join:
             // Nodes with corosync 3 all elect the same.

@@ -36,6 +36,9 @@ public enum BridgeEvent: Sendable, Hashable {
     /// Store the sequence number last taken from native legacy member `sender` before carrying out any later effect; it comes back
     /// as `BridgeEngineConfiguration.reliableSequences`.
     case storeReliableSequence(sender: UInt32, UInt16)
+    /// Store this in place of the join that was stored last, before carrying out any later effect; it comes back as
+    /// `BridgeEngineConfiguration.unfinishedJoin`.
+    case storeJoin(UnfinishedJoin)
     /// Something an operator must know.
     case alarm(BridgeAlarm)
     /// Something worth a line in the log.

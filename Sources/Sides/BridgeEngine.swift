@@ -25,40 +25,30 @@ public struct BridgeEngine: Sendable {
     static let largestPayload = 1480
 
     private var bridge: Bridge
-    private var legacy: LegacySide
-    private var totem: TotemSide
+    /// Each in an array of one.
+    private var sides: PerSide<[any SideAdapter]>
     private var actions: [BridgeAction] = []
     private var reports: [SideReport] = []
     private var hasReportedStop = false
 
     /// A bridge that does nothing until `start`. `seed` feeds the proxies' random numbers.
     public init(configuration: BridgeEngineConfiguration, seed: UInt64) {
+        sides = configuration.sides(seed: seed)
         var core = BridgeConfiguration(
             nodes: configuration.nodes.map { BridgeNode(id: $0.id, name: $0.name, votes: $0.votes) },
-            traits: PerSide(
-                legacy: SideTraits(
-                    proxiesFormAlone: false,
-                    readmission: configuration.legacy.timers.duplicateJoin + .seconds(1),
-                    sendWindow: 2,
-                    largestPayload: Self.largestPayload
-                ),
-                totem: SideTraits(
-                    proxiesFormAlone: true,
-                    readmission: .seconds(1),
-                    sendWindow: 64,
-                    largestPayload: Self.largestPayload
-                )
-            ),
+            traits: PerSide(legacy: sides.legacy[0].traits, totem: sides.totem[0].traits),
             ports: configuration.ports.ports
         )
         core.limits = configuration.limits
         bridge = Bridge(configuration: core)
-        legacy = LegacySide(configuration: configuration, seed: seed)
-        totem = TotemSide(configuration: configuration, seed: ~seed)
     }
 
     /// Begins. Nothing is sent before a native member is heard.
+    ///
+    /// Should the process before have been killed while a proxy joined, the addresses of `heirs` are asked for at once: a member may wait for an
+    /// answer from there, and some seconds later too late for ever.
     public mutating func start(at now: Instant, into effects: inout BridgeEffects) {
+        for side in SideID.allCases { sides[side][0].beginSuccession(at: now, into: &effects) }
         settle(at: now, into: &effects)
     }
 
@@ -75,32 +65,32 @@ public struct BridgeEngine: Sendable {
             case .group(let side, let interface): (side, interface, nil)
             case .proxy(let node, let side, let interface): (side, interface, node)
             }
-        switch side {
-        case .legacy: legacy.receive(datagram, from: source, interface: interface, proxy: proxy, at: now, into: &effects)
-        case .totem: totem.receive(datagram, from: source, interface: interface, proxy: proxy, at: now, into: &effects)
-        }
+        sides[side][0].receive(datagram, from: source, interface: interface, proxy: proxy, at: now, into: &effects)
         settle(at: now, into: &effects)
     }
 
     /// Lets every timer that is due at `now` expire.
     public mutating func advance(to now: Instant, into effects: inout BridgeEffects) {
         bridge.advance(to: now, into: &actions)
-        legacy.advance(to: now, into: &effects)
-        totem.advance(to: now, into: &effects)
+        for side in SideID.allCases { sides[side][0].advance(to: now, into: &effects) }
         settle(at: now, into: &effects)
     }
 
     /// When `advance` must be called next; nil while no timer runs.
     public var nextDeadline: Instant? {
         var earliest = bridge.nextDeadline
-        if let deadline = legacy.nextDeadline { earliest = earliest.map { min($0, deadline) } ?? deadline }
-        if let deadline = totem.nextDeadline { earliest = earliest.map { min($0, deadline) } ?? deadline }
+        for side in SideID.allCases {
+            if let deadline = sides[side][0].nextDeadline { earliest = earliest.map { min($0, deadline) } ?? deadline }
+        }
         return earliest
     }
 
+    /// Nodes whose proxies were killed with the process before, and are still waited for.
+    public var heirs: PerSide<[UInt32]> { PerSide(legacy: sides.legacy[0].heirs, totem: sides.totem[0].heirs) }
+
     /// The address that `node` has on `side` is held and announced, and its sockets are open; answers `acquireAddress`.
     public mutating func addressHeld(_ node: UInt32, on side: SideID, at now: Instant, into effects: inout BridgeEffects) {
-        bridge.addressHeld(node, on: side, at: now, into: &actions)
+        if !sides[side][0].giveToHeir(node) { bridge.addressHeld(node, on: side, at: now, into: &actions) }
         settle(at: now, into: &effects)
     }
 
@@ -112,7 +102,8 @@ public struct BridgeEngine: Sendable {
         at now: Instant,
         into effects: inout BridgeEffects
     ) {
-        bridge.addressRefused(node, on: side, holder: holder, at: now, into: &actions)
+        let wasForHeir = sides[side][0].disinherit(node, at: now)
+        if wasForHeir?.isWanted ?? true { bridge.addressRefused(node, on: side, holder: holder, at: now, into: &actions) }
         settle(at: now, into: &effects)
     }
 
@@ -124,29 +115,35 @@ public struct BridgeEngine: Sendable {
         at now: Instant,
         into effects: inout BridgeEffects
     ) {
-        if side == .legacy { legacy.addressLost(node) }
+        if let address = sides[side][0].disinherit(node, at: now) {
+            effects.report(.releaseAddress(node: node, side: side))
+            if address.isWanted { bridge.addressRefused(node, on: side, holder: holder, at: now, into: &actions) }
+            return settle(at: now, into: &effects)
+        }
+        sides[side][0].addressLost(node)
         bridge.addressLost(node, on: side, holder: holder, at: now, into: &actions)
         settle(at: now, into: &effects)
     }
 
-    /// corosync.conf was read again and has these settings now; answers `reloadOrdered`. Stored ring sequence numbers are not looked at.
+    /// The files of the ring were read again and have these settings now; answers `reloadOrdered`. Stored ring sequence numbers are not looked at.
     public mutating func reconfigure(
         _ settings: BridgeEngineConfiguration.Totem,
         at now: Instant,
         into effects: inout BridgeEffects
     ) {
-        totem.reconfigure(settings, at: now, into: &effects)
+        for side in SideID.allCases { sides[side][0].reconfigure(settings, at: now, into: &effects) }
         settle(at: now, into: &effects)
     }
 
     /// Withdraws every proxy, in order.
     public mutating func stop(at now: Instant, into effects: inout BridgeEffects) {
+        for side in SideID.allCases { sides[side][0].endSuccession(at: now) }
         bridge.stop(at: now, into: &actions)
         settle(at: now, into: &effects)
     }
 
     /// Whether `stop` was called and no proxy is left.
-    public var isStopped: Bool { bridge.isStopped }
+    public var isStopped: Bool { bridge.isStopped && SideID.allCases.allSatisfy { sides[$0][0].heirs.isEmpty } }
 
     /// What there is to see at `now`.
     public func status(at now: Instant) -> BridgeStatus { bridge.status(at: now) }
@@ -154,15 +151,22 @@ public struct BridgeEngine: Sendable {
     /// Members of the ring of Totem proxy `node`, ascending, the proxy included; nil while the ring changes. With `udpu` a datagram for
     /// `TotemDestination.members` goes to these, and while there are none to all nodes.
     public func ringMembers(of node: UInt32) -> [UInt32]? {
-        totem.ringMembers(of: node)
+        sides.totem[0].ringMembers(of: node)
     }
 
+    /// When `node`, a native member of `side`, started, in nanoseconds since 1970; nil where the side does not tell.
+    public func bootTime(of node: UInt32, on side: SideID) -> UInt64? { sides[side][0].bootTime(of: node) }
+
     /// Packets that proxies refused, by side; each was told as `BridgeEvent.refusedPacket`.
-    public var refusedPackets: PerSide<UInt64> { PerSide(legacy: legacy.refusedPackets, totem: totem.refusedPackets) }
+    public var refusedPackets: PerSide<UInt64> { PerSide(legacy: sides.legacy[0].refusedPackets, totem: sides.totem[0].refusedPackets) }
+
+    /// How long the token took to come back to the Totem proxies, each of which counts.
+    package var tokenRotations: DurationHistogram { sides.totem[0].tokenRotations }
 
     /// Carries actions to the sides and their reports back to the core until nothing is left.
     private mutating func settle(at now: Instant, into effects: inout BridgeEffects) {
         repeat {
+            for side in SideID.allCases { freeAddresses(of: side, at: now, into: &effects) }
             // What an action leads to is appended behind it.
             var position = 0
             while position < actions.count {
@@ -170,8 +174,7 @@ public struct BridgeEngine: Sendable {
                 position += 1
             }
             actions.removeAll(keepingCapacity: true)
-            hearReports(of: .legacy, at: now)
-            hearReports(of: .totem, at: now)
+            for side in SideID.allCases { hearReports(of: side, at: now) }
         } while !actions.isEmpty
         if isStopped, !hasReportedStop {
             hasReportedStop = true
@@ -179,10 +182,22 @@ public struct BridgeEngine: Sendable {
         }
     }
 
+    /// Gives the bridge the addresses that heirs leave, as far as it wants them.
+    private mutating func freeAddresses(of side: SideID, at now: Instant, into effects: inout BridgeEffects) {
+        for (node, address) in sides[side][0].takeFreeAddresses(at: now) {
+            if !address.isWanted {
+                effects.report(.releaseAddress(node: node, side: side))
+            } else if address.isHeld {
+                bridge.addressHeld(node, on: side, at: now, into: &actions)
+            }
+        }
+    }
+
     private mutating func carryOut(_ action: BridgeAction, at now: Instant, into effects: inout BridgeEffects) {
         switch action {
-        case .order(let order, .legacy): legacy.carryOut(order, at: now, into: &effects)
-        case .order(let order, .totem): totem.carryOut(order, at: now, into: &effects)
+        case .order(let order, let side): sides[side][0].carryOut(order, at: now, into: &effects)
+        case .acquireAddress(let node, let side) where sides[side][0].reserves(node, isWanted: true): break
+        case .releaseAddress(let node, let side) where sides[side][0].reserves(node, isWanted: false): break
         case .acquireAddress(let node, let side): effects.report(.acquireAddress(node: node, side: side))
         case .releaseAddress(let node, let side): effects.report(.releaseAddress(node: node, side: side))
         case .alarm(let alarm): effects.report(.alarm(alarm))
@@ -191,10 +206,7 @@ public struct BridgeEngine: Sendable {
     }
 
     private mutating func hearReports(of side: SideID, at now: Instant) {
-        switch side {
-        case .legacy: swap(&reports, &legacy.reports)
-        case .totem: swap(&reports, &totem.reports)
-        }
+        swap(&reports, &sides[side][0].reports)
         for report in reports { bridge.take(report, from: side, at: now, into: &actions) }
         reports.removeAll(keepingCapacity: true)
     }

@@ -2,9 +2,10 @@ import Bridging
 import ClusterServices
 import CmanNode
 import TotemNode
+import TotemWire
 import WireFormat
 
-/// Everything a bridge between a legacy cluster and a ring of corosync 3 has to be told.
+/// Everything a bridge between a legacy cluster and a ring has to be told.
 public struct BridgeEngineConfiguration: Sendable, Hashable {
     /// A node of the cluster and its addresses on both sides.
     public struct Node: Sendable, Hashable {
@@ -44,8 +45,27 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
         public init() {}
     }
 
+    /// cman above the ring, as the cluster.conf of its members has it.
+    public struct Cman: Sendable, Hashable {
+        /// Votes, expected votes and version.
+        public var file: CmanOnTotemFile
+        /// The number of the cluster; nil where it is made of its name.
+        public var clusterID: UInt16?
+        /// The votes that members count for a quorum disk.
+        public var quorumDiskVotes: UInt32 = 0
+        /// The seconds since 1970 at the zero of the engine's time.
+        public var timeOrigin: UInt64 = 0
+
+        /// cman with `file`.
+        public init(file: CmanOnTotemFile) { self.file = file }
+    }
+
     /// What is particular to the Totem side.
     public struct Totem: Sendable, Hashable {
+        /// Whose protocol the ring speaks.
+        public var generation: TotemGeneration
+        /// cman above the ring; nil where programs meet in CPG groups, and votequorum counts votes.
+        public var cman: Cman?
         /// Timers and limits of the ring.
         public var timers: TotemTimers
         /// Largest Totem packet, in bytes.
@@ -57,14 +77,17 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
         public var expectedVotes: UInt32?
         /// How corosync.conf has votes counted.
         public var quorumOptions = VoteQuorumOptions()
-        /// Nodes of corosync.conf that the legacy cluster does not have: they are in the ring, and never have a proxy.
-        public var furtherNodes: [UInt32] = []
+        /// Addresses of the nodes that only corosync.conf has, by id: they are in the ring, and never have a proxy.
+        public var furtherNodes: [UInt32: IPAddress] = [:]
+        /// Addresses of all nodes on the second network of a redundant ring, by id; empty with one network.
+        public var secondAddresses: [UInt32: IPAddress] = [:]
         /// The ring sequence numbers that proxies stored last, by node id (see `BridgeEvent.storeRingSequence`).
         public var storedRingSequences: [UInt32: UInt64] = [:]
 
-        /// The daemon's defaults for `nodes` nodes.
-        public init(nodes: Int) {
-            let template = TotemConfiguration(nodeID: 1, nodes: (0..<UInt32(nodes)).map { $0 + 1 })
+        /// The defaults of the daemons of `generation` for `nodes` nodes.
+        public init(nodes: Int, generation: TotemGeneration = .corosync3) {
+            let template = TotemConfiguration(nodeID: 1, nodes: (0..<UInt32(nodes)).map { $0 + 1 }, generation: generation)
+            self.generation = generation
             timers = template.timers
             networkMTU = template.networkMTU
         }
@@ -87,6 +110,8 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
     /// The last sequence number that an earlier process of this bridge took from each native legacy member
     /// (see `BridgeEvent.storeReliableSequence`).
     public var reliableSequences: [UInt32: UInt16] = [:]
+    /// The last join of a legacy proxy that an earlier process stored (see `BridgeEvent.storeJoin`); nil for none.
+    public var unfinishedJoin: UnfinishedJoin?
 
     /// A bridge for `nodes` of cluster `clusterName`; expected votes are those of all nodes, the rest has the protocols' defaults.
     public init(clusterName: String, nodes: [Node]) {
@@ -95,4 +120,20 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
         expectedVotes = nodes.reduce(0) { $0 + $1.votes }
         totem = Totem(nodes: nodes.count)
     }
+
+    /// The address of every node on the ring, by id.
+    var totemAddresses: [UInt32: IPAddress] {
+        nodes.reduce(into: totem.furtherNodes) { $0[$1.id] = $1.totemAddress }
+    }
+
+    /// The id of the node that Totem calls `ringID`.
+    func node(onRing ringID: UInt32) -> UInt32 {
+        guard totem.generation == .totem2005 else { return ringID }
+        return nodes.first { $0.totemAddress.ipv4Number == ringID }?.id ?? ringID
+    }
+}
+
+extension BridgeEngineConfiguration.Totem {
+    /// What Totem calls the node with `id`: in 2005 its address as a number, because nodes had no ids there.
+    func ringID(of id: UInt32, at address: IPAddress) -> UInt32 { generation == .totem2005 ? address.ipv4Number ?? id : id }
 }

@@ -24,6 +24,9 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
     /// What has happened so far, in numbers.
     public internal(set) var counters = TotemCounters()
 
+    /// How long tokens took to come back, from one accepted to the next of the same ring; with the time for which an idle ring holds them.
+    package internal(set) var rotations = DurationHistogram()
+
     /// Members of the last regular configuration, in the order of the ring; empty before the first.
     public internal(set) var members: [UInt32] = []
 

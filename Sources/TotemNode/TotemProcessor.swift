@@ -12,6 +12,7 @@ package protocol TotemProcessor: NodeEngine where Destination == TotemDestinatio
     var ring: TotemRingID { get }
     var members: [UInt32] { get }
     var counters: TotemCounters { get }
+    var rotations: DurationHistogram { get }
     var hasWaitingMessages: Bool { get }
     var pausesWhileSynchronising: Bool { get set }
 

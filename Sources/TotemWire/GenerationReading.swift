@@ -11,4 +11,25 @@ extension TotemGeneration {
         case .corosync3: try? TotemPacket<Corosync3>.identify(datagram)
         }
     }
+
+    /// Who sent the JOIN in `datagram`, and whether it is a LEAVE; nil for anything else. Before corosync 3 a LEAVE names nobody: id 0.
+    package func readJoin(_ datagram: UnsafeRawBufferPointer) -> (sender: UInt32, isLeave: Bool)? {
+        switch self {
+        case .totem2005: Self.readJoin(datagram, OpenAIS2005.self)
+        case .openais080: Self.readJoin(datagram, OpenAIS080.self)
+        case .corosync1: Self.readJoin(datagram, Corosync1.self)
+        case .corosync2: Self.readJoin(datagram, Corosync2.self)
+        case .corosync3: Self.readJoin(datagram, Corosync3.self)
+        }
+    }
+
+    private static func readJoin<Dialect: TotemDialect>(
+        _ datagram: UnsafeRawBufferPointer,
+        _ dialect: Dialect.Type
+    ) -> (sender: UInt32, isLeave: Bool)? {
+        guard let (kind, byteOrder) = try? TotemPacket<Dialect>.identify(datagram), kind == .join,
+            let join = try? MemberJoin<Dialect>(reading: datagram, byteOrder: byteOrder)
+        else { return nil }
+        return (join.systemFrom.nodeID, join.isLeave)
+    }
 }

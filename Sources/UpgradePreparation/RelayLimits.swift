@@ -43,6 +43,9 @@ enum RelayLimits {
         ]
     }
 
+    /// What to do where the old file does not say who is at which address.
+    private static let completion = "have `ringbridge convert` write a copy with a nodelist: --members and --old-copy"
+
     private static func secondRings(_ settings: CorosyncSettings) -> [ConfigurationError] {
         let section = settings.interfaces.keys.filter { $0 > 0 }.min().flatMap { settings.interfaces[$0]?.sections.last }
         let number = section?.entries.last { ["ringnumber", "linknumber"].contains($0.key) }
@@ -53,13 +56,16 @@ enum RelayLimits {
             guard settings.transport != "knet" else { return [] }
             return [error(entry, settings, "\(entry.key): \(entry.value): corosync 3 has several links with knet only", "remove it")]
         }
+        // Who lists nobody at all is told so.
+        guard !settings.nodes.isEmpty || !settings.listedMembers.isEmpty else { return [] }
         guard settings.nodes.isEmpty || settings.nodes.contains(where: { $0.values["ring1_addr"] == nil }) else { return [] }
         return [
             error(
                 entry,
                 settings,
                 "\(entry.key): \(entry.value): the second ring has no ring1_addr of every node",
-                "write it for every node into this copy of the file: the relay speaks on both"
+                settings.nodes.isEmpty
+                    ? completion : "write it for every node into this copy of the file: the relay speaks on both"
             )
         ]
     }
@@ -67,10 +73,14 @@ enum RelayLimits {
     private static func addresses(_ settings: CorosyncSettings) -> [ConfigurationError] {
         let all = settings.nodes.compactMap { $0.values["ring0_addr"] } + settings.listedMembers
         guard !settings.nodes.isEmpty || !all.isEmpty else {
-            // The nodelist of a copy must not add to the time for the token.
-            let coefficient = settings.transport == "udp" ? " into a copy of the file, and token_coefficient: 0 into its section totem" : ""
             return [
-                error(nil, settings, "lists no members", "write a nodelist with nodeid, name and ring0_addr of every node" + coefficient)
+                error(
+                    nil,
+                    settings,
+                    "lists no members",
+                    settings.generation < .corosync3
+                        ? completion : "write a nodelist with nodeid, name and ring0_addr of every node"
+                )
             ]
         }
         return all.compactMap { entry in

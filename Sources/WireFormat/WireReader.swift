@@ -26,7 +26,7 @@ public struct WireReader: WireVisitor {
     }
 
     @inlinable
-    public var remaining: Int { buffer.count - offset }
+    public var remaining: Int { buffer.count &- offset }
 
     /// Takes `count` bytes, or says that they are not there.
     @inlinable
@@ -109,7 +109,17 @@ public struct WireReader: WireVisitor {
     }
 
     @inlinable
+    @inline(__always)
     public mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int) throws(WireError) {
+        // Most tokens ask for nothing. The call gets a copy, so that this reader stays in registers.
+        guard count != 0 || !elements.isEmpty else { return }
+        var reader = self
+        defer { (position, byteOrder) = (reader.position, reader.byteOrder) }
+        try reader.take(name, &elements, count: count)
+    }
+
+    @inlinable
+    mutating func take<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int) throws(WireError) {
         // Every element takes at least one byte, so a count above what is left is wrong before anything is stored.
         guard count >= 0, count <= remaining else { throw truncated(name, count) }
         if !elements.isEmpty { elements.removeAll(keepingCapacity: true) }

@@ -26,8 +26,16 @@ struct AnalyzeCommand: ParsableCommand {
     @Flag(name: .customLong("json"), help: "Write the report as one JSON object, for programs.")
     var isJSON = false
 
+    @Option(
+        name: .customLong("html"),
+        help: ArgumentHelp("Write the report with pictures to this file too, as one page.", valueName: "file"),
+        completion: .file()
+    )
+    var page: String?
+
     func validate() throws {
         try input.requireInput()
+        if let page { try PageFile.check(page) }
     }
 
     func run() throws {
@@ -38,7 +46,7 @@ struct AnalyzeCommand: ParsableCommand {
         var dissector = PacketDissector(source: opened.source, keys: keys)
         dissector.interest = CaptureAnalysis.interest
         let dissection = Dissection()
-        var analysis = CaptureAnalysis(inputs: opened.source.inputs, clockOffsets: offsets)
+        var analysis = CaptureAnalysis(inputs: opened.source.inputs, clockOffsets: offsets, keepsPackets: page != nil)
         var failure: (any Error)?
         do {
             while let packet = try opened.source.next() {
@@ -49,6 +57,11 @@ struct AnalyzeCommand: ParsableCommand {
         } catch {
             // What came before the damage is worth a report.
             failure = error
+        }
+        if let page {
+            var text = TextBuffer()
+            analysis.appendPage(to: &text)
+            try PageFile.write(String(decoding: text.bytes, as: UTF8.self), to: page)
         }
         do { try write(analysis.report()) } catch is StandardOutput.Closed { return }
         if let failure {

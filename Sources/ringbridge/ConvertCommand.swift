@@ -9,28 +9,50 @@ struct ConvertCommand: ParsableCommand {
         commandName: "convert",
         abstract: "Make the corosync.conf for corosync 3 from that of a cluster with corosync 2.",
         discussion: """
-            For clusters on transport udpu whose nodes are upgraded one by one. Writes the new file to the standard output, and what changed, \
-            why, and what is left to do to the standard error. Run it once, and copy the result to every node. See docs/preparing.md.
+            For clusters whose nodes are upgraded one by one. Writes the new file to the standard output, and what changed, why, and what is \
+            left to do to the standard error. Run it once, and copy the result to every node. See docs/preparing.md.
             """
     )
 
-    @Argument(help: ArgumentHelp("The corosync.conf of the nodes as they are.", valueName: "file"))
+    @Argument(help: ArgumentHelp("The corosync.conf of the nodes as they are.", valueName: "file"), completion: .file())
     var old: String
 
-    @Option(help: ArgumentHelp("Write the new file here instead of to the standard output.", valueName: "file"))
+    @Option(help: ArgumentHelp("Write the new file here instead of to the standard output.", valueName: "file"), completion: .file())
     var output: String?
 
-    @Flag(help: "Replace the file of --output if it is there already.")
+    @Flag(help: "Replace the files of --output and --old-copy if they are there already.")
     var force = false
 
     @Flag(help: "Keep transport udpu instead of changing to knet.")
     var udpu = false
 
+    @Option(
+        help: ArgumentHelp(
+            "For an old file without a nodelist: what `corosync-cmapctl` prints on a node where corosync runs.",
+            valueName: "file"
+        ),
+        completion: .file()
+    )
+    var members: String?
+
+    @Option(
+        help: ArgumentHelp("With --members: write the old file here with a nodelist, for `check` and the relay.", valueName: "file"),
+        completion: .file()
+    )
+    var oldCopy: String?
+
     @OptionGroup var pacemaker: PacemakerOptions
 
     func run() throws {
-        let text = try ConfigurationFile.text(of: old)
-        let conversion = try CorosyncConversion(text, file: old, to: udpu ? .udpu : .knet, cib: try pacemaker.read())
+        let cib = try pacemaker.read()
+        var (text, file) = (try ConfigurationFile.text(of: old), old)
+        if let members, let oldCopy {
+            text = try CompletedConfiguration(text, file: old, running: try RunningMembers(contentsOf: members), cib: cib).text
+            // First, because what is said of the conversion names its lines.
+            try NewFile.write(text, to: oldCopy, replaces: force)
+            file = oldCopy
+        }
+        let conversion = try CorosyncConversion(text, file: file, to: udpu ? .udpu : .knet, cib: cib)
         if let output {
             try NewFile.write(conversion.text, to: output, replaces: force)
         } else {
@@ -44,7 +66,12 @@ struct ConvertCommand: ParsableCommand {
     }
 
     func validate() throws {
-        guard !force || output != nil else { throw ValidationError("--force replaces the file of --output, which is missing") }
+        guard !force || output != nil || oldCopy != nil else {
+            throw ValidationError("--force replaces the file of --output, which is missing")
+        }
+        guard (members == nil) == (oldCopy == nil) else {
+            throw ValidationError("--members and --old-copy go together: the relay reads the old file with the nodelist that it lacks")
+        }
     }
 
     private static func print(_ text: String) throws {
@@ -68,7 +95,8 @@ struct PacemakerOptions: ParsableArguments {
         help: ArgumentHelp(
             "Pacemaker's cib.xml, for names and ids of nodes; by default \(PacemakerCIB.standardPath) if it can be read.",
             valueName: "file"
-        )
+        ),
+        completion: .file()
     )
     var cib: String?
 

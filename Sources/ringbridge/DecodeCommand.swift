@@ -9,7 +9,7 @@ struct DecodeCommand: ParsableCommand {
         commandName: "decode",
         abstract: "Show what the packets of capture files mean.",
         discussion: """
-            Reads pcap and pcapng files, plain or gzip'd, or captures live, and says of every packet what it is: one line a packet, with \
+            Reads pcap and pcapng files, plain or compressed, or captures live, and says of every packet what it is: one line a packet, with \
             -V all fields, with -x all bytes, with -T and -e what programs read. -Y chooses packets, -z counts them. Options are named as \
             tshark's. `ringbridge fields` lists the names for -e and -Y. See docs/decoding.md.
             """
@@ -91,7 +91,8 @@ private struct DecodeRun {
     private var statistics: [any PacketStatistics]
     /// Where packets are written that the filter admits.
     private let file: String?
-    private var writer: CaptureWriter?
+    private var writer: PacketFileWriter?
+    private let source: any PacketSource
     private var output = StandardOutput()
 
     init(output: DecodeOutput, displayFilter: String?, source: any PacketSource, keys: [SecurityKey]) throws {
@@ -101,6 +102,7 @@ private struct DecodeRun {
         renderer = try output.makeRenderer(catalogue, captureFile: source.inputs.joined(separator: ", "))
         statistics = output.statistics.map { $0.makeStatistics() }
         file = output.file
+        self.source = source
         dissector = PacketDissector(source: source, keys: keys)
         dissector.interest = statistics.reduce(renderer?.interest ?? []) { $0.union($1.interest) }
         dissector.keepsFrames = renderer?.needsFrames == true
@@ -124,12 +126,13 @@ private struct DecodeRun {
 
     private mutating func write(_ packet: CapturedPacket) throws {
         guard let file else { return }
-        let writer = try writer ?? CaptureWriter(path: file, linkType: packet.linkType)
+        let writer = try writer ?? PacketFileWriter(path: file, source: source, linkType: packet.linkType)
         self.writer = writer
-        try writer.write(packet)
+        try writer.write(packet, of: source)
     }
 
     mutating func flush() throws {
+        renderer?.pause(to: &output.text)
         try output.flush()
     }
 
@@ -140,5 +143,24 @@ private struct DecodeRun {
             table.append(to: &output.text)
         }
         try output.flush()
+    }
+}
+
+/// The file of `-w`: pcap, or pcapng where that is wanted or packets of several live interfaces are to keep their names.
+private enum PacketFileWriter {
+    case pcap(CaptureWriter)
+    case pcapng(PcapngWriter)
+
+    init(path: String, source: any PacketSource, linkType: LinkType) throws(CaptureError) {
+        self =
+            source is LiveCaptures || path.hasSuffix(".pcapng")
+            ? .pcapng(try PcapngWriter(path: path)) : .pcap(try CaptureWriter(path: path, linkType: linkType))
+    }
+
+    func write(_ packet: CapturedPacket, of source: any PacketSource) throws(CaptureError) {
+        switch self {
+        case .pcap(let writer): try writer.write(packet)
+        case .pcapng(let writer): try writer.write(packet, from: packet.interface.map { source.interfaces[$0] })
+        }
     }
 }

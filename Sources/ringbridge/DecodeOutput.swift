@@ -5,10 +5,10 @@ import Dissection
 /// What `decode` writes: the options that are tshark's own.
 struct DecodeOutput: ParsableArguments {
     enum Format: String, ExpressibleByArgument, CaseIterable {
-        case text, fields, csv, json, ndjson, ek, pdml
+        case text, fields, csv, json, ndjson, ek, pdml, sequence
     }
 
-    @Option(name: .customShort("T"), help: "text, fields, csv, json, ndjson, ek or pdml.")
+    @Option(name: .customShort("T"), help: "text, fields, csv, json, ndjson, ek, pdml, or sequence: arrows between the nodes.")
     var format = Format.text
 
     @Flag(name: .customShort("V"), help: "With -T text: show all fields of every packet.")
@@ -42,7 +42,11 @@ struct DecodeOutput: ParsableArguments {
     )
     var times = TextRenderer.TimeColumn.relative
 
-    @Option(name: .customShort("w"), help: ArgumentHelp("Write the packets to a capture file (pcap) and show none.", valueName: "file"))
+    @Option(
+        name: .customShort("w"),
+        help: ArgumentHelp("Write the packets to a capture file (pcap) and show none.", valueName: "file"),
+        completion: .file()
+    )
     var file: String?
 
     @Flag(name: .customShort("n"), help: "No effect: nothing is looked up by name.")
@@ -97,6 +101,7 @@ struct DecodeOutput: ParsableArguments {
         case .ndjson: return NDJSONRenderer()
         case .ek: return ElasticRenderer()
         case .pdml: return PDMLRenderer(captureFile: captureFile)
+        case .sequence: return SequenceRenderer(width: Terminal.width, characters: Terminal.showsUnicode ? .unicode : .ascii)
         }
     }
 

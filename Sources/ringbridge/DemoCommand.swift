@@ -14,13 +14,24 @@ struct DemoCommand: ParsableCommand {
         help: ArgumentHelp(
             "Where configurations, logs and the capture go; a new folder below the temporary one by default.",
             valueName: "path"
-        )
+        ),
+        completion: .directory
     )
     var folder: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "Show only the bridge from a legacy cluster to this ring: \(DemoRing.allCases.map(\.rawValue).joined(separator: ", ")).",
+            valueName: "ring"
+        )
+    )
+    var pair: DemoRing?
+
     func run() throws {
         let executable = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        let demonstration = try Demonstration(path: folder, executable: executable)
+        let demonstration = try Demonstration(path: folder, executable: executable, ring: pair)
         throw ExitCode(demonstration.run() ? 0 : 1)
     }
 }
+
+extension DemoRing: ExpressibleByArgument {}

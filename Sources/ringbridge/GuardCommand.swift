@@ -9,14 +9,19 @@ struct GuardCommand: ParsableCommand {
         abstract: "End this host's corosync and Pacemaker when its relay is gone for too long.",
         discussion: """
             A node that is cut off could stay quorate and have healthy ones fenced. The guard sees to it that the others find it dead instead. \
-            It takes the files of the relay. See docs/relay.md.
+            It takes the files of the relay. Exit status: 0 it was stopped, 2 a file cannot be used. See docs/relay.md.
+
+            Files:
+              /etc/corosync/corosync-old.conf  what the services have for --old
+              /etc/corosync/corosync.conf      what they have for --new
+              /run/ringbridge                  the relay's sign of life
             """
     )
 
-    @Option(help: ArgumentHelp("corosync.conf of the old nodes.", valueName: "file"))
+    @Option(help: ArgumentHelp("corosync.conf of the old nodes.", valueName: "file"), completion: .file())
     var old: String
 
-    @Option(help: ArgumentHelp("corosync.conf of the upgraded nodes.", valueName: "file"))
+    @Option(help: ArgumentHelp("corosync.conf of the upgraded nodes.", valueName: "file"), completion: .file())
     var new: String
 
     func run() throws {

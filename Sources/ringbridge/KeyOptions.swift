@@ -5,11 +5,16 @@ import TotemSecurity
 struct KeyOptions: ParsableArguments {
     @Option(
         name: .customLong("key"),
-        help: ArgumentHelp("A key file (authkey) to try on encrypted packets; repeatable.", valueName: "file")
+        help: ArgumentHelp("A key file (authkey) to try on encrypted packets; repeatable.", valueName: "file"),
+        completion: .file()
     )
     var files: [String] = []
 
-    @Option(name: .customLong("key-dir"), help: ArgumentHelp("Try every file of this folder as a key; repeatable.", valueName: "folder"))
+    @Option(
+        name: .customLong("key-dir"),
+        help: ArgumentHelp("Try every file of this folder as a key; repeatable.", valueName: "folder"),
+        completion: .directory
+    )
     var folders: [String] = []
 
     @Option(

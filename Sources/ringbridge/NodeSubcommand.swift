@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterServices
 import Configuration
 import NodeProgram
 
@@ -10,12 +11,15 @@ struct NodeSubcommand: ParsableCommand {
         discussion: """
             Reads commands from its input, one a line: send PORT|GROUP NODE|all TEXT, burst COUNT PORT|GROUP NODE|all PREFIX, \
             listen PORT, join GROUP, close PORT|GROUP, probe NODE PORT, barrier NAME NODES, members, quorum, expected VOTES, votes VOTES, \
-            status, kill NODE, leave [removed], start, reenable, reread, quit. Writes one line per event. At the end of its input, and at SIGTERM, it leaves its cluster in order. See \
-            docs/configuration.md.
+            track [off], status, kill NODE, leave [removed], start, reenable, reread, quit. Writes one line per event. At the end of its \
+            input, and at SIGTERM, it leaves its cluster in order. See docs/configuration.md.
             """
     )
 
-    @Option(help: ArgumentHelp("A YAML file for one member, or an existing cluster.conf or corosync.conf.", valueName: "file"))
+    @Option(
+        help: ArgumentHelp("A YAML file for one member, or an existing cluster.conf or corosync.conf.", valueName: "file"),
+        completion: .file()
+    )
     var config: String
 
     @Option(help: ArgumentHelp("Which node of an existing cluster.conf or corosync.conf this is.", valueName: "node"))
@@ -33,9 +37,13 @@ struct NodeSubcommand: ParsableCommand {
         help: ArgumentHelp(
             "Where a member of a ring keeps the ring's number for its next start, by default in $STATE_DIRECTORY or nowhere.",
             valueName: "folder"
-        )
+        ),
+        completion: .directory
     )
     var state: String?
+
+    @Option(help: ArgumentHelp("Report a ring's messages only in memberships that are quorate by this rule.", valueName: "rule"))
+    var filter: QuorumFilter.Rule?
 
     @Flag(help: "Write events as JSON lines.")
     var json = false
@@ -47,6 +55,7 @@ struct NodeSubcommand: ParsableCommand {
         var options = NodeProcess.Options()
         options.asJSON = json
         options.stays = stay
+        options.filter = filter
         let ring = try dialect.map { name in
             guard let ring = RingDialect(name: name) else {
                 throw ValidationError("--dialect \(name) is unknown; it is one of \(RingDialect.names.joined(separator: ", "))")
@@ -61,3 +70,5 @@ struct NodeSubcommand: ParsableCommand {
         throw ExitCode(try NodeProcess.run(configuration, options: options))
     }
 }
+
+extension QuorumFilter.Rule: ExpressibleByArgument {}

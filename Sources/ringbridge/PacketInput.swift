@@ -1,16 +1,17 @@
 import ArgumentParser
 import Captures
 import Glibc
+import HostRuntime
 
 /// The options that say where packets come from.
 struct PacketInput: ParsableArguments {
-    @Argument(help: ArgumentHelp("Capture files, merged by time; - is the standard input.", valueName: "file"))
+    @Argument(help: ArgumentHelp("Capture files, merged by time; - is the standard input.", valueName: "file"), completion: .file())
     var files: [String] = []
 
-    @Option(name: .customShort("r"), help: ArgumentHelp("A capture file, as with tshark.", valueName: "file"))
+    @Option(name: .customShort("r"), help: ArgumentHelp("A capture file, as with tshark.", valueName: "file"), completion: .file())
     var read: [String] = []
 
-    @Option(name: .customShort("i"), help: ArgumentHelp("Capture live on this interface.", valueName: "interface"))
+    @Option(name: .customShort("i"), help: ArgumentHelp("Capture live on this interface; repeatable.", valueName: "interface"))
     var interfaces: [String] = []
 
     @Option(
@@ -39,8 +40,9 @@ struct PacketInput: ParsableArguments {
 
     func validate() throws {
         if let interface = interfaces.first {
-            guard interfaces.count == 1 else {
-                throw ValidationError("-i takes one interface; `-i any -f FILTER` takes all at once")
+            guard Set(interfaces).count == interfaces.count else { throw ValidationError("-i \(interface) is given twice") }
+            guard interfaces.count == 1 || !interfaces.contains("any") else {
+                throw ValidationError("-i any captures on every interface already")
             }
             if let file = read.first {
                 throw ValidationError("-i \(interface) captures live, and -r \(file) reads a file: give one of the two")
@@ -59,18 +61,25 @@ struct PacketInput: ParsableArguments {
 
     /// Opens what the options name. Several files are merged; `offsets` are added to the times of each, in nanoseconds.
     func open(offsets: [Int64] = []) throws(CaptureError) -> OpenedInput {
-        if let interface = interfaces.first {
+        if !interfaces.isEmpty {
+            // From here on what strangers send is read, which needs nothing of root but its files.
+            defer { Privileges.files.keep() }
             var options = LiveCapture.Options()
             if let filter { options.filter = CaptureFilter(filter) }
             if let snapLength { options.snapLength = snapLength }
             options.isPromiscuous = !isNotPromiscuous
-            let capture = try LiveCapture(interface: interface, options: options, stop: StopSignals())
-            return OpenedInput(source: capture, files: [], capture: capture, progress: nil)
+            let stop = StopSignals()
+            guard interfaces.count > 1 else {
+                let capture = try LiveCapture(interface: interfaces[0], options: options, stop: stop)
+                return OpenedInput(source: capture, files: [], captures: [capture], progress: nil)
+            }
+            let together = try LiveCaptures(interfaces: interfaces, options: options, stop: stop)
+            return OpenedInput(source: together, files: [], captures: together.captures, progress: nil)
         }
         let isShown = progress ?? (isatty(STDERR_FILENO) == 1 && isatty(STDOUT_FILENO) == 0)
         if paths.count == 1 {
             let reader = try PacketReader(path: paths[0])
-            return OpenedInput(source: reader, files: [reader], capture: nil, progress: isShown ? ProgressLine() : nil)
+            return OpenedInput(source: reader, files: [reader], captures: [], progress: isShown ? ProgressLine() : nil)
         }
         // One file that cannot be read does not take the others with it.
         var readers: [PacketReader] = []
@@ -84,7 +93,7 @@ struct PacketInput: ParsableArguments {
                 sources.append(UnreadablePackets(path: path, error))
             }
         }
-        return OpenedInput(source: MergedPackets(sources), files: readers, capture: nil, progress: isShown ? ProgressLine() : nil)
+        return OpenedInput(source: MergedPackets(sources), files: readers, captures: [], progress: isShown ? ProgressLine() : nil)
     }
 }
 
@@ -93,13 +102,13 @@ struct OpenedInput {
     /// Where the packets come from.
     let source: any PacketSource
     fileprivate let files: [PacketReader]
-    fileprivate let capture: LiveCapture?
+    fileprivate let captures: [LiveCapture]
     fileprivate var progress: ProgressLine?
 
-    fileprivate init(source: any PacketSource, files: [PacketReader], capture: LiveCapture?, progress: ProgressLine?) {
+    fileprivate init(source: any PacketSource, files: [PacketReader], captures: [LiveCapture], progress: ProgressLine?) {
         self.source = source
         self.files = files
-        self.capture = capture
+        self.captures = captures
         self.progress = progress
     }
 
@@ -117,7 +126,9 @@ struct OpenedInput {
     /// Removes the progress line, and says of a live capture what was lost.
     mutating func finish() {
         progress?.remove()
-        if let capture { StandardError.write("\(capture.counters)\n") }
+        for capture in captures {
+            StandardError.write("\(captures.count > 1 ? "\(capture.name): " : "")\(capture.counters)\n")
+        }
     }
 }
 

@@ -9,14 +9,20 @@ struct RelayCommand: ParsableCommand {
         abstract: "Run the relay beside the corosync 3 of an upgraded node.",
         discussion: """
             Old nodes, with corosync 2 or with corosync 3 over udpu, and upgraded ones with corosync 3 form one ring. Start it before \
-            corosync, with the same two files on every upgraded node. Logs to its standard error. See docs/relay.md.
+            corosync, with the same two files on every upgraded node. Logs to its standard error. SIGTERM ends it when corosync has ended. \
+            Exit status: 0 it was stopped, 2 a file or a port cannot be used. See docs/relay.md.
+
+            Files:
+              /etc/corosync/corosync-old.conf  what the services have for --old
+              /etc/corosync/corosync.conf      what they have for --new
+              /run/ringbridge                  signs of life, and where `ringbridge status` asks
             """
     )
 
-    @Option(help: ArgumentHelp("corosync.conf of the old nodes.", valueName: "file"))
+    @Option(help: ArgumentHelp("corosync.conf of the old nodes.", valueName: "file"), completion: .file())
     var old: String
 
-    @Option(help: ArgumentHelp("corosync.conf of the upgraded nodes.", valueName: "file"))
+    @Option(help: ArgumentHelp("corosync.conf of the upgraded nodes.", valueName: "file"), completion: .file())
     var new: String
 
     @Option(
@@ -24,9 +30,12 @@ struct RelayCommand: ParsableCommand {
     )
     var node: String?
 
+    @Flag(help: "Stay awake for 0.1 ms after each packet: a faster ring, for up to one whole processor while it is busy.")
+    var busyPoll = false
+
     func run() throws {
         var settings = try RelaySettings(old: old, new: new)
         settings.nodeBeside = node
-        throw ExitCode(try RelayProcess.run(settings))
+        throw ExitCode(try RelayProcess.run(settings, pollsBusily: busyPoll))
     }
 }

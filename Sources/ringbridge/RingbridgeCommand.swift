@@ -8,11 +8,15 @@ struct RingbridgeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ringbridge",
         abstract: "Change the wire protocol of a cluster one node at a time.",
+        discussion: """
+            Exit status: 0 done, 1 a check failed, 2 the input or the arguments cannot be used. Errors are one line on the standard error.
+            """,
         version: Version.text,
         subcommands: [
-            DemoCommand.self, CheckCommand.self, ConvertCommand.self, RelayCommand.self, GuardCommand.self, SetCIBAsideCommand.self,
-            RunCommand.self, StatusCommand.self,
+            DemoCommand.self, CheckCommand.self, ConvertCommand.self, RehearseCommand.self, RelayCommand.self, GuardCommand.self,
+            SetCIBAsideCommand.self, RunCommand.self, StatusCommand.self, MonitorCommand.self,
             NodeSubcommand.self, DecodeCommand.self, AnalyzeCommand.self, FixturesCommand.self, FieldsCommand.self, DialectsCommand.self,
+            WiresharkPluginCommand.self, ExtcapCommand.self, ManualCommand.self,
         ]
     )
 
@@ -33,7 +37,7 @@ struct RingbridgeCommand: ParsableCommand {
         openStandardDescriptors()
         linuxnet_resolve_without_modules()
         do {
-            var command = try parseAsRoot(TsharkArguments.separated(Array(CommandLine.arguments.dropFirst())))
+            var command = try parseAsRoot(TsharkArguments.separated(ExtcapCommand.named(Array(CommandLine.arguments.dropFirst()))))
             try command.run()
         } catch {
             if exitCode(for: error).isSuccess { exit(withError: error) }

@@ -12,10 +12,10 @@ struct SetCIBAsideCommand: ParsableCommand {
             """
     )
 
-    @Option(help: ArgumentHelp("Where Pacemaker keeps it.", valueName: "path"))
+    @Option(help: ArgumentHelp("Where Pacemaker keeps it.", valueName: "path"), completion: .directory)
     var folder = "/var/lib/pacemaker/cib"
 
-    @Option(help: ArgumentHelp("The relay's socket.", valueName: "path"))
+    @Option(help: ArgumentHelp("The relay's socket.", valueName: "path"), completion: .file())
     var socket: String?
 
     @Option(help: ArgumentHelp("How long to wait for an old node in the ring.", valueName: "seconds"))

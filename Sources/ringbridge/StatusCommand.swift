@@ -1,50 +1,54 @@
 import ArgumentParser
-import BridgeProgram
-import Configuration
 import Glibc
-import RelayProgram
+import MonitorProgram
 
 /// `ringbridge status`: ask a running bridge.
 struct StatusCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
         abstract: "Show what a running bridge or relay sees, and the next safe step of the upgrade.",
-        discussion: "Exit status: 0 all is well, 1 something needs attention, 2 nobody answers."
+        discussion: """
+            Exit status: 0 all is well, 1 something needs attention, 2 nobody answers.
+
+            Files:
+              /run/ringbridge/*.sock  the sockets of bridges and relays
+            """
     )
 
-    @Option(help: ArgumentHelp("The bridge's configuration, which names its socket.", valueName: "file"))
-    var config: String?
-
-    @Option(
-        help: ArgumentHelp("The socket of a bridge or relay; without it and --config the only one in /run/ringbridge.", valueName: "path")
-    )
-    var socket: String?
+    @OptionGroup var program: ProgramChoice
 
     @Flag(help: "One JSON object.")
     var json = false
 
-    @Flag(help: "Show it again every two seconds, until interrupted.")
+    @Flag(help: "Show it again every two seconds, until interrupted; on a terminal in place, with what has changed and the last events.")
     var watch = false
 
     func run() throws {
-        let path = try socket ?? config.map { try BridgeSettings(contentsOf: $0).adminSocket } ?? StatusClient.onlySocket()
+        let path = try program.socketPath
+        if watch, !json, isatty(STDOUT_FILENO) == 1 { try show(path) }
         while true {
-            let (text, isWell) = try answer(at: path)
-            if watch, !json, isatty(STDOUT_FILENO) == 1 { print("\u{1B}[H\u{1B}[2J", terminator: "") }
-            print(text, terminator: "")
+            let status = try ProgramStatus.ask(path)
+            print(json ? try status.json : status.text(), terminator: "")
             fflush(nil)
-            guard watch else { throw ExitCode(isWell ? 0 : 1) }
+            guard watch else { throw ExitCode(status.problems.isEmpty ? 0 : 1) }
             sleep(2)
         }
     }
 
-    /// What the program at `path` says, and whether all is well with it.
-    private func answer(at path: String) throws -> (text: String, isWell: Bool) {
-        let answer = try StatusClient.answer(at: path)
-        if let status = RelayStatusClient.read(answer) {
-            return (json ? try RelayStatusClient.json(status) : RelayStatusClient.text(status), status.problems.isEmpty)
+    /// Shows the program at `path` on the terminal for as long as somebody looks.
+    private func show(_ path: String) throws -> Never {
+        var status: Result<ProgramStatus, any Error> = .success(try ProgramStatus.ask(path))
+        var screen = StatusScreen()
+        print("\u{1B}[2J", terminator: "")
+        while true {
+            let (width, height) = (Terminal.width, Terminal.height)
+            switch status {
+            case .success(let status): print(screen.frame(of: status, width: width, height: height), terminator: "")
+            case .failure(let error): print(screen.frame(without: "\(error)", width: width, height: height), terminator: "")
+            }
+            fflush(nil)
+            sleep(2)
+            status = Result { try ProgramStatus.ask(path) }
         }
-        let document = try StatusClient.document(in: answer, of: path)
-        return (json ? try StatusClient.json(document) : StatusClient.text(document), document.problems.isEmpty)
     }
 }

@@ -10,6 +10,11 @@ import Testing
 @Suite struct RecordedOutageTests {
     /// The report of a fixture's captures.
     static func report(_ name: String) throws -> (report: AnalysisReport, fixture: Fixture) {
+        let (analysis, fixture) = try analysis(name)
+        return (analysis.report(), fixture)
+    }
+
+    static func analysis(_ name: String) throws -> (analysis: CaptureAnalysis, fixture: Fixture) {
         let fixture = try FixtureCatalogue(folder: "\(TestSupport.folder)/..").fixture(name)
         let source = MergedPackets(try fixture.settings.captures.map { try PacketReader(path: fixture.path(of: $0)) })
         var dissector = PacketDissector(source: source)
@@ -20,7 +25,7 @@ import Testing
             dissector.dissect(packet, into: dissection)
             analysis.take(dissection, ICMPMessage(dissection.content, in: packet))
         }
-        return (analysis.report(), fixture)
+        return (analysis, fixture)
     }
 
     /// Every ring of several nodes that a daemon took into use is found with its members, and no others are.

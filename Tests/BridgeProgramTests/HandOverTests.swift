@@ -30,7 +30,7 @@ import WireFormat
         var isFinished: Bool { isDone(heard) && sockets.nextDeadline == nil }
 
         mutating func ready(_ token: EventLoop.Token, at now: Instant) {
-            sockets.receive(token) { datagram, _, arrival in hear(datagram, arrival) }
+            sockets.receive(token, at: now, refused: { _, _ in }) { datagram, _, arrival in hear(datagram, arrival) }
         }
 
         mutating func advance(to now: Instant) {
@@ -219,12 +219,29 @@ import WireFormat
 
     /// A recording has what was handed over, once, as if it had been on the wire.
     @Test func recordingsAreWhole() throws {
-        send("message", from: 1, to: .members)
-        send(token, from: 1, to: .node(2))
-        _ = try run(until: { $0.count == 2 })
+        // It is complete when its recorder has gone.
+        let (folder, site) = try {
+            let test = try HandOverTests()
+            test.send("message", from: 1, to: .members)
+            test.send(token, from: 1, to: .node(2))
+            _ = try test.run(until: { $0.count == 2 })
+            return (test.folder, test.site)
+        }()
         let datagrams = try CaptureFile.datagrams(atPath: "\(folder.path)/bridge.pcap")
         #expect(datagrams.map(\.source.address) == [site.address(101), site.address(101), site.address(101)])
         #expect(datagrams.map(\.destination.address) == [site.address(102), site.address(103), site.address(102)])
         #expect(datagrams.last?.payload == token)
+    }
+
+    @Test func onlyTheLastJoinThatWaitsIsHandedOver() {
+        let handOver = HandOver()
+        for (text, target) in [("join 1", 2), ("join 1", 3), ("token", 2), ("join 2", 2)] as [(String, UInt32)] {
+            Array(text.utf8).withUnsafeBytes {
+                handOver.add($0, from: host.local, to: .proxy(target, side: .totem), isJoin: text != "token")
+            }
+        }
+        var heard: [String] = []
+        handOver.run { datagram, _, _ in heard.append(String(decoding: datagram, as: UTF8.self)) }
+        #expect(heard == ["join 1", "token", "join 2"])
     }
 }

@@ -51,6 +51,7 @@ import WireFormat
         packet.header.targetPort = CmanPort.membership
         packet.header.flags = [.noAck, .multicast]
         var hello = CmanHello()
+        hello.members = 3
         hello.flags = isQuorate ? CmanHello.quorateFlag : 0
         packet.body = .hello(hello)
         var buffer = [UInt8](repeating: 0, count: 256)
@@ -155,12 +156,26 @@ import WireFormat
         #expect(fault(3, .totem) == nil)
     }
 
+    /// With multicast the bridge hears every JOIN, and few tokens.
+    @Test mutating func joinsOfAMemberAreNoFault() throws {
+        try take(Self.join(from: 3), from: "10.0.1.3", on: .totem)
+        sightings.forgetJoins { $0 == 3 }
+        now = now + .seconds(20)
+        try take(Self.join(from: 3), from: "10.0.1.3", on: .totem)
+        #expect(fault(3, .totem) == nil)
+    }
+
     @Test mutating func legacyMembersSayWhetherTheyAreQuorate() throws {
         #expect(sightings.isLegacyQuorate(at: now) == nil)
         try take(Self.hello(from: 1, isQuorate: false), from: "10.0.0.1", on: .legacy)
         #expect(sightings.isLegacyQuorate(at: now) == false)
         try take(Self.hello(from: 2), from: "10.0.0.2", on: .legacy)
         #expect(sightings.isLegacyQuorate(at: now) == true)
+        #expect(sightings.views(at: now) == [1: .init(members: 3, isQuorate: false), 2: .init(members: 3, isQuorate: true)])
+        now = now + .seconds(9)
+        #expect(sightings.silenceOnLegacy(at: now) == .seconds(9))
+        now = now + .seconds(20)
+        #expect(sightings.views(at: now).isEmpty)
     }
 
     @Test func sendingThatFailsOnceIsNoTrouble() {
@@ -168,6 +183,18 @@ import WireFormat
         let start = Instant.zero + .seconds(100)
         let goesOn = [(1, 0), (1, 5), (2, 60), (3, 63), (3, 80)].map { trouble.goesOn($0, at: start + .seconds($1)) }
         #expect(goesOn == [false, false, false, true, false])
+    }
+
+    /// A master whose transition never ends lets nobody in (docs/protocol/cman-membership.md#b6).
+    @Test func proxiesThatAskInVainAreTold() {
+        var history = MembershipHistory()
+        let start = Instant.zero + .seconds(100)
+        for node in [4, 5, 6] as [UInt32] { history.take(.proxy(node, .joining, side: .legacy), at: start + .seconds(Int64(node))) }
+        history.take(.proxy(1, .joining, side: .totem), at: start)
+        history.take(.proxy(6, .member, side: .legacy), at: start + .seconds(20))
+        #expect(history.unadmitted(at: start + .seconds(64)) == nil)
+        let found = history.unadmitted(at: start + .seconds(66))
+        #expect(found?.nodes == [4, 5] && found?.time == .seconds(62))
     }
 
     @Test func aRingThatFormsAnewAgainAndAgainIsTold() {

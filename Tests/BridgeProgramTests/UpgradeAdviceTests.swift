@@ -39,9 +39,16 @@ import Testing
             3: Farewell(side: .totem, departure: .unobserved),
         ]
         let advice = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
-        #expect(advice.problems.count == 1 && advice.problems[0].hasPrefix("the bridge sees nobody any more"))
-        #expect(advice.problems[0].contains("node2, node3"))
-        #expect(advice.nextStep.contains("corosync-quorumtool") && advice.nextStep.hasSuffix("the upgrade is done: stop the bridge"))
+        #expect(advice.problems.count == 1)
+        #expect(advice.problems[0].hasPrefix("no node is left on the legacy side, as at the end of an upgrade"))
+        #expect(advice.problems[0].hasSuffix("whose last known members were node2, node3"))
+        #expect(advice.nextStep.hasPrefix("start corosync on node1 ("))
+        #expect(advice.nextStep.contains("lists all 3 nodes, the upgrade is done"))
+        // Nobody took it down: it is dead, or the bridge is cut off.
+        circumstances.farewells[1]?.departure = .died
+        let lost = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
+        #expect(lost.problems.count == 1 && lost.problems[0].hasPrefix("the bridge hears nobody any more: node1 fell silent, "))
+        #expect(lost.nextStep.hasPrefix("look at the network of the bridge's host first"))
     }
 
     @Test func aNodeThatIsKnownToBeKeptOutIsNotJustDown() {
@@ -74,6 +81,14 @@ import Testing
                 "none: without node3 the legacy side would have 2 of 3 votes needed; make sure that the votes of the quorum disk"
             )
         )
+        // cluster.conf tells them.
+        circumstances.quorumDiskVotes = 2
+        #expect(
+            StatusTests.advice(status, circumstances).nextStep.hasPrefix(
+                "if `cman_tool status` says that there are 5 votes, those of the quorum disk among them: stop cman on node3, "
+            )
+        )
+        circumstances.quorumDiskVotes = 0
         circumstances.legacyExpectedVotes = 3
         #expect(StatusTests.advice(status, circumstances).nextStep.hasPrefix("stop cman on node3"))
         // Uneven votes.
@@ -89,6 +104,21 @@ import Testing
         #expect(
             StatusTests.advice(status, circumstances).problems == ["the legacy side is not quorate, as its members say: start more of them"]
         )
+    }
+
+    /// The proxies take some seconds to notice that they are cut off, or that a member has another view.
+    @Test func legacyMembersHaveTheLastWord() {
+        var circumstances = UpgradeCircumstances()
+        let status = StatusTests.document(legacy: [1, 2], totem: [3])
+        circumstances.legacyViews = [1: .init(members: 3, isQuorate: true), 2: .init(members: 3, isQuorate: true)]
+        func problem() -> String? { StatusTests.advice(status, circumstances).problems.first }
+        #expect(problem() == nil)
+        circumstances.legacyViews[2]?.members = 2
+        #expect(problem()?.hasPrefix("node2 counts 2 members of the legacy side, and there are 3") == true)
+        circumstances.legacyViews[2] = .init(members: 3, isQuorate: false)
+        #expect(problem()?.hasPrefix("node2 says that it is not quorate") == true)
+        circumstances.legacySilence = 8
+        #expect(problem()?.hasPrefix("nothing has come from the legacy side for 8 s") == true)
     }
 
     @Test func noStepOfTwoNodesIsSafe() {

@@ -125,7 +125,7 @@ struct ScriptedCluster {
             waiting[node] = nil
             longestWait = max(longestWait, now - since)
             if natives.legacy.contains(node) { schedule(.send(node, .legacy), in: .microseconds(200)) }
-        case .openPort, .closePort, .kill, .setVotes, .setExpectedVotes: break
+        case .openPort, .closePort, .kill, .setVotes, .setExpectedVotes, .setConfigurationVersion, .barrier: break
         }
     }
 

@@ -93,6 +93,31 @@ struct LiveCaptureTests {
         #expect(packet.originalLength == 542)
     }
 
+    /// Captures that run side by side give their packets in the order of time, and tell where each is from.
+    @Test func severalInterfaces() throws {
+        let loop = try Loop()
+        var options = LiveCapture.Options()
+        options.filter = CaptureFilter("udp port \(loop.port)")
+        let capture = try LiveCaptures(interfaces: ["lo", "lo"], options: options, stop: StopSignals())
+        for number in 0..<10 { loop.send([UInt8(number)]) }
+        var decapsulator = Decapsulator()
+        var (interfaces, times, payloads): ([Int?], [Int64], [UInt8]) = ([], [], [])
+        while payloads.count < 20 {
+            let packet = try #require(try capture.next())
+            #expect(packet.frame == payloads.count + 1)
+            interfaces.append(packet.interface)
+            times.append(packet.time)
+            let content = decapsulator.decapsulate(packet)
+            payloads.append(decapsulator.withPayload(of: content, in: packet) { $0.first ?? 0 })
+        }
+        #expect(times == times.sorted())
+        #expect(payloads.sorted() == (0..<20).map { UInt8($0 / 2) })
+        #expect(interfaces.count { $0 == 0 } == 10 && interfaces.count { $0 == 1 } == 10)
+        #expect(capture.interfaces.map(\.name) == ["lo", "lo"] && capture.inputs == ["lo, lo"])
+        pthread_kill(pthread_self(), SIGTERM)
+        #expect(try capture.next() == nil)
+    }
+
     @Test func whatCannotBeCaptured() {
         let interface = #expect(throws: CaptureError.self) { try LiveCapture(interface: "nosuch0", stop: StopSignals()) }
         #expect(interface?.description == "nosuch0: there is no such interface")

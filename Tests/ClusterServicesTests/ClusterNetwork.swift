@@ -26,6 +26,8 @@ final class DialectNetwork<Dialect: TotemDialect> {
 
     /// Whether processors that start pass on tokens before their services see what came with them.
     var postponesDelivery = false
+    /// Is told of every event as it happens.
+    var observer: ((UInt32, ProcessorEvent, borrowing ProcessorEffects) -> Void)?
     /// What every processor reported, oldest first.
     private(set) var events: [UInt32: [ProcessorEvent]] = [:]
     /// The messages among it.
@@ -54,6 +56,7 @@ final class DialectNetwork<Dialect: TotemDialect> {
     }
 
     private func observe(_ event: ProcessorEvent, of id: UInt32, _ effects: borrowing ProcessorEffects) {
+        observer?(id, event, effects)
         events[id, default: []].append(event)
         if case .storeRingSequence(let sequence) = event { storedSequences[id] = sequence }
         if case .message(let group, let sender, let payload) = event {

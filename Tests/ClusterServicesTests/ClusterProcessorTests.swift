@@ -69,7 +69,7 @@ import TotemNode
         #expect(network.send(payload, to: "g", from: 1) == nil)
         #expect(network.send(payload, to: "g", from: 1) == nil)
         #expect(network.send(payload, to: "g", from: 1) == .queueFull)
-        #expect(network.send([UInt8](repeating: 0, count: (1 << 20) + 1), to: "g", from: 1) == .tooLarge((1 << 20) + 1))
+        #expect(network.send([UInt8](repeating: 0, count: (16 << 20) + 1), to: "g", from: 1) == .tooLarge((16 << 20) + 1))
     }
 
     /// Whoever runs a processor may let it pass on tokens first; what is delivered, and in which order, stays the same.

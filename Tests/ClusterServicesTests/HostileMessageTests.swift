@@ -171,7 +171,7 @@ import WireFormat
         try piece(.last, [3, 4], total: 3)
         try piece(.first, [1], total: 3)
         try piece(.last, [2], total: 3)
-        try piece(.first, [1], total: 1 << 21)
+        try piece(.first, [1], total: 1 << 25)
         try piece(.first, [1, 2], total: 4)
         try piece(.continued, [3], total: 4)
         try piece(.last, [4], total: 4)

@@ -127,7 +127,7 @@ import WireFormat
         for id in 1...3 as ClosedRange<UInt32> { #expect(network[id]?.processes(in: "g") == expected) }
     }
 
-    @Test(arguments: [100_000, (1 << 20) - 1024, (1 << 20) - 1023, 1 << 20]) func largeMessagesArriveWhole(_ count: Int) {
+    @Test(arguments: [100_000, (1 << 20) - 1024, (1 << 20) - 1023, 1 << 20, 5_000_000]) func largeMessagesArriveWhole(_ count: Int) {
         let network = cluster(seed: 36)
         network.join("g", 1)
         network.join("g", 2)

@@ -3,6 +3,8 @@ import EngineKit
 import Sides
 import TestSupport
 import Testing
+import TotemSecurity
+import TotemWire
 import WireFormat
 
 @testable import Configuration
@@ -111,5 +113,40 @@ import WireFormat
         #expect(error?.place.file.hasSuffix(fault.file) == true, "\(error.map(String.init(describing:)) ?? "")")
         #expect(error?.place.line == fault.line, "\(error.map(String.init(describing:)) ?? "")")
         #expect(error?.problem.contains(fault.part) == true, "\(error.map(String.init(describing:)) ?? "")")
+    }
+
+    @Test func corosyncConfIsThatOfTheDialect() throws {
+        let yaml = Self.yaml.replacing("interface: eth2", with: "interface: eth2, dialect: corosync-2")
+        let conf = Self.corosyncConf.replacing("transport: udpu", with: "transport: udpu\n  secauth: off")
+        let settings = try Self.read(yaml: yaml, corosyncConf: conf)
+        #expect(settings.corosyncConf.generation == .corosync2)
+        // Plain packets of corosync 2 are in envelopes too.
+        #expect(settings.totemSecurity?.scheme.needsKey == false)
+    }
+
+    @Test func oneClusterConfServesBothSides() throws {
+        let ring = "{ clusterConf: cluster.conf, dialect: openais-0.80, addresses: { node1: 10.0.1.1, node2: 10.0.1.2 } }"
+        let yaml = Self.yaml.replacing("{ corosyncConf: corosync.conf, interface: eth2 }", with: ring)
+        let conf = Self.clusterConf.replacing("votes=\"1\"/>", with: "votes=\"1\" nodeid=\"1\"/>")
+        let settings = try Self.read(yaml: yaml, clusterConf: conf)
+        #expect(settings.nodes.map(\.totemAddress) == ["10.0.1.1", "10.0.1.2"].map { IPAddress($0) })
+        #expect(settings.nodes.map(\.totemVotes) == [1, 2])
+        #expect(settings.totemClusterConf?.version == 3)
+        #expect(settings.corosyncConf.generation == .openais080)
+        // cman encrypts with the cluster's name.
+        #expect(settings.totemSecurity?.scheme.needsKey == true)
+        #expect(settings.warnings.allSatisfy { !"\($0)".contains("does not hear such a cluster") })
+    }
+
+    @Test(arguments: [
+        ("{ clusterConf: cluster.conf }", "does not say on which Totem"),
+        ("{ clusterConf: cluster.conf, dialect: corosync-2 }", "does not go with clusterConf"),
+        ("{ corosyncConf: corosync.conf, dialect: corosync-1 }", "does not go with corosyncConf"),
+        ("{ corosyncConf: corosync.conf, clusterConf: cluster.conf }", "has both"),
+    ]) func theFileMustBeThatOfTheRing(_ totem: String, part: String) throws {
+        let yaml = Self.yaml.replacing("{ corosyncConf: corosync.conf, interface: eth2 }", with: totem)
+        let error = #expect(throws: ConfigurationError.self) { try Self.read(yaml: yaml) }
+        #expect(error?.problem.contains(part) == true, "\(error.map(String.init(describing:)) ?? "")")
+        #expect(error?.place.line == 7)
     }
 }

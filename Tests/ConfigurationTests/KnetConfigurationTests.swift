@@ -55,8 +55,10 @@ import WireFormat
         #expect(knet.timers.pongCount == 3)
         #expect(knet.timers.pathMTUInterval == .seconds(5))
         #expect(knet.mtu == 1400 && !knet.isCompressed)
-        let compressed = text.replacing("knet_mtu: 1400", with: "knet_compression_model: zlib")
-        #expect(try Self.totem(compressed).knet?.isCompressed == true)
+        for model in ["zlib", "zstd"] {
+            let compressed = text.replacing("knet_mtu: 1400", with: "knet_compression_model: \(model)")
+            #expect(try Self.totem(compressed).knet?.isCompressed == true)
+        }
         #expect(totem.networks.map(\.port) == [5415])
     }
 
@@ -154,7 +156,7 @@ import WireFormat
     }
 
     static let faults: [(old: String, new: String, part: String)] = [
-        ("token: 1000", "knet_compression_model: zstd", "zstd"),
+        ("token: 1000", "knet_compression_model: lz4", "lz4"),
         ("token: 1000", "interface {\nknet_transport: sctp\n}", "sctp"),
         ("token: 1000", "interface {\nlinknumber: 8\n}", "linknumber: 8"),
         ("token: 1000", "link_mode: fastest", "fastest"),

@@ -48,7 +48,8 @@ import WireFormat
         #expect(copies > 2_500 && untold < 20)
     }
 
-    @Test func compressedMessagesAreInflated() throws {
+    @Test(arguments: [KnetCompression.zlib, .zstd])
+    func compressedMessagesAreInflated(_ compression: KnetCompression) throws {
         let plain = try FrameSource(Self.capture)
         var compressed = plain
         var changed = 0
@@ -57,9 +58,10 @@ import WireFormat
             // Only whole messages: a fragment is a part of what would be compressed.
             let length = Int(bytes[Self.udp + 4]) << 8 | Int(bytes[Self.udp + 5])
             guard bytes[Self.knet + 1] == 0, bytes[Self.knet + 11] == 1, bytes.count == Self.udp + length else { continue }
-            let message = TestSupport.compressed(Array(bytes[Self.knetData...]))
+            let plain = Array(bytes[Self.knetData...])
+            let message = compression == .zlib ? TestSupport.compressed(plain) : TestSupport.compressedWithZstandard(plain)
             var packet = Array(bytes[..<Self.knetData]) + message
-            packet[Self.knet + 8] = KnetCompression.zlib.rawValue
+            packet[Self.knet + 8] = compression.rawValue
             for (offset, size) in [(Self.ip + 2, packet.count - Self.ip), (Self.udp + 4, packet.count - Self.udp)] {
                 packet[offset] = UInt8(size >> 8)
                 packet[offset + 1] = UInt8(size & 0xFF)
@@ -76,7 +78,7 @@ import WireFormat
         }
     }
 
-    @Test(arguments: KnetCompression.allCases.filter { $0 != .none && $0 != .zlib })
+    @Test(arguments: KnetCompression.allCases.filter { ![.none, .zlib, .zstd].contains($0) })
     func otherCompressionsAreNamed(_ compression: KnetCompression) throws {
         var source = try FrameSource(Self.capture)
         let index = try #require(source.frames.firstIndex { isKnet($0) && $0.bytes[Self.knet + 1] == 0 })

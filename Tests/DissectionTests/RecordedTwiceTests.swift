@@ -39,6 +39,34 @@ import WireFormat
         #expect(try SmallCaptures.lines("token-again-knet.pcap").last?.hasSuffix("[token sent again, first in frame 1]") == true)
     }
 
+    /// Where senders number no packets, only time tells: later the same bytes are another packet, and a further recording is one of that.
+    @Test func unnumbered() throws {
+        let reader = try PacketReader(path: SmallCaptures.path("token-lost.pcap"))
+        var frame: [UInt8] = []
+        while frame.isEmpty, let packet = try reader.next() { frame = Array(packet.bytes) }
+        try #require(frame.count > 20)
+        // The identification of the IPv4 packet, behind an Ethernet header.
+        (frame[18], frame[19]) = (0, 0)
+        var dissector = PacketDissector()
+        let dissection = Dissection()
+        let earlier = frame.withUnsafeBytes { bytes in
+            [0, 1, 40, 41].enumerated().map { index, milliseconds in
+                dissector.dissect(
+                    CapturedPacket(
+                        frame: index + 1,
+                        time: Int64(milliseconds) * 1_000_000,
+                        linkType: .ethernet,
+                        originalLength: bytes.count,
+                        bytes: bytes
+                    ),
+                    into: dissection
+                )
+                return dissection.earlierRecording?.frame
+            }
+        }
+        #expect(earlier == [nil, 1, nil, 3])
+    }
+
     /// Both hosts recorded: one line of eight says that something was sent again, because it was.
     @Test func twoHosts() throws {
         var notes: [String] = []

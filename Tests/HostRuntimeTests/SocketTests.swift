@@ -103,6 +103,34 @@ import WireFormat
         #expect(areReceivedTogether ? reads < 10 : reads == 92)
     }
 
+    /// Whatever passes through the kernel together, every datagram arrives as it was added.
+    @Test func joinedDatagramsArriveAsTheyWereAdded() throws {
+        let interface = try NetworkInterface.holding(LoopbackDatagrams.loopback(14)).interface
+        let sender = try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback(14), 0), on: interface, hops: 1)
+        let receivers = try (15...16).map {
+            try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback($0), 0), on: interface, hops: 1)
+        }
+        // Of one length, shorter, longer and empty ones, and more of one length than the kernel takes together.
+        let lengths = [1380, 1380, 1380, 200, 1380, 1400, 1400, 0, 0, 5, 5] + Array(repeating: 300, count: 70)
+        var batch = SendBatch(joinsEqual: true)
+        var sent: [[[UInt8]]] = [[], []]
+        for (number, length) in lengths.enumerated() {
+            let datagram = [UInt8](repeating: UInt8(number), count: length)
+            for target in number % 3 == 0 ? [0, 1] : [number / 20 % 2] {
+                sent[target].append(datagram)
+                _ = datagram.withUnsafeBytes { batch.add($0, to: receivers[target].local, through: sender) }
+            }
+        }
+        batch.flush(through: sender)
+        #expect(batch.sent == UInt64(sent[0].count + sent[1].count) && batch.failed == 0)
+        var incoming = ReceiveBatch()
+        for (receiver, wanted) in zip(receivers, sent) {
+            var received: [[UInt8]] = []
+            while incoming.receive(from: receiver) > 0 { received += (0..<incoming.count).map { Array(incoming.bytes($0)) } }
+            #expect(received == wanted)
+        }
+    }
+
     /// Each is too large for the interface, whoever cuts them.
     @Test func datagramsTooLargeForTheInterfaceAreCounted() throws {
         let interface = try NetworkInterface.holding(LoopbackDatagrams.loopback(13)).interface

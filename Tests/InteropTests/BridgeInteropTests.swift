@@ -21,7 +21,7 @@ struct BridgeInteropTests {
     }
 
     /// Members, votes, quorum and messages on both sides; the proxies have the lowest ids of the ring.
-    @Test(arguments: ["udpu", "udp", "knet"])
+    @Test(arguments: MixedCluster.transports)
     func membersQuorumAndMessages(_ transport: String) throws {
         let cluster = try MixedCluster(nodes: [1, 2, 3, 4, 5], transport: transport)
         defer { cluster.end() }
@@ -116,7 +116,7 @@ struct BridgeInteropTests {
     }
 
     /// Members come and go on the ring, in order and by force, and one moves to it and back.
-    @Test(arguments: ["udpu", "knet"])
+    @Test(arguments: MixedCluster.transports.filter { $0 != "udp" })
     func corosyncNodesComeAndGo(_ transport: String) throws {
         let cluster = try MixedCluster(nodes: [1, 2, 3, 4], transport: transport, pace: .kernel)
         defer { cluster.end() }
@@ -149,11 +149,47 @@ struct BridgeInteropTests {
         cluster.expectEverybodySees(everybody, "node 4 has moved to Totem")
         let client = try cluster.client(4, group: "cman.13")
         try client.send(cmanMessage("from the upgraded node", from: 4, port: 13), to: "cman.13")
-        #expect(waitUntil(within: 20) { three.messages.contains { $0.source == 4 && $0.text == "from the upgraded node" } })
+        #expect(
+            waitUntil(within: 20) { three.messages.contains { $0.source == 4 && $0.text == "from the upgraded node" } },
+            "a message of the node that has moved was lost:\n\(cluster.report())\ngroup: \(client.members(of: "cman.13"))"
+        )
         try cluster.endCorosync(4) { $0.stop() }
         try cluster.startLegacy(4)
         cluster.expectEverybodySees(everybody, "node 4 has moved back")
         cluster.expectNoComplaints()
+    }
+
+    /// Either network of a redundant ring fails under traffic, and is used again. Only corosync 2 has such rings.
+    @Test(.enabled(if: MixedCluster.installation.dialect == .corosync2), arguments: ["udpu", "udp"], ["passive", "active"])
+    func twoNetworks(_ transport: String, _ mode: String) throws {
+        let cluster = try MixedCluster(nodes: [1, 2, 3, 4], transport: transport, redundancy: mode)
+        defer { cluster.end() }
+        try cluster.form(legacy: [1, 2], corosync: [3, 4])
+        cluster.expectHealth(of: [1, 2, 3, 4], "formed")
+        let (one, daemon) = (try #require(cluster.legacy[1]), try #require(cluster.corosync[4]))
+        let client = try cluster.client(4, group: "cman.13")
+        #expect(waitUntil(within: 30) { client.members(of: "cman.13").contains(1) })
+        var sent = 0
+        func send(until words: String) {
+            let known = daemon.log.count
+            let isSaid = waitUntil(within: 90) {
+                sent += 1
+                try? one.send("bulk1-\(sent)", port: 13)
+                usleep(200_000)
+                return daemon.log.dropFirst(known).contains { $0.contains(words) }
+            }
+            #expect(isSaid, "corosync does not say \(words):\n\(cluster.report())")
+        }
+        for network in [1, 0] {
+            try cluster.laboratory.drop("ip saddr 10.\(77 + network).2.0/24")
+            send(until: "FAULTY")
+            try cluster.laboratory.heal()
+            send(until: "recovered ring \(network)")
+        }
+        #expect(waitUntil(within: 60) { numbers(client.deliveries.map { parse($0.payload).text }, of: 1) == Array(1...sent) })
+        try cluster.endLegacy(2) { try $0.leave() }
+        try cluster.startCorosync(2)
+        cluster.expectEverybodySees([1, 2, 3, 4], "node 2 has moved")
     }
 
     /// The ring gets a node of which the legacy cluster knows nothing: the bridge stays, and does not stand in for it.

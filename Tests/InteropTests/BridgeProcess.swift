@@ -7,13 +7,15 @@ final class BridgeProcess: Sendable {
     private let configuration: String
     private let corosyncConfPath: String
 
-    /// Starts a bridge with the two files of the cluster.
+    /// Starts a bridge with the two files of the cluster. It writes into the folder `files`.
     init(
         in laboratory: Laboratory,
         on host: Laboratory.Host,
         clusterConf: String,
         corosyncConf: String,
+        dialect: String,
         timers: String,
+        files: String,
         legacyAddresses: [UInt32: String]
     ) throws {
         self.host = host
@@ -26,15 +28,19 @@ final class BridgeProcess: Sendable {
         let settings = """
             cluster: \(MixedCluster.name)
             legacy: { clusterConf: cluster.conf, interface: eth0, addresses: { \(addresses) }, timers: \(timers) }
-            totem: { corosyncConf: bridge-corosync.conf, interface: eth0 }
+            totem: { corosyncConf: bridge-corosync.conf, dialect: \(dialect), interface: eth0, secondInterface: eth0 }
             ports: { 11: { group: clvmd, mapping: raw } }
             manageAddresses: true
-            state: bridge.state
+            state: \(files)/bridge.state
             admin: bridge.sock
-            capture: bridge.pcap
+            capture: \(files)/bridge.pcap
             """
         try settings.write(toFile: configuration, atomically: true, encoding: .utf8)
-        child = try laboratory.start("bridge", on: host, [Ringbridge.program, "run", "--config", configuration])
+        child = try laboratory.start(
+            "bridge",
+            on: host,
+            ServiceUnit.bridge.command(writing: folder) + [Ringbridge.program, "run", "--config", configuration]
+        )
     }
 
     /// Gives it another corosync.conf, which it does not read before it is told.
@@ -46,6 +52,12 @@ final class BridgeProcess: Sendable {
     /// What it says of itself.
     func status() throws -> String {
         try run(["ip", "netns", "exec", host.namespace, Ringbridge.program, "status", "--config", configuration], mayFail: true)
+    }
+
+    /// What `ringbridge check --network` says of its files on `other`, by default on its own host.
+    func check(on other: Laboratory.Host? = nil) throws -> String {
+        let command = [Ringbridge.program, "check", "--network", "--config", configuration]
+        return try run(["ip", "netns", "exec", (other ?? host).namespace] + command, mayFail: true)
     }
 
     /// SIGTERM: withdraws its proxies.

@@ -126,7 +126,8 @@ final class Laboratory: Sendable {
     /// Loses everything between addresses of 10.`network`.0.0/16 until `heal`.
     func cut(_ network: Int) throws { try drop("ip saddr 10.\(network).0.0/16") }
 
-    private func drop(_ packets: String) throws {
+    /// Loses `packets`, as nftables names them, until `heal`.
+    func drop(_ packets: String) throws {
         let rules = """
             table bridge lab { chain forward { type filter hook forward priority 0; policy accept;
             \(packets) drop

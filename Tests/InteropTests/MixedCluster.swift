@@ -29,28 +29,45 @@ final class MixedCluster {
     /// Nodes that only corosync.conf has.
     private var furtherNodes: [UInt32] = []
     private let transport: String
+    /// `rrp_mode` of a ring that has 10.78.2.N, too.
+    private let redundancy: String?
     private let pace: Pace
     private var hosts: [UInt32: Laboratory.Host] = [:]
     private let bridgeHost: Laboratory.Host
     private let clientProgram: String
+    /// The daemons of the ring: corosync 2 if RINGBRIDGE_DAEMON names one, otherwise the system's.
+    private let installation: DaemonInstallation
     private(set) var legacy: [UInt32: LegacyMember] = [:]
     private(set) var corosync: [UInt32: CorosyncDaemon] = [:]
     private(set) var bridge: BridgeProcess?
     private var retired: [CorosyncDaemon] = []
+    /// Where the bridge keeps its state and its recording.
+    var bridgeFolder: String
 
     /// The hosts of `nodes`, with nothing running on them.
-    init(nodes: [UInt32], transport: String, pace: Pace = .quick) throws {
+    init(nodes: [UInt32], transport: String, redundancy: String? = nil, pace: Pace = .quick) throws {
+        self.redundancy = redundancy
         self.nodes = nodes
         self.transport = transport
         self.pace = pace
         laboratory = try Laboratory()
-        clientProgram = try CPGClient.compile(into: laboratory.folder)
+        bridgeFolder = laboratory.folder
+        installation = Self.installation
+        clientProgram = try CPGClient.compile(into: laboratory.folder, for: installation)
         for node in nodes { hosts[node] = try laboratory.addHost(Int(node), addresses: []) }
-        bridgeHost = try laboratory.addHost(99, addresses: ["10.77.3.1"])
+        bridgeHost = try laboratory.addHost(99, addresses: ["10.77.3.1", "10.78.3.1"])
     }
 
+    /// The daemons that the bridge is tested with.
+    static var installation: DaemonInstallation {
+        DaemonInstallation.ofRings.flatMap { $0.dialect == .corosync2 ? $0 : nil } ?? .system
+    }
+
+    /// The transports that they have.
+    static var transports: [String] { installation.dialect == .corosync2 ? ["udpu", "udp"] : ["udpu", "udp", "knet"] }
+
     func legacyAddress(_ node: UInt32) -> String { "10.77.1.\(node)" }
-    func totemAddress(_ node: UInt32) -> String { "10.77.2.\(node)" }
+    func totemAddresses(_ node: UInt32) -> [String] { (redundancy == nil ? [77] : [77, 78]).map { "10.\($0).2.\(node)" } }
 
     private func host(_ node: UInt32) throws -> Laboratory.Host { try #require(hosts[node]) }
 
@@ -89,8 +106,8 @@ final class MixedCluster {
 
     /// Starts the real corosync of a node.
     func startCorosync(_ node: UInt32) throws {
-        try laboratory.add(totemAddress(node), to: host(node))
-        corosync[node] = try CorosyncDaemon(node: node, in: laboratory, on: host(node), configuration: corosyncConf)
+        for address in totemAddresses(node) { try laboratory.add(address, to: host(node)) }
+        corosync[node] = try CorosyncDaemon(node: node, in: laboratory, on: host(node), configuration: corosyncConf, of: installation)
     }
 
     /// Ends the corosync of a node and takes its address from the host.
@@ -98,7 +115,7 @@ final class MixedCluster {
         guard let daemon = corosync.removeValue(forKey: node) else { return }
         how(daemon)
         retired.append(daemon)
-        try laboratory.remove(totemAddress(node), from: host(node))
+        for address in totemAddresses(node) { try laboratory.remove(address, from: host(node)) }
     }
 
     /// Adds a node to the running ring that the legacy cluster does not have, as an administrator does: first to everybody's corosync.conf.
@@ -118,7 +135,9 @@ final class MixedCluster {
             on: bridgeHost,
             clusterConf: clusterConf,
             corosyncConf: corosyncConf,
+            dialect: installation.dialect.name,
             timers: pace.timers,
+            files: bridgeFolder,
             legacyAddresses: Dictionary(uniqueKeysWithValues: nodes.map { ($0, legacyAddress($0)) })
         )
     }
@@ -143,28 +162,31 @@ final class MixedCluster {
     }
 
     private var corosyncConf: String {
-        """
-        totem {
-            version: 2
-            cluster_name: \(Self.name)
-            transport: \(transport)
-            token_coefficient: 0
-        }
-        nodelist {
-        \((nodes + furtherNodes).map { "    node {\n        nodeid: \($0)\n        name: node\($0)\n        ring0_addr: \(totemAddress($0))\n    }" }.joined(separator: "\n"))
-        }
-        quorum {
-            provider: corosync_votequorum
-        }
-        system {
-            sched_rr: no
-        }
-        logging {
-            to_stderr: yes
-            to_syslog: no
-            timestamp: hires
-        }
-        """
+        let isOld = installation.dialect == .corosync2
+        let interfaces = (0...1).map { "interface {\nringnumber: \($0)\nbindnetaddr: 10.\(77 + $0).0.0\nmcastaddr: 239.1.1.\(1 + $0)\n}\n" }
+        func addresses(_ node: UInt32) -> String { totemAddresses(node).enumerated().map { "        ring\($0)_addr: \($1)\n" }.joined() }
+        return """
+            totem {
+                version: 2
+                cluster_name: \(Self.name)
+                transport: \(transport)
+                token_coefficient: 0
+                \(redundancy.map { "rrp_mode: \($0)\n\(interfaces.joined())" } ?? "")
+                \(isOld ? "crypto_cipher: none\n    crypto_hash: none" : "")
+            }
+            nodelist {
+            \((nodes + furtherNodes).map { "    node {\n        nodeid: \($0)\n        name: node\($0)\n\(addresses($0))    }" }.joined(separator: "\n"))
+            }
+            quorum {
+                provider: corosync_votequorum
+            }
+            \(isOld ? "" : "system {\n    sched_rr: no\n}")
+            logging {
+                to_stderr: yes
+                to_syslog: no
+                timestamp: \(isOld ? "on" : "hires")
+            }
+            """
     }
 
     /// Waits until every member of both sides, legacy members and real corosync daemons, sees exactly `members` and is quorate.
@@ -176,26 +198,72 @@ final class MixedCluster {
     ) {
         var last = ""
         let agreed = waitUntil(within: seconds) {
-            var differences: [String] = []
-            for (node, member) in legacy {
-                let seen = (try? member.members()) ?? []
-                if seen != members || !member.isQuorate {
-                    differences.append("legacy \(node) sees \(seen.sorted()) quorate \(member.isQuorate)")
-                }
-            }
-            for (node, daemon) in corosync {
-                let quorum = try? daemon.quorum()
-                let votes = Dictionary(uniqueKeysWithValues: members.map { ($0, 1) })
-                if quorum?.votes != votes || quorum?.isQuorate != true {
-                    differences.append("corosync \(node): \(quorum.map(\.description) ?? "no answer")")
-                }
-            }
+            let differences = differences(from: members)
             last = differences.joined(separator: "; ")
             if !differences.isEmpty { usleep(200_000) }
             return differences.isEmpty
         }
         #expect(agreed, "\(what): not everybody sees \(members.sorted()): \(last)", sourceLocation: location)
         if !agreed { print(report()) }
+    }
+
+    /// Who does not see exactly `members`, or has no quorum.
+    private func differences(from members: Set<UInt32>) -> [String] {
+        var differences: [String] = []
+        for (node, member) in legacy {
+            let seen = (try? member.members()) ?? []
+            if seen != members || !member.isQuorate {
+                differences.append("legacy \(node) sees \(seen.sorted()) quorate \(member.isQuorate)")
+            }
+        }
+        for (node, daemon) in corosync {
+            let quorum = try? daemon.quorum()
+            let votes = Dictionary(uniqueKeysWithValues: members.map { ($0, 1) })
+            if quorum?.votes != votes || quorum?.isQuorate != true {
+                differences.append("corosync \(node): \(quorum.map(\.description) ?? "no answer")")
+            }
+        }
+        return differences
+    }
+
+    /// Waits, as an operator does before each step, until the bridge calls the cluster healthy, which must be true whenever it does: members
+    /// who are asked just before and just after do not both times deny it.
+    func expectHealth(
+        of members: Set<UInt32>,
+        within seconds: Double = 120,
+        _ what: String,
+        at location: SourceLocation = #_sourceLocation
+    ) {
+        var last: [String] = []
+        let isHealthy = waitUntil(within: seconds) {
+            let before = differences(from: members)
+            let status = (try? bridge?.status()) ?? ""
+            guard status.hasPrefix("cluster \(Self.name): healthy") else {
+                last = before
+                usleep(200_000)
+                return false
+            }
+            last = before.isEmpty ? [] : differences(from: members)
+            #expect(last.isEmpty, "\(what): the bridge says healthy, and \(last)", sourceLocation: location)
+            return true
+        }
+        #expect(isHealthy, "\(what): the bridge does not say healthy; \(last)", sourceLocation: location)
+        if !isHealthy { print(report()) }
+    }
+
+    /// kill -9, and another process of it a second later.
+    func restartBridge(after what: () throws -> Void = {}) throws {
+        bridge?.kill()
+        try what()
+        sleep(1)
+        try startBridge()
+    }
+
+    /// Nothing passes between the bridge and anybody else for `seconds`.
+    func cutBridge(for seconds: UInt32) throws {
+        try laboratory.partition([bridgeHost], from: Array(hosts.values))
+        sleep(seconds)
+        try laboratory.heal()
     }
 
     /// Checks that every corosync daemon synchronised and that none complained about what it heard. A log that does not even tell of the

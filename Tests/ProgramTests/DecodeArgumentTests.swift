@@ -41,9 +41,9 @@ import Testing
     /// What cannot be done is called by its name, with the way to go.
     @Test(arguments: [
         (["-Q", "x"], "there is no option -Q"), (["-i", "lo", "udp port 5405"], "a capture filter goes behind -f"),
-        (["token.pcap.zst"], "zstd -dc token.pcap.zst | ringbridge decode -"),
+        (["token.pcap.xz"], "xz -dc token.pcap.xz | ringbridge decode -"),
         (["-q", "-z", "conv,udp", "token.pcap"], "`-z conversations`"),
-        (["-Y", "corosync_totemsrp", "token.pcap"], "here it is totem"), (["-i", "a", "-i", "b"], "-i takes one interface"),
+        (["-Y", "corosync_totemsrp", "token.pcap"], "here it is totem"), (["-i", "a", "-i", "a"], "-i a is given twice"),
     ])
     func refusals(_ arguments: [String], _ advice: String) throws {
         let result = try Self.run(["decode"] + arguments)
@@ -65,5 +65,21 @@ import Testing
         let written = try Self.run(["decode", "-r", "icmp.pcap", "-Y", "totem", "-w", path])
         #expect(written.status == 0 && written.output.isEmpty, "\(written.errors)")
         #expect(try Self.run(["decode", path]).output.split(separator: "\n").count == 1)
+    }
+
+    /// `--html` writes a page beside the report, and never over a recording.
+    @Test func writesAPage() throws {
+        let folder = try TemporaryFolder()
+        let path = "\(folder.path)/report.html"
+        for _ in 0..<2 {
+            let result = try Self.run(["analyze", "--html", path, "token.pcap"])
+            #expect(result.status == 0 && result.output.hasPrefix("1 packets"), "\(result.errors)")
+            #expect(try String(contentsOfFile: path, encoding: .utf8).hasSuffix("</html>\n"))
+        }
+        let capture = "\(folder.path)/mine.pcap"
+        try FileManager.default.copyItem(atPath: "\(Self.folder)/token.pcap", toPath: capture)
+        let refused = try Self.run(["analyze", "--html", capture, "token.pcap"])
+        #expect(refused.status == 2 && refused.errors.contains("is no page"), "\(refused.errors)")
+        #expect(try Self.run(["decode", capture]).status == 0)
     }
 }

@@ -1,3 +1,4 @@
+import DemoProgram
 import Foundation
 import TestSupport
 import Testing
@@ -5,7 +6,18 @@ import Testing
 @testable import HostRuntime
 
 /// The whole of it: seven processes, real sockets, an upgrade.
-@Suite(Lanes(1)) struct DemonstrationTests {
+@Suite(Lanes(2)) struct DemonstrationTests {
+    /// From a legacy cluster to each of the other rings, those with cman above them among them.
+    @Test(arguments: DemoRing.allCases.filter { $0 != .corosync3 }) func everyRingCanBeJoined(_ ring: DemoRing) throws {
+        let folder = try TemporaryFolder()
+        let output = "\(folder.path)/output"
+        let arguments = ["demo", "--pair", ring.rawValue, "--folder", "\(folder.path)/demo"]
+        let child = try ChildProcess(BuiltProgram.path, arguments, output: .file(output), error: .file(output))
+        let end = Date().addingTimeInterval(150)
+        while child.exitStatus() == nil, Date() < end { usleep(50_000) }
+        #expect(child.exitStatus() == 0, "\((try? String(contentsOfFile: output, encoding: .utf8)) ?? "")")
+    }
+
     @Test func everythingHoldsAndTheFolderHasItAll() throws {
         let folder = try TemporaryFolder()
         let path = "\(folder.path)/demo"

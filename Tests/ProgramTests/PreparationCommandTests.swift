@@ -64,10 +64,55 @@ import Testing
         )
     }
 
+    @Test func rehearses() throws {
+        // Nobody needs keys for it.
+        #expect(try run(["convert", "old.conf", "--cib", "cib.xml", "--output", "new.conf"]).status == 0)
+        let files = ["rehearse", "--old", "old.conf", "--new", "new.conf", "--cib", "cib.xml", "--seeds", "0"]
+        // corosync.conf without votequorum: nobody counts votes.
+        let result = try run(files + ["--html", "page.html"])
+        #expect(result.status == 0 && result.output.contains("\nAll held: 3 steps"), "\(result.output)\(result.errors)")
+        #expect(try String(contentsOfFile: "\(folder.path)/page.html", encoding: .utf8).hasPrefix("<!DOCTYPE html>"))
+        let refused = try run(files + ["--html", "old.conf"])
+        #expect(refused.status == 2 && refused.errors.contains("is no page"))
+        #expect(try run(["rehearse", "--old", "old.conf"]).status == 2)
+    }
+
     @Test func saysWhatItCannotUse() throws {
         for arguments in [["convert", "nothing.conf"], ["convert", "cib.xml"], ["check", "--old", "old.conf", "--new", "cib.xml"]] {
             let result = try run(arguments)
             #expect(result.status == 2 && result.output.isEmpty && result.errors.hasPrefix("ringbridge: "), "\(arguments)")
         }
+    }
+
+    @Test(
+        arguments: [
+            ([1, 1, 1, 1, 1], "", 0, "ok margin at every step"),
+            ([1, 1, 1], "", 0, "warn margin in step 1, while n3 is away, the loss of n1 or n2 would cost quorum"),
+            ([3, 1, 1], "", 1, "fail margin in step 3, while n1 is away, the others have no quorum"),
+            ([1, 1], #"<cman two_node="1" expected_votes="1"/>"#, 1, "fail two nodes"),
+            ([1, 1, 1], #"<fence_devices><device name="apc"/></fence_devices>"#, 1, "fail fencing"),
+            ([1, 1, 1], #"<rm><resources><clusterfs name="data"/></resources></rm>"#, 0, "warn file systems"),
+        ] as [([Int], String, Int32, String)]
+    )
+    func checksTheFilesOfABridge(_ votes: [Int], _ more: String, _ status: Int32, _ line: String) throws {
+        let nodes = Array(zip(1..., votes))
+        let members = nodes.map { #"<clusternode name="n\#($0)" nodeid="\#($0)" votes="\#($1)"/>"# }.joined()
+        try folder.write(
+            "cluster.conf",
+            #"<cluster name="a" config_version="1">\#(more)<clusternodes>\#(members)</clusternodes></cluster>"#
+        )
+        let list = nodes.map { "node {\nnodeid: \($0)\nname: n\($0)\nquorum_votes: \($1)\nring0_addr: 127.0.2.\($0)\n}\n" }.joined()
+        try folder.write(
+            "ring.conf",
+            "totem {\nversion: 2\ntransport: udpu\n}\nnodelist {\n\(list)}\nquorum {\nprovider: corosync_votequorum\n}\n"
+        )
+        let addresses = nodes.map { "n\($0.0): 127.0.1.\($0.0)" }.joined(separator: ", ")
+        try folder.write(
+            "bridge.yaml",
+            "cluster: a\nlegacy: { clusterConf: cluster.conf, addresses: { \(addresses) } }\ntotem: { corosyncConf: ring.conf }\n"
+        )
+        let result = try run(["check", "--config", "bridge.yaml"])
+        #expect(result.status == status, "\(result)")
+        #expect(result.output.split(separator: " ").joined(separator: " ").contains(line), "\(result)")
     }
 }

@@ -29,10 +29,19 @@ import Testing
         return lab
     }
 
-    /// Waits until the bridge is dead, starts another 3 s later, and expects all `nodes` together again. False when it did not die.
-    private func expectRecovery(_ lab: Lab, of nodes: [UInt32], _ what: String) -> Bool {
+    /// Datagrams up to the CONFACK of the first proxy, in `whileProxiesJoin`. If nobody acknowledges ENDTRANS for it within 4 s, a master with
+    /// the kernel's rules stops in the middle of the transition, whatever is said to it (docs/protocol/cman-membership.md#b6).
+    private static let confirmed = 4
+
+    /// Until a service manager has started the bridge again.
+    private static let atOnce = Interval.milliseconds(200)
+    /// Until somebody has, and no answer comes in time.
+    private static let late = Interval.seconds(5)
+
+    /// Waits until the bridge is dead, starts another after `pause`, and expects all `nodes` together again. False when it did not die.
+    private func expectRecovery(_ lab: Lab, of nodes: [UInt32], after pause: Interval, _ what: String) -> Bool {
         guard lab.run(atMost: .seconds(60), until: { $0.bridge == nil }) else { return false }
-        lab.run(for: .seconds(3))
+        lab.run(for: pause)
         lab.startBridge(seed: 99)
         #expect(lab.run(atMost: .seconds(180)) { $0.agree(on: nodes) }, "\(what): \(lab.description)")
         for (id, program) in lab.legacy { #expect(!program.ended, "\(what): native \(id) has left; \(lab.description)") }
@@ -41,12 +50,55 @@ import Testing
 
     @Test(arguments: profiles, 0..<Sweep.parts)
     func whileProxiesJoin(profile: CmanConfiguration.Profile, part: Int) {
-        for datagrams in Sweep.values(0..<200, part) {
+        for datagrams in Sweep.values(0..<200, part) where profile != .kernel || datagrams != Self.confirmed {
             let lab = Self.divided(profile)
             lab.startBridge()
             lab.killBridge(afterSending: datagrams, on: .legacy)
-            guard expectRecovery(lab, of: lab.nodes, "\(profile) after \(datagrams)") else { return }
+            guard expectRecovery(lab, of: lab.nodes, after: Self.late, "\(profile) after \(datagrams)") else { return }
         }
+    }
+
+    /// Every moment of the first joins, and some of the later ones.
+    @Test(arguments: profiles, 0..<Sweep.parts)
+    func whileProxiesJoinAndStartedAtOnce(profile: CmanConfiguration.Profile, part: Int) {
+        for datagrams in Array(part * 15..<part * 15 + 15) + Sweep.values(30..<200, part) {
+            let lab = Self.divided(profile)
+            lab.startBridge()
+            lab.killBridge(afterSending: datagrams, on: .legacy)
+            guard expectRecovery(lab, of: lab.nodes, after: Self.atOnce, "\(profile) after \(datagrams)") else { return }
+        }
+    }
+
+    /// Members remember the proxies then, and a master would wait for one too many for ever.
+    @Test(arguments: profiles, 0..<Sweep.parts)
+    func whileProxiesComeBack(profile: CmanConfiguration.Profile, part: Int) {
+        for datagrams in Array(part * 15..<part * 15 + 15) + Sweep.values(30..<200, part) {
+            let lab = Self.joined(profile)
+            lab.stopBridge()
+            #expect(lab.run(atMost: .seconds(40)) { $0.bridge?.isStopped ?? true })
+            lab.killBridge()
+            lab.run(for: .seconds(12))
+            lab.startBridge()
+            lab.killBridge(afterSending: datagrams, on: .legacy)
+            guard expectRecovery(lab, of: lab.nodes, after: Self.atOnce, "\(profile) after \(datagrams)") else { return }
+        }
+    }
+
+    /// The one moment in which the originals need help when the bridge comes back late, and that the documented help is enough.
+    @Test func aMasterThatHangsIsRestarted() throws {
+        let lab = Self.divided(.kernel)
+        lab.startBridge()
+        lab.killBridge(afterSending: Self.confirmed, on: .legacy)
+        try #require(lab.run(atMost: .seconds(60)) { $0.bridge == nil })
+        lab.run(for: Self.late)
+        lab.startBridge(seed: 99)
+        lab.run(for: .seconds(180))
+        let master = try #require(lab.legacy.keys.first { lab.node($0)?.state == .master }, "\(lab.description)")
+        lab.crash(master)
+        lab.run(for: .seconds(5))
+        lab.startLegacy(master, profile: .kernel)
+        #expect(lab.run(atMost: .seconds(120)) { $0.agree(on: $0.nodes) }, "\(lab.description)")
+        #expect(lab.legacy.values.allSatisfy { !$0.ended }, "\(lab.description)")
     }
 
     @Test(arguments: profiles, 0..<Sweep.parts)
@@ -55,7 +107,7 @@ import Testing
             let lab = Self.joined(profile)
             lab.leaveTotem(5)
             lab.killBridge(afterSending: datagrams, on: .legacy)
-            guard expectRecovery(lab, of: [1, 2, 3, 4], "\(profile) after \(datagrams)") else { return }
+            guard expectRecovery(lab, of: [1, 2, 3, 4], after: Self.late, "\(profile) after \(datagrams)") else { return }
         }
     }
 
@@ -66,7 +118,7 @@ import Testing
             let lab = Self.joined(profile)
             if datagrams % 2 == 0 { lab.leaveLegacy(2) } else { lab.crash(2) }
             lab.killBridge(afterSending: datagrams, on: .legacy)
-            guard expectRecovery(lab, of: [1, 3, 4, 5], "\(profile) after \(datagrams)") else { return }
+            guard expectRecovery(lab, of: [1, 3, 4, 5], after: Self.late, "\(profile) after \(datagrams)") else { return }
         }
     }
 }

@@ -27,16 +27,22 @@ final class Lab {
         var underWay = 0
         /// Everyone its member ever lost from its membership.
         var lost: [UInt32] = []
+        /// Barriers that it has passed.
+        var barriers: [String] = []
+        /// Reasons that leaving members gave.
+        var reasons: [UInt16] = []
+        /// The highest version of the configuration that its member heard of.
+        var newestConfiguration: UInt32 = 0
         var ended = false
     }
 
     static let port: UInt8 = 20
     static let clusterName = "alpha"
 
-    private static let group = "cman.\(port)"
     private static let pid: UInt32 = 77
 
     let nodes: [UInt32]
+    private let program: RingProgram
     private let network: VirtualNetwork
     private let legacyCluster: EngineCluster<CmanNode>
     private let totemCluster: EngineCluster<ClusterProcessor>
@@ -44,6 +50,8 @@ final class Lab {
     /// Addresses that the bridge wants, by the step in which it gets them.
     private var wanted: [(node: UInt32, side: SideID)] = []
 
+    /// How many messages a legacy program has under way at most.
+    var window = 4
     /// Programs of the nodes that live on the legacy side.
     private(set) var legacy: [UInt32: Program] = [:]
     /// Programs of the nodes that live on the ring.
@@ -53,11 +61,14 @@ final class Lab {
     private(set) var addressClashes: [String] = []
 
     /// - Parameter isUDPU: whether Totem multicasts go to every address one by one.
-    init(nodes: [UInt32], isUDPU: Bool = true, seed: UInt64 = 1) {
+    /// - Parameter generation: whose protocol the ring speaks; with cman above it before corosync 2.
+    init(nodes: [UInt32], isUDPU: Bool = true, generation: TotemGeneration = .corosync3, seed: UInt64 = 1) {
         self.nodes = nodes
         let network = VirtualNetwork(seed: seed, start: .zero)
         self.network = network
         let transport = RingTransport(kind: isUDPU ? .udpu : .udp, nodeIDs: nodes)
+        let program = RingProgram(generation, port: Self.port, of: Self.clusterName, over: transport)
+        self.program = program
         legacyCluster = EngineCluster(on: network, groups: [BridgedCluster.legacyGroup]) { destination, _, _ in
             switch destination {
             case .group: [BridgedCluster.legacyGroup]
@@ -65,13 +76,17 @@ final class Lab {
             }
         }
         totemCluster = EngineCluster(on: network, groups: isUDPU ? [] : [RingTransport.group]) { destination, processor, host in
-            transport.targets(of: destination, from: nodes[host], members: processor.members)
+            let members = processor.members.map(program.node(onRing:))
+            guard case .node(let ringID) = destination else {
+                return transport.targets(of: destination, from: nodes[host], members: members)
+            }
+            return transport.targets(of: .node(program.node(onRing: ringID)), from: nodes[host], members: members)
         }
         for node in nodes {
             _ = legacyCluster.addHost(at: [Self.legacyAddress(node)])
             _ = totemCluster.addHost(at: [RingTransport.endpoint(of: node)])
         }
-        let configuration = BridgeEngineConfiguration(
+        var configuration = BridgeEngineConfiguration(
             clusterName: Self.clusterName,
             nodes: nodes.map {
                 BridgeEngineConfiguration.Node(
@@ -82,6 +97,8 @@ final class Lab {
                 )
             }
         )
+        configuration.totem = BridgeEngineConfiguration.Totem(nodes: nodes.count, generation: generation)
+        if program.hasCman { configuration.totem.cman = BridgeEngineConfiguration.Cman(file: program.file) }
         bridgeHost = BridgeHost(on: network, configuration: configuration, transport: transport)
         setLoss(0)
         connect()
@@ -151,6 +168,22 @@ final class Lab {
         }
     }
 
+    /// The same on the ring's side.
+    func cutTotem(_ isCut: Bool) {
+        for member in totemCluster.hosts {
+            network.setBlocked(isCut, from: member.number, to: bridgeHost.number)
+            network.setBlocked(isCut, from: bridgeHost.number, to: member.number)
+        }
+    }
+
+    /// Nothing passes between a member of the ring and anybody else for `interval`.
+    func isolateTotem(_ id: UInt32, for interval: Interval) {
+        network.isolate([totemCluster.hosts[host(id)].number])
+        run(for: interval)
+        network.heal()
+        setLoss(0)
+    }
+
     /// The bridge hears `datagram` of `source` on the legacy group.
     func tellBridge(_ datagram: [UInt8], from source: Endpoint) {
         bridgeHost.command { bridge, now, effects in
@@ -185,9 +218,10 @@ final class Lab {
         totemCluster.command(host(id), body)
     }
 
-    func startLegacy(_ id: UInt32, profile: CmanConfiguration.Profile = .kernel, listening: Set<UInt8> = [Lab.port]) {
+    func startLegacy(_ id: UInt32, profile: CmanConfiguration.Profile = .kernel, version: UInt32 = 1, listening: Set<UInt8> = [Lab.port]) {
         if held.legacy.contains(id) { addressClashes.append("legacy \(id) at \(now)") }
         var settings = CmanConfiguration(clusterName: Self.clusterName, nodeName: "node\(id)", addresses: [Self.legacyAddress(id)])
+        settings.configVersion = version
         settings.wantedNodeID = id
         settings.expectedVotes = configuration.expectedVotes
         settings.profile = profile
@@ -200,15 +234,12 @@ final class Lab {
 
     func startTotem(_ id: UInt32, joins: Bool = true) {
         if held.totem.contains(id) { addressClashes.append("totem \(id) at \(now)") }
-        var settings = ProcessorConfiguration(nodeID: id, nodes: nodes)
-        settings.totem.timers = configuration.totem.timers
+        var settings = program.configuration(of: id, timers: configuration.totem.timers, at: now)
         settings.totem.storedRingSequence = processor(id)?.ring.sequence ?? 0
         totem[id] = Program(inbox: totem[id]?.inbox ?? [])
-        totemCluster.start(ClusterProcessor(configuration: settings, seed: UInt64(id) &* 7919 &+ UInt64(now.nanoseconds)), on: host(id))
-        command(totem: id) { processor, now, effects in
-            processor.start(at: now, into: &effects)
-            if joins { processor.join(group: Self.group, pid: Self.pid, at: now, into: &effects) }
-        }
+        let seed = UInt64(id) &* 7919 &+ UInt64(now.nanoseconds)
+        totemCluster.start(ClusterProcessor(of: program.generation, configuration: settings, seed: seed), on: host(id))
+        command(totem: id) { processor, now, effects in program.start(&processor, listens: joins, at: now, into: &effects) }
     }
 
     func leaveLegacy(_ id: UInt32) {
@@ -238,15 +269,14 @@ final class Lab {
 
     func sendFromTotem(_ id: UInt32, to target: UInt32 = 0, numbers: ClosedRange<UInt32>) {
         for number in numbers {
-            var header = CmanOnTotemHeader(source: Int32(id), sourcePort: Self.port, target: Int32(target), targetPort: Self.port)
-            var bytes = [UInt8](repeating: 0, count: CmanOnTotemHeader.byteCount)
-            bytes.withUnsafeMutableBytes { buffer in
-                var writer = WireWriter(buffer)
-                try? header.visit(&writer)
+            command(totem: id) { processor, now, effects in
+                try? program.send(Self.payload(number), from: id, to: target, by: &processor, at: now, into: &effects)
             }
-            sendGroup(id, Self.group, bytes + Self.payload(number))
         }
     }
+
+    /// A program of legacy member `id` listens on `port`.
+    func listen(_ id: UInt32, on port: UInt8) { command(legacy: id) { node, _, _ in node.openPort(port) } }
 
     /// A program of legacy member `id` sends one byte to `port`, to all or to one node.
     func sendFromLegacy(_ id: UInt32, port: UInt8, to target: UInt32 = 0) {
@@ -263,7 +293,7 @@ final class Lab {
 
     /// Gives a legacy member what its program wants to send, four messages at a time.
     private func feed(_ id: UInt32, _ node: inout CmanNode, _ now: Instant, _ effects: inout CmanEffects) {
-        while let program = legacy[id], program.underWay < 4, let next = program.outbox.first {
+        while let program = legacy[id], program.underWay < window, let next = program.outbox.first {
             let isAccepted = Self.payload(next.number).withUnsafeBytes {
                 (try? node.send($0, from: Self.port, to: Self.port, node: next.target, at: now, into: &effects)) != nil
             }
@@ -291,7 +321,13 @@ final class Lab {
     }
 
     func kill(_ node: UInt32, fromTotem id: UInt32) {
-        command(totem: id) { processor, now, effects in try? processor.kill(node: node, at: now, into: &effects) }
+        command(totem: id) { processor, now, effects in
+            if program.hasCman {
+                processor.cmanKill(node, at: now, into: &effects)
+            } else {
+                try? processor.kill(node: node, at: now, into: &effects)
+            }
+        }
     }
 
     /// An administrator changes the votes of a node there, and the votes that are expected.
@@ -304,22 +340,42 @@ final class Lab {
 
     func setVotes(_ votes: UInt32, expected: UInt32, onTotem id: UInt32) {
         command(totem: id) { processor, now, effects in
-            processor.reconfigure(votes: votes, of: id, at: now, into: &effects)
-            processor.reconfigure(expectedVotes: expected, at: now, into: &effects)
+            if program.hasCman {
+                processor.cmanReconfigure(votes: votes, of: id, at: now, into: &effects)
+                processor.cmanReconfigure(expectedVotes: expected, at: now, into: &effects)
+            } else {
+                processor.reconfigure(votes: votes, of: id, at: now, into: &effects)
+                processor.reconfigure(expectedVotes: expected, at: now, into: &effects)
+            }
         }
+    }
+
+    /// The program of a quorum disk says on a native legacy member that the disk works.
+    func pollQuorumDisk(votes: UInt8, onLegacy id: UInt32) {
+        command(legacy: id) { node, now, effects in node.pollQuorumDevice(votes: votes, at: now, into: &effects) }
     }
 
     func setConfigurationVersion(_ version: UInt32, onLegacy id: UInt32) {
         command(legacy: id) { node, now, effects in node.reconfigure(.configVersion, value: version, at: now, into: &effects) }
     }
 
-    func enterBarrier(_ name: String, onLegacy id: UInt32) {
-        command(legacy: id) { node, now, effects in node.enterBarrier(name: name, count: 4, timeout: nil, at: now, into: &effects) }
+    func enterBarrier(_ name: String, count: Int = 4, onLegacy id: UInt32) {
+        command(legacy: id) { node, now, effects in node.enterBarrier(name: name, count: count, timeout: nil, at: now, into: &effects) }
+    }
+
+    func enterBarrier(_ name: String, count: Int = 4, onTotem id: UInt32) {
+        command(totem: id) { processor, now, effects in
+            processor.register(barrier: name, nodes: count)
+            processor.wait(barrier: name, at: now, into: &effects)
+        }
     }
 
     // MARK: Links and time
 
     /// Makes all links lose a part of what they carry, 0...1.
+    /// Every datagram takes up to `time`, as on hosts that have too much to do.
+    func setJitter(_ time: Interval) { network.setProfile(LinkProfile(loss: 0, delay: .microseconds(90), jitter: time)) }
+
     func setLoss(_ loss: Double) {
         network.setProfile(LinkProfile(loss: loss, delay: .microseconds(90), jitter: .microseconds(20)))
     }
@@ -353,20 +409,22 @@ final class Lab {
         case .sent, .sendFailed: legacy[id]?.underWay -= 1
         case .memberDown(let member, _): legacy[id]?.lost.append(member.id)
         case .left: legacy[id]?.ended = true
+        case .barrier(let name, .completed): legacy[id]?.barriers.append(name)
         default: break
         }
     }
 
     private func observe(_ event: ProcessorEvent, of id: UInt32, _ effects: borrowing ProcessorEffects) {
         switch event {
-        case .message(_, let process, let payload):
-            let bytes = effects.bytes(payload)
-            guard process.node != id, let header = bytes.withUnsafeBytes({ try? CmanOnTotemHeader(reading: $0) }),
-                header.tgtid == 0 || header.tgtid == Int32(id)
+        case .message, .cman(.data):
+            guard let message = program.message(event, in: effects), message.source != id, message.target == 0 || message.target == id
             else { return }
             totem[id]?.inbox.append(
-                Received(source: process.node, target: UInt32(header.tgtid), number: Self.number(bytes[CmanOnTotemHeader.byteCount...]))
+                Received(source: message.source, target: message.target, number: Self.number(effects.bytes(message.payload)))
             )
+        case .cman(.barrier(let name)): totem[id]?.barriers.append(name)
+        case .cman(.newerConfiguration(let version, _)): totem[id]?.newestConfiguration = version
+        case .cman(.leaving(_, let reason)): totem[id]?.reasons.append(reason)
         case .ring(.left), .killed:
             totem[id] = nil
             totemCluster.crash(host(id))
@@ -378,7 +436,7 @@ final class Lab {
 
     func legacyMembers(_ id: UInt32) -> [UInt32] { node(id)?.members.filter { $0.state == .member }.map(\.id) ?? [] }
 
-    func totemMembers(_ id: UInt32) -> [UInt32] { processor(id)?.members ?? [] }
+    func totemMembers(_ id: UInt32) -> [UInt32] { processor(id).map { program.members(of: $0) } ?? [] }
 
     /// Whether every native member lists exactly `members` and has quorum.
     func agree(on members: [UInt32]) -> Bool {
@@ -388,8 +446,8 @@ final class Lab {
                 && node.quorum.isQuorate
         }
             && totem.keys.allSatisfy { id in
-                guard let processor = processor(id), let quorum = processor.quorum else { return false }
-                return processor.isSynchronised && totemMembers(id) == members && quorum.totalVotes == UInt32(members.count)
+                guard let processor = processor(id), let quorum = program.quorum(of: processor) else { return false }
+                return processor.isSynchronised && totemMembers(id) == members && quorum.votes == UInt32(members.count)
                     && quorum.isQuorate
             }
     }

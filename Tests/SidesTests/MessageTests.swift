@@ -1,5 +1,6 @@
 import Bridging
 import ClusterServices
+import CmanNode
 import EngineKit
 import Sides
 import Testing
@@ -81,13 +82,16 @@ import Testing
         lab.sendGroup(3, "cman.20", header(source: 3, port: 21))
         lab.sendGroup(3, "cman.20", [1, 2, 3])
         lab.sendGroup(3, "cman.20", header(source: 3, port: 20) + [UInt8](repeating: 0, count: 1480))
+        // libcpg sends this one in pieces.
+        lab.sendGroup(3, "cman.20", header(source: 3, port: 20) + [UInt8](repeating: 0, count: 3_000_000))
         lab.sendGroup(3, "cman.20", header(source: 3, port: 20))
         lab.run(for: .seconds(2))
         #expect(
             lab.bridge?.status(at: lab.now).counters.refused.totem == [
-                .sourceMismatch: 1, .portMismatch: 1, .malformed: 1, .tooLarge: 1,
+                .sourceMismatch: 1, .portMismatch: 1, .malformed: 1, .tooLarge: 2,
             ]
         )
+        #expect(lab.refusedPackets.isEmpty)
         #expect(lab.received(by: 1, from: 3).count == 1)
         #expect(lab.received(by: 1, from: 4).isEmpty)
     }
@@ -109,6 +113,19 @@ import Testing
         #expect(status?.counters.refused == PerSide(both: [:]))
     }
 
+    /// A legacy program has spoken on a port of which nobody knew: who listens there is asked then, and not when the first program on the ring
+    /// speaks, whose first message would be lost.
+    @Test func theFirstMessageToAPortArrives() {
+        let lab = agreed()
+        lab.listen(1, on: 50)
+        lab.sendFromLegacy(1, port: 50)
+        lab.run(for: .seconds(2))
+        lab.joinGroup(3, "cman.50")
+        lab.sendGroup(3, "cman.50", [50, 50, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0])
+        lab.run(for: .seconds(2))
+        #expect(lab.received(by: 1, from: 3).map(\.number) == [7])
+    }
+
     @Test func programsThatListenAreKnownAcross() {
         let lab = agreed()
         let status = lab.bridge?.status(at: lab.now)
@@ -117,5 +134,23 @@ import Testing
         // The ring's members see the processes of the legacy nodes in the group.
         let processes = lab.processor(3)?.processes(in: "cman.20").map(\.node)
         #expect(processes == Self.all)
+    }
+
+    /// A member that passes the barrier before its own COMPLETE has gone out must not send its programs' messages first: the others wait for
+    /// it, in silence, and are taken for dead.
+    @Test(arguments: 1...10 as ClosedRange<UInt64>) func waitingMessagesDoNotHoldUpTheEndOfATransition(seed: UInt64) {
+        let lab = Lab(nodes: [1, 2, 3, 4], seed: seed)
+        let members: [UInt32] = [1, 2, 3]
+        for id in members { lab.startLegacy(id, profile: .ringbridge) }
+        #expect(lab.run(atMost: .seconds(120)) { $0.agree(on: members) })
+        lab.window = 200
+        lab.setJitter(.milliseconds(60))
+        for id in members { lab.sendFromLegacy(id, numbers: 1...1000) }
+        lab.startLegacy(4, profile: .ringbridge)
+        let hasEnded = lab.run(atMost: .seconds(60)) { lab in
+            members.contains { lab.legacyMembers($0).count == 4 && lab.node($0)?.state == .member }
+        }
+        #expect(hasEnded)
+        #expect(lab.run(atMost: .seconds(1)) { $0.agree(on: [1, 2, 3, 4]) })
     }
 }

@@ -25,8 +25,17 @@ import Testing
         try check("ring-large-openais-0.80", [1003])
     }
 
+    @Test("A copy of a token had messages released that a member lacked, whose other network had failed")
+    func messagesReleasedByCopies() throws {
+        try check("relay-passive-loss", [38, 53, 71])
+        try check("relay-active-reversed", [114])
+    }
+
     @Test("Messages of recovery went to the members of the old ring over udpu, and those that were new to it waited for them for ever")
     func recoveryForNewMembers() throws { try check("ring-partitions-corosync-1", [2]) }
+
+    @Test("A copy of the token counted as another visit: messages were forgotten that a member of the next ring still lacked")
+    func releaseByCopiedTokens() throws { try check("ring-byte-orders-totem-2005", [3008]) }
 
     @Test("A member that had given up a peer delivered each retransmission that still waited in its socket")
     func messagesOfStrangers() throws {
@@ -67,4 +76,7 @@ import Testing
         try check("bridge-crashes", [175, 204, 287])
         try check("bridge-moves", [183])
     }
+
+    @Test("On corosync 1 what a program gave to cman while the services were synchronised overtook what it had given before")
+    func programsOfCmanKeepTheirOrder() throws { try check("bridge-corosync-1-moves", [70]) }
 }

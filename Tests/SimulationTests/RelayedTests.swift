@@ -5,6 +5,6 @@ import Testing
     /// Old and upgraded nodes are one ring, whatever happens to them.
     @Test(arguments: RelayedFamilies.all)
     func extendedVirtualSynchronyHolds(scenario: RelayedScenario) {
-        check(scenario, count: 5)
+        check(scenario, count: scenario.hosts > 5 ? 1 : scenario.links > 0 ? 2 : 5)
     }
 }

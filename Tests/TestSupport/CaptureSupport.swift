@@ -1,4 +1,5 @@
 import CZlib
+import CZstd
 import Captures
 import Glibc
 
@@ -44,6 +45,13 @@ public enum TestSupport {
         var result = [UInt8](repeating: 0, count: Int(count))
         guard compress2(&result, &count, bytes, UInt(bytes.count), 6) == Z_OK else { return [] }
         return Array(result[..<Int(count)])
+    }
+
+    /// The same with Zstandard.
+    public static func compressedWithZstandard(_ bytes: [UInt8]) -> [UInt8] {
+        var result = [UInt8](repeating: 0, count: ZSTD_compressBound(bytes.count))
+        let count = ZSTD_compress(&result, result.count, bytes, bytes.count, 3)
+        return ZSTD_isError(count) == 0 ? Array(result[..<count]) : []
     }
 
     /// All whole UDP datagrams of the capture `name`.

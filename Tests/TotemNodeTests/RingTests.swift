@@ -67,6 +67,20 @@ func lossIsRepaired(seed: UInt64) {
     if formed.count == 1 { #expect(network.messages(of: 1).count == 180) }
 }
 
+/// While a ring lasts, the rounds of its token fill the time; a processor alone has none.
+@Test(arguments: [1, 3])
+func roundsOfTheTokenAreMeasured(count: Int) throws {
+    let network = network(count)
+    expect(network.run(.seconds(5)) { $0.isRing(ids(count)) })
+    let before = try ids(count).map { try #require(network.node($0)).rotations.sum }
+    network.run(.seconds(5))
+    for (id, before) in zip(ids(count), before) {
+        let rotations = try #require(network.node(id)).rotations
+        let time = rotations.sum - before
+        if count == 1 { #expect(rotations.counts.allSatisfy { $0 == 0 }) } else { #expect(time > .seconds(4) && time < .seconds(6)) }
+    }
+}
+
 @Test func aCrashLeadsToARingOfTheOthers() {
     let network = network(3)
     expect(network.run(.seconds(5)) { $0.isRing(ids(3)) })

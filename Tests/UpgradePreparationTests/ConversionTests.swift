@@ -127,7 +127,7 @@ import TotemWire
     }
 
     static let refusals: [(text: String, line: Int?, part: String)] = [
-        (OldConfiguration.text(totem: "transport: udp", nodes: []), nil, "token_coefficient"),
+        (OldConfiguration.text(totem: "transport: udp", nodes: []), nil, "--members"),
         (OldConfiguration.text(totem: "transport: UDPU"), 5, "multicast"),
         (OldConfiguration.text(totem: "transport: udpu # unicast"), 5, "multicast"),
         (OldConfiguration.text(totem: "Transport: udpu"), 5, "Transport: udpu: that is multicast"),

@@ -125,6 +125,26 @@ import Testing
         #expect(try verdict("names", Self.cib(name: "one")) == .fail)
     }
 
+    /// What runs beside corosync has to come along, or was not tried.
+    @Test func looksAtWhatStandsBesideCorosync() throws {
+        func subjects(_ resource: String = "", _ property: String = "") throws -> [String] {
+            let cib = Self.cib().replacing("<resources>", with: "<resources>\(resource)")
+                .replacing("<nvpair id=\"v\"", with: "\(property)<nvpair id=\"v\"")
+            return try plan(cib: cib, transport: .udpu).results.filter { $0.verdict == .warn }.map(\.subject)
+        }
+        #expect(try subjects() == [])
+        #expect(try subjects("", "<nvpair id=\"w\" name=\"have-watchdog\" value=\"true\"/>") == ["sbd"])
+        #expect(try subjects("<primitive id=\"s\" class=\"stonith\" type=\"external/sbd\"/>") == ["sbd"])
+        for agent in ["controld", "remote", "booth-site"] {
+            let resource = "<group id=\"g\"><primitive id=\"x\" class=\"ocf\" provider=\"pacemaker\" type=\"\(agent)\"/></group>"
+            #expect(try subjects(resource) == ["not tried"])
+        }
+        let device = "provider: corosync_votequorum\ndevice {\nmodel: net\nvotes: 2\nnet {\nhost: q\n}\n}\n"
+        let add: (String) -> String = { $0.replacing("provider: corosync_votequorum\n", with: device) }
+        let report = try plan(old: add, new: add)
+        #expect(report.results.first { $0.subject == "quorum device" }?.verdict == .warn, "\(report.text)")
+    }
+
     /// The old node, which is upgraded last, must win when both fence each other.
     @Test func looksAtWhoWinsOfTwo() throws {
         let two = OldConfiguration.nodes(2)
@@ -135,6 +155,9 @@ import Testing
         #expect(try result("delay", Self.cib(), first: "node1")?.remedy?.contains("set pcmk_delay_base of f2 to 5s") == true)
         #expect(try result("delay", Self.cib(devices: [("f1", "node1", "0"), ("f2", "node2", "0")]))?.verdict == .warn)
         #expect(try result("delay", Self.cib(devices: [("f", "node1 node2", "node1:5s;node2:0s")]))?.verdict == .ok)
+        // Before 2.1.2 there is one delay for each device, whatever is written there.
+        let shared = Self.cib(version: "1.1.23-1.el7", devices: [("f", "node1 node2", "node1:5s;node2:0s")])
+        #expect(try result("delay", shared)?.remedy?.contains("a device of its own") == true)
         #expect(try result("fencing", Self.cib(fencing: "false"))?.verdict == .fail)
         #expect(try result("guard", Self.cib())?.remedy?.contains("before the token timeout (1000 ms)") == true)
         #expect(try result("order", Self.cib())?.finding.hasPrefix("node2, then node1.") == true)

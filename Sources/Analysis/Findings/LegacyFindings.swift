@@ -7,7 +7,35 @@ struct LegacyFindings {
     let wording: Wording
 
     func findings() -> [Finding] {
-        analysis.legacy.departures.map { finding($0) } + [repetitions(), dissent(), elections()].compactMap { $0 }
+        let split = analysis.legacy.split
+        return analysis.legacy.departures.filter { !isAcross(split, $0) }.map { finding($0) }
+            + [split.map { finding($0) }, repetitions(), dissent(), elections()].compactMap { $0 }
+    }
+
+    /// Whether the two parts of a broken cluster explain why a node was declared dead.
+    private func isAcross(_ split: LegacyWatch.Split?, _ departure: LegacyWatch.Departure) -> Bool {
+        guard let split else { return false }
+        return split.first.contains(departure.node) != split.first.contains(departure.by)
+            && split.second.contains(departure.node) != split.second.contains(departure.by)
+    }
+
+    private func finding(_ split: LegacyWatch.Split) -> Finding {
+        let deaths = analysis.legacy.departures.filter { isAcross(split, $0) }
+        let sides = [split.first, split.second].sorted { ($1.count, $0[0]) < ($0.count, $1[0]) }
+        return Finding(
+            .critical,
+            "cluster-split",
+            at: deaths.first?.moment.time ?? split.moment.time,
+            "the cluster broke in two: \(wording.set(sides[0])) and \(wording.set(sides[1])) took each other for dead, and both went on",
+            details: deaths.prefix(8).map {
+                "\(wording.node($0.by)) declared \(wording.node($0.node)) dead in frame \($0.moment.frame) (NODEDOWN, "
+                    + "\(CmanLeave.name(ofReason: $0.reason)))"
+            },
+            frames: deaths.prefix(8).map(\.moment.frame) + [split.moment.frame],
+            advice: "look at the network between the two parts (switch, VLAN, firewall); then restart cman on the nodes of one part, which "
+                + "do not come back by themselves",
+            weight: 1000
+        )
     }
 
     private func finding(_ departure: LegacyWatch.Departure) -> Finding {

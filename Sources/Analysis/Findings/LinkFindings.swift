@@ -85,7 +85,8 @@ struct LinkFindings {
                 details: ["\(complaint.reporter) says so \(counts.count) times"],
                 frames: [counts.first.frame, counts.last.frame],
                 advice: advice,
-                weight: Double(counts.count)
+                // Somebody says what is wrong: that goes before everything that follows from it.
+                weight: Double(counts.count) + (severity == .critical ? 1000 : 0)
             )
         }
     }

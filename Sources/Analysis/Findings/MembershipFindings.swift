@@ -29,7 +29,7 @@ struct MembershipFindings {
             if let previous = change.previous, followers[previous] != index { continue }
             for departure in change.departures { result.append(finding(departure, change)) }
         }
-        return result + [separateRings(), unstable()].compactMap { $0 }
+        return result + slowDisks() + [separateRings(), unstable()].compactMap { $0 }
     }
 
     // MARK: Nodes that went
@@ -96,8 +96,18 @@ struct MembershipFindings {
                 kill.moment.frame
             )
         }
+        if let commit = interruptedCommit(of: departure.node, around: last) {
+            return ("disk-slow", Self.waited(commit), Self.diskAdvice, commit.from.frame)
+        }
         let silence = departure.firstSign.map { $0.time - last.time }
         if departure.wasHeardMeanwhile || silence.map({ $0 < Self.absence }) == true {
+            if let proof = deafness(of: departure, change) {
+                return (
+                    "one-way-link", "hears nobody: its packets reach the others, and theirs do not reach it",
+                    "look at the way towards \(name): one fibre of a pair, a switch port that only receives, a firewall on it that drops silently",
+                    proof
+                )
+            }
             return (
                 "node-cut-off", "was cut off: it went on sending, and \(wording.nodes(change.members)) took it for dead",
                 "look at the network between them (switch, VLAN, firewall, MTU), not at the node; its packets got as far as where this was recorded",
@@ -138,6 +148,60 @@ struct MembershipFindings {
                 "look whether the host runs and is reachable; a crash, a pause and a cut network look the same from here", nil
             )
         }
+    }
+
+    // MARK: Disks
+
+    private static let diskAdvice =
+        "look at the disk under /var/lib/corosync of that host: latency, errors and full queues in the kernel's log, snapshots and backups at "
+        + "that time; corosync logs \"not scheduled for\""
+
+    private static func waited(_ commit: MembershipWatch.InterruptedCommit) -> String {
+        "waited \(Wording.duration(commit.to.time - commit.from.time)) for its disk, to which it writes the number of a new ring"
+    }
+
+    private func interruptedCommit(of node: UInt32, around last: Moment) -> MembershipWatch.InterruptedCommit? {
+        analysis.membership.interruptedCommits.first { $0.node == node && abs($0.from.time - last.time) < Span.second }
+    }
+
+    /// Disks that only made a ring late.
+    private func slowDisks() -> [Finding] {
+        let departures = analysis.membership.changes.flatMap(\.departures)
+        return analysis.membership.interruptedCommits.compactMap { commit in
+            let isTold = departures.contains { departure in
+                departure.node == commit.node && departure.lastPacket.map { abs(commit.from.time - $0.time) < Span.second } == true
+            }
+            guard !isTold else { return nil }
+            return Finding(
+                .warning,
+                "disk-slow",
+                at: commit.from.time,
+                "\(wording.node(commit.node)) \(Self.waited(commit))",
+                frames: [commit.from.frame, commit.to.frame],
+                advice: Self.diskAdvice,
+                weight: Double(commit.to.time - commit.from.time) / 1e9
+            )
+        }
+    }
+
+    // MARK: One way
+
+    /// A frame that shows that a node was heard and did not hear: nil when nothing tells.
+    private func deafness(of departure: MembershipWatch.Departure, _ change: MembershipWatch.Change) -> Int? {
+        guard let last = departure.lastPacket else { return nil }
+        // Its pings are answered, and it answers none.
+        let unanswered = analysis.links.links.filter { link, counts in
+            analysis.nodes[link.to] == departure.node && change.members.contains(link.from)
+                && counts.allSilences.contains { $0.first.time < change.moment.time && ($0.end ?? $0.last).time > last.time }
+        }
+        if let silence = unanswered.first?.value.allSilences.last {
+            let own = analysis.links.links.filter { $0.key.from == departure.node }
+            return !own.isEmpty && own.allSatisfy { $0.value.allSilences.isEmpty } ? silence.first.frame : nil
+        }
+        // Without knet: the others hear it, gather, and are the same again, because it does not answer.
+        return analysis.membership.changes.drop { $0.ring != change.ring }.dropFirst()
+            .prefix { !$0.members.contains(departure.node) || $0.members == [departure.node] }
+            .first { $0.members == change.members && $0.joined.isEmpty && $0.departures.isEmpty }?.moment.frame
     }
 
     // MARK: Nodes that came

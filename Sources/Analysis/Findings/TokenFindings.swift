@@ -9,18 +9,25 @@ struct TokenFindings {
         pauses() + losses() + [retransmissions()].compactMap { $0 }
     }
 
+    /// So many pauses of one node are no chance: it has too little of something.
+    private static let manyPauses = 5
+
     /// Nodes that kept the token.
     private func pauses() -> [Finding] {
-        let stalls = analysis.tokens.stalls.filter { $0.cause == .receiverStoodStill && !endedMembership($0) && !isOnSilentLink($0) }
+        let timed = timedStalls
+        let stalls = analysis.tokens.stalls.filter {
+            $0.cause == .receiverStoodStill && !timed.contains($0.first.frame) && !endedMembership($0) && !isOnSilentLink($0)
+        }
         return Dictionary(grouping: stalls, by: \.receiver).map { node, stalls in
             let worst = stalls.max { $0.duration < $1.duration } ?? stalls[0]
             let usual = analysis.tokens.holdings[node]?.usual ?? 0
             let isAgain = worst.repetitions > 0
+            let time = stalls.reduce(0) { $0 + $1.duration }
             return Finding(
-                worst.duration >= Span.second ? .critical : .warning,
+                time >= Span.second ? .critical : .warning,
                 "token-held",
                 at: worst.first.time,
-                "\(wording.node(node)) had the token for \(Wording.duration(worst.duration)): the pause is in that node, not in the network",
+                pauseSummary(of: node, stalls.count, worst: Wording.duration(worst.duration), all: Wording.duration(time)),
                 details: [
                     "it got the token with frame \(worst.first.frame), and passed it on with frame \(worst.end?.frame ?? worst.first.frame)"
                         + (isAgain ? "; meanwhile the token was sent again \(worst.repetitions) times" : ""),
@@ -31,9 +38,32 @@ struct TokenFindings {
                 advice:
                     "look at that host at that time: processor time (is corosync real-time?), swapping, a stuck disk, a paused VM; corosync logs "
                     + "\"not scheduled for\"",
-                weight: Double(worst.duration) / 1e9
+                weight: Double(time) / 1e9
             )
         }
+    }
+
+    private func pauseSummary(of node: UInt32, _ count: Int, worst: String, all: String) -> String {
+        let name = wording.node(node)
+        guard count >= Self.manyPauses else { return "\(name) had the token for \(worst): the pause is in that node, not in the network" }
+        return "\(name) is overloaded: \(count) times it kept the token, up to \(worst), together \(all); the network is not the cause"
+    }
+
+    /// The frames of stalls that took equally long: a timer ended them, and the token came again over a network that was not recorded.
+    private var timedStalls: Set<Int> {
+        let stalls = analysis.tokens.stalls.filter { $0.cause == .receiverStoodStill && !$0.isProven }.sorted { $0.duration < $1.duration }
+        var frames: Set<Int> = []
+        for end in stalls.indices.dropFirst(3) where (stalls[end].duration - stalls[end - 3].duration) * 50 <= stalls[end].duration {
+            frames.formUnion(stalls[end - 3...end].map(\.first.frame))
+        }
+        return frames
+    }
+
+    /// Nodes that stood still again and again. When nothing came from them, a token that waited did not get lost either.
+    private var slowNodes: Set<UInt32> {
+        let timed = timedStalls
+        let stalls = analysis.tokens.stalls.filter { $0.cause == .receiverStoodStill && !timed.contains($0.first.frame) }
+        return Set(Dictionary(grouping: stalls, by: \.receiver).filter { $0.value.count >= 3 }.keys)
     }
 
     /// Whether the node that the token waited for was left out meanwhile: then that is told.
@@ -62,8 +92,11 @@ struct TokenFindings {
             var to: UInt32
         }
         // A token that is sent again at once was called for: somebody had something to send (hold cancel).
-        let stalls = analysis.tokens.stalls.filter {
-            ($0.cause == .tokenWasLost || $0.cause == .unclear) && $0.duration >= 10 * Span.millisecond
+        let (timed, slowNodes) = (timedStalls, slowNodes)
+        let stalls = analysis.tokens.stalls.filter { stall in
+            if timed.contains(stall.first.frame) { return true }
+            return (stall.cause == .tokenWasLost || stall.cause == .unclear) && stall.duration >= 10 * Span.millisecond
+                && !(stall.receiverWasSilent && slowNodes.contains(stall.receiver))
         }
         guard !stalls.isEmpty else { return [] }
         let ways = Dictionary(grouping: stalls) { Way(from: $0.sender, to: $0.receiver) }.sorted { left, right in
@@ -102,6 +135,7 @@ struct TokenFindings {
         let asLong = messages.count(ofAtLeast: length)
         // Short messages pass and long ones do not: that is no chance when it happens often enough.
         let isByLength = messages.retransmissions >= 5 && length > 200 && asLong * 2 < all && messages.retransmissions * 2 >= asLong
+        if !isByLength, let multicast = multicastLoss(frames) { return multicast }
         return Finding(
             isByLength ? .critical : .warning,
             isByLength ? "large-packets-lost" : "messages-lost",
@@ -114,6 +148,26 @@ struct TokenFindings {
             advice: isByLength
                 ? "look for a smaller MTU on the way, or a firewall that drops fragments: `ping -M do -s SIZE` between the nodes; set `netmtu`"
                 : "look for packet loss towards those who lacked them: interface and switch counters, receive buffers (`netstat -su`)",
+            weight: Double(messages.retransmissions)
+        )
+    }
+
+    /// Messages that go to everybody at once and are asked for again and again, while the token goes from node to node.
+    private func multicastLoss(_ frames: [Int?]) -> Finding? {
+        let messages = analysis.messages
+        let count = messages.lackedByMulticast.count
+        guard messages.retransmissions >= 10, messages.multicastRetransmissions == messages.retransmissions,
+            count * 5 <= messages.retransmissions
+        else { return nil }
+        return Finding(
+            .critical,
+            "multicast-lost",
+            at: analysis.recording.first?.time ?? 0,
+            "multicast does not arrive: \(count) messages were sent again \(messages.retransmissions) times, and still somebody lacks them, while "
+                + "the token, which goes from node to node, arrives",
+            frames: frames,
+            advice: "look at the switches: IGMP snooping without a querier forgets who listens after some minutes; start a querier or end "
+                + "snooping in that network, or use transport knet or udpu",
             weight: Double(messages.retransmissions)
         )
     }

@@ -30,6 +30,13 @@ struct Wording {
         return "\(sign)\(decimal(magnitude / 1e3, digits: 0)) us"
     }
 
+    /// A time as seconds with six decimals.
+    static func microseconds(_ nanoseconds: Int64) -> String {
+        let rest = String(nanoseconds.magnitude / 1000 % 1_000_000)
+        return (nanoseconds < 0 ? "-" : "") + "\(nanoseconds.magnitude / 1_000_000_000)." + String(repeating: "0", count: 6 - rest.count)
+            + rest
+    }
+
     /// A number with so many decimals.
     static func decimal(_ number: Double, digits: Int) -> String {
         let scale = digits == 0 ? 1.0 : digits == 1 ? 10 : 1000

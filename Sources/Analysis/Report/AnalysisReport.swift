@@ -119,7 +119,8 @@ extension CaptureAnalysis {
         let wording = wording
         let all =
             MembershipFindings(analysis: self, wording: wording).findings() + TokenFindings(analysis: self, wording: wording).findings()
-            + LinkFindings(analysis: self, wording: wording).findings() + LegacyFindings(analysis: self, wording: wording).findings()
+            + FencingFindings(analysis: self, wording: wording).findings() + LinkFindings(analysis: self, wording: wording).findings()
+            + LegacyFindings(analysis: self, wording: wording).findings()
             + RecordingFindings(analysis: self).findings()
         return all.sorted { ($0.severity, $1.weight, $0.time, $0.summary) < ($1.severity, $0.weight, $1.time, $1.summary) }
     }
@@ -228,6 +229,10 @@ extension CaptureAnalysis {
         var members: [UInt32]
         var joined: [UInt32]
         var left: [UInt32]
+        /// Those of the members who see it so, where not all do.
+        var holders: [UInt32]?
+        /// Since when those who left were missing, and how; nothing of those who were there all the time.
+        var absences: [UInt32: (since: Int64, how: MemberLanes.Absence)] = [:]
     }
 
     var memberships: [MembershipEntry] {
@@ -244,25 +249,49 @@ extension CaptureAnalysis {
                     ring: "\(change.ring)",
                     members: change.members,
                     joined: change.joined,
-                    left: change.departures.map(\.node)
+                    left: change.departures.map(\.node),
+                    absences: Dictionary(change.departures.map { ($0.node, absence($0, change)) }) { first, _ in first }
                 )
             )
         }
-        var before: Set<UInt32> = []
         for view in legacy.views {
-            let members = Set(view.members)
+            let (members, before) = (Set(view.members), Set(view.previous))
             result.append(
                 MembershipEntry(
                     moment: view.moment,
                     ring: "\(view.generation)",
                     members: view.members,
                     joined: members.subtracting(before).sorted(),
-                    left: before.subtracting(members).sorted()
+                    left: before.subtracting(members).sorted(),
+                    holders: view.holders.sorted(),
+                    absences: absences(of: before.subtracting(members), before: view.moment)
                 )
             )
-            before = members
         }
         return result.sorted { ($0.moment.frame, $0.ring) < ($1.moment.frame, $1.ring) }
+    }
+
+    private func absence(
+        _ departure: MembershipWatch.Departure,
+        _ change: MembershipWatch.Change
+    ) -> (since: Int64, how: MemberLanes.Absence) {
+        if let leave = departure.leave { return (leave.time, .left) }
+        if departure.wasHeardMeanwhile { return (change.accusations[departure.node]?.moment.time ?? change.moment.time, .cutOff) }
+        return (departure.lastPacket?.time ?? change.moment.time, .silent)
+    }
+
+    /// Those of `nodes` that were gone. Who was only called dead goes on saying HELLO every five seconds.
+    private func absences(of nodes: Set<UInt32>, before moment: Moment) -> [UInt32: (since: Int64, how: MemberLanes.Absence)] {
+        var result: [UInt32: (since: Int64, how: MemberLanes.Absence)] = [:]
+        for departure in legacy.departures where nodes.contains(departure.node) && departure.moment.time <= moment.time {
+            let isOwn = departure.by == departure.node
+            if !isOwn, let sign = departure.comeback, sign.time - departure.moment.time < 6 * Span.second {
+                result[departure.node] = nil
+                continue
+            }
+            result[departure.node] = ((isOwn ? nil : departure.lastPacket?.time) ?? departure.moment.time, isOwn ? .left : .silent)
+        }
+        return result
     }
 
     var sortedLinks: [(key: LinkWatch.Link, value: LinkWatch.Counts)] {

@@ -120,9 +120,9 @@ public struct ClusterStatistics: PacketStatistics {
         let report = analysis.report()
         var table = TextBuffer()
         switch kind {
-        case .ring: report.appendNodes(to: &table)
-        case .links: report.appendLinks(to: &table)
-        case .members: report.appendMembers(to: &table)
+        case .ring: report.nodesTable?.append(to: &table)
+        case .links: report.linksTable?.append(to: &table)
+        case .members: report.membersTable?.append(to: &table)
         }
         // Tables of a report have an empty line before them.
         text.append(

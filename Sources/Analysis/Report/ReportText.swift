@@ -13,15 +13,27 @@ extension AnalysisReport {
             for detail in finding.details { text.append("   - \(detail)\n") }
             text.append("   what to do: \(finding.advice)\n")
         }
-        appendMembers(to: &text)
-        appendNodes(to: &text)
-        appendLinks(to: &text)
-        appendGroups(to: &text)
-        appendPlaces(to: &text)
+        for table in tables { table?.append(to: &text) }
     }
 
-    func appendMembers(to text: inout TextBuffer) {
-        guard !members.isEmpty else { return }
+    /// A table with what stands above and below it.
+    struct TitledTable {
+        var title: String
+        var table: TextTable
+        var remark: String?
+
+        func append(to text: inout TextBuffer) {
+            text.append("\n\(title)\n")
+            table.append(to: &text)
+            if let remark { text.append("\(remark)\n") }
+        }
+    }
+
+    /// What there is to tell in tables.
+    var tables: [TitledTable?] { [membersTable, nodesTable, linksTable, groupsTable, placesTable] }
+
+    var membersTable: TitledTable? {
+        guard !members.isEmpty else { return nil }
         var table = TextTable(["at", "frame", "ring", "members", "joined", "left"], numbers: [0, 1])
         for entry in members {
             table.add([
@@ -29,12 +41,11 @@ extension AnalysisReport {
                 Self.list(entry.left),
             ])
         }
-        text.append("\nMembers, in seconds since the first frame\n")
-        table.append(to: &text)
+        return TitledTable(title: "Members, in seconds since the first frame", table: table)
     }
 
-    func appendNodes(to text: inout TextBuffer) {
-        guard !nodes.isEmpty else { return }
+    var nodesTable: TitledTable? {
+        guard !nodes.isEmpty else { return nil }
         var table = TextTable(
             [
                 "node", "packets", "tokens", "held mean ms", "longest ms", "frames", "sent again", "messages", "bytes", "sent again",
@@ -51,17 +62,16 @@ extension AnalysisReport {
                 node.isQuorate.map { $0 ? "yes" : "no" } ?? "",
             ])
         }
-        text.append("\nNodes: the token, and messages of the ring\n")
-        table.append(to: &text)
+        var remark: String?
         if let rotationMean, let rotationLongest {
-            text.append(
-                "the token came round every \(Self.milliseconds(rotationMean)) ms, at most after \(Self.milliseconds(rotationLongest)) ms\n"
-            )
+            let (mean, longest) = (Self.milliseconds(rotationMean), Self.milliseconds(rotationLongest))
+            remark = "the token came round every \(mean) ms, at most after \(longest) ms"
         }
+        return TitledTable(title: "Nodes: the token, and messages of the ring", table: table, remark: remark)
     }
 
-    func appendLinks(to text: inout TextBuffer) {
-        guard !links.isEmpty else { return }
+    var linksTable: TitledTable? {
+        guard !links.isEmpty else { return nil }
         var table = TextTable(
             ["link", "from", "to", "pings", "pongs", "mean ms", "longest ms", "frame"],
             numbers: [0, 1, 2, 3, 4, 5, 6, 7]
@@ -72,23 +82,21 @@ extension AnalysisReport {
                 Self.milliseconds(link.roundTripLongest), link.longestFrame.map(\.description) ?? "",
             ])
         }
-        text.append("\nLinks of knet, from ping to pong\n")
-        table.append(to: &text)
+        return TitledTable(title: "Links of knet, from ping to pong", table: table)
     }
 
-    private func appendGroups(to text: inout TextBuffer) {
-        guard !groups.isEmpty else { return }
+    var groupsTable: TitledTable? {
+        guard !groups.isEmpty else { return nil }
         var table = TextTable(["node", "messages", "bytes", "joins", "leaves", "group"], numbers: [0, 1, 2, 3, 4])
         for group in groups.prefix(20) {
             table.add(["\(group.node)", "\(group.messages)", "\(group.bytes)", "\(group.joins)", "\(group.leaves)", group.group])
         }
-        text.append("\nProcess groups\n")
-        table.append(to: &text)
-        if groups.count > 20 { text.append("and \(groups.count - 20) more (`--json` has all)\n") }
+        let remark = groups.count > 20 ? "and \(groups.count - 20) more (`--json` has all)" : nil
+        return TitledTable(title: "Process groups", table: table, remark: remark)
     }
 
-    private func appendPlaces(to text: inout TextBuffer) {
-        guard !places.isEmpty else { return }
+    var placesTable: TitledTable? {
+        guard !places.isEmpty else { return nil }
         var table = TextTable(
             ["sent", "lost", "shortest ms", "longest ms", "frame", "from", "to", "missing in"],
             numbers: [0, 1, 2, 3, 4]
@@ -99,8 +107,7 @@ extension AnalysisReport {
                 place.longestFrame.map(\.description) ?? "", place.source, place.destination, Wording.text(Array(place.to.utf8)),
             ])
         }
-        text.append("\nBetween the recorded places\n")
-        table.append(to: &text)
+        return TitledTable(title: "Between the recorded places", table: table)
     }
 
     private static func list(_ nodes: [UInt32]) -> String { nodes.map(\.description).joined(separator: ",") }

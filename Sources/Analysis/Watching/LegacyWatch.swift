@@ -3,9 +3,13 @@ import Dissection
 
 /// Follows the members of legacy cman: transitions and why they happened, deaths, what was not acknowledged, and quorum.
 struct LegacyWatch {
-    /// Who the members are from a moment on, as the master of a transition ended it.
+    /// Who the members are from a moment on: as the master of a transition ended it, or without those that are dead since.
     struct View {
         var members: [UInt32]
+        /// Those who see them so. A node that hears of a death takes it over at once, long before there is a transition.
+        var holders: Set<UInt32>
+        /// The members that they saw before.
+        var previous: [UInt32]
         var generation: UInt32
         var master: UInt32
         var quorum: UInt32
@@ -33,6 +37,19 @@ struct LegacyWatch {
         var moment: Moment
     }
 
+    /// Two parts of a cluster that took each other for dead while both went on.
+    struct Split {
+        var first: [UInt32]
+        var second: [UInt32]
+        var moment: Moment
+    }
+
+    /// A death as its sender numbered it.
+    private struct Announcement: Hashable {
+        var sender: UInt32
+        var sequence: UInt16
+    }
+
     private(set) var views: [View] = []
     private(set) var departures: [Departure] = []
     private(set) var elections: [Election] = []
@@ -47,18 +64,36 @@ struct LegacyWatch {
         var receiver: UInt32
     }
 
+    /// Which of `views` each node has.
+    private var current: [UInt32: Int] = [:]
+    /// Who was said to be gone.
+    private var announcements: [Announcement: UInt32] = [:]
+    /// Who stopped counting whom among the members, in order.
+    private var drops: [(holder: UInt32, gone: UInt32, moment: Moment)] = []
     private var acknowledged: [UInt32: (generation: UInt32, nodes: Set<UInt32>)] = [:]
     private static let limit = 10_000
+    private static let announcementLimit = 1024
+    private static let dropLimit = 1024
+    /// In a break nodes notice one after the other who is missing: a member is dead after 21 s without a HELLO.
+    private static let breakTime = 30 * Span.second
+    /// How far back a view is looked for that others have already.
+    private static let recentViews = 16
 
     mutating func take(
         _ packet: Dissection,
         from node: UInt32,
+        to receiver: UInt32?,
         _ activities: [UInt32: NodeDirectory.Activity],
         _ quorum: inout QuorumWatch
     ) {
         guard let cman = packet.facts.cman else { return }
         let now = Moment(packet)
         comeBack(node, now)
+        if let receiver, cman.header.acknowledgement != 0, !announcements.isEmpty,
+            let gone = announcements[Announcement(sender: receiver, sequence: cman.header.acknowledgement)]
+        {
+            drop(gone, from: node, at: now)
+        }
         if packet.facts.repetition != nil {
             let pair = Pair(sender: node, receiver: UInt32(bitPattern: cman.header.targetID))
             guard repetitions[pair] != nil || repetitions.count < Self.limit else { return }
@@ -77,11 +112,19 @@ struct LegacyWatch {
             if acknowledged[master]?.generation == answer.generation { acknowledged[master]?.nodes.insert(node) }
         case .endTrans(let end):
             var members = (acknowledged[node]?.nodes ?? []).union([node])
-            if end.newNodeID != 0 { members.insert(end.newNodeID) }
+            if end.newNodeID != 0 {
+                members.insert(end.newNodeID)
+                // A newcomer counts its packets from the beginning.
+                announcements = announcements.filter { $0.key.sender != end.newNodeID && $0.value != end.newNodeID }
+            }
             guard views.count < Self.limit, views.last?.generation != end.generation || views.last?.master != node else { return }
+            let previous = current[node].map { views[$0].members } ?? []
+            for member in members { current[member] = views.count }
             views.append(
                 View(
                     members: members.sorted(),
+                    holders: members,
+                    previous: previous,
                     generation: end.generation,
                     master: node,
                     quorum: end.quorum,
@@ -90,8 +133,12 @@ struct LegacyWatch {
                 )
             )
         case .nodeDown(let down):
+            announce(down.nodeID, by: node, cman.header.sequence)
+            drop(down.nodeID, from: node, at: now)
             depart(Departure(node: down.nodeID, by: node, reason: down.reason, moment: now, lastPacket: activities[down.nodeID]?.last))
-        case .leave(let leave): depart(Departure(node: node, by: node, reason: leave.reason, moment: now, lastPacket: now))
+        case .leave(let leave):
+            current[node] = nil
+            depart(Departure(node: node, by: node, reason: leave.reason, moment: now, lastPacket: now))
         case .viewAck(let answer):
             if answer.opinion != CmanJoinAnswer.ok.rawValue, dissents.count < Self.limit { dissents.append((node, now)) }
         case .hello(let hello):
@@ -99,6 +146,61 @@ struct LegacyWatch {
             quorum.note(state, of: node, at: now)
         default: break
         }
+    }
+
+    private mutating func announce(_ gone: UInt32, by sender: UInt32, _ sequence: UInt16) {
+        if announcements.count >= Self.announcementLimit { announcements.removeAll() }
+        announcements[Announcement(sender: sender, sequence: sequence)] = gone
+    }
+
+    /// `holder` no longer counts `node` among the members.
+    private mutating func drop(_ node: UInt32, from holder: UInt32, at now: Moment) {
+        guard node != holder, let place = current[holder], views[place].members.contains(node), views.count < Self.limit else { return }
+        var view = views[place]
+        view.previous = view.members
+        view.members.removeAll { $0 == node }
+        (view.holders, view.moment) = ([holder], now)
+        // Others who have heard of it see the same.
+        let same = views.indices.suffix(Self.recentViews).last {
+            views[$0].members == view.members && views[$0].generation == view.generation
+        }
+        if let same {
+            views[same].holders.insert(holder)
+        } else {
+            views.append(view)
+        }
+        current[holder] = same ?? views.count - 1
+        if drops.count < Self.dropLimit { drops.append((holder, node, now)) }
+    }
+
+    /// The first time that a cluster broke in two.
+    var split: Split? {
+        for start in drops.indices
+        where start == 0 || drops[start].moment.time - drops[start - 1].moment.time > Self.breakTime {
+            let end = drops[start].moment.time + Self.breakTime
+            if let split = split(drops[start...].prefix { $0.moment.time <= end }) { return split }
+        }
+        return nil
+    }
+
+    /// The two parts that `drops` tell: whom a node misses is in the other one. Nil when only one part misses the other.
+    private func split(_ drops: ArraySlice<(holder: UInt32, gone: UInt32, moment: Moment)>) -> Split? {
+        guard let first = drops.first else { return nil }
+        var isFirst = [first.holder: true, first.gone: false]
+        var known = 0
+        while known < isFirst.count {
+            known = isFirst.count
+            for drop in drops {
+                if let side = isFirst[drop.holder] {
+                    if isFirst[drop.gone] == nil { isFirst[drop.gone] = !side }
+                } else if let side = isFirst[drop.gone] {
+                    isFirst[drop.holder] = !side
+                }
+            }
+        }
+        guard drops.contains(where: { isFirst[$0.holder] == false && isFirst[$0.gone] == true }) else { return nil }
+        func part(_ side: Bool) -> [UInt32] { isFirst.filter { $0.value == side }.keys.sorted() }
+        return Split(first: part(true), second: part(false), moment: first.moment)
     }
 
     private mutating func depart(_ departure: Departure) {

@@ -82,14 +82,15 @@ struct LinkWatch {
         counts.silence?.last = now
     }
 
-    mutating func takePong(_ packet: Dissection, from node: UInt32, to receiver: UInt32?) {
-        guard let receiver, let source = packet.content.source else { return }
+    /// Takes an answer, and says by how much it took longer than the fastest one of its link, when its ping was recorded.
+    mutating func takePong(_ packet: Dissection, from node: UInt32, to receiver: UInt32?) -> Int64? {
+        guard let receiver, let source = packet.content.source else { return nil }
         let link = Link(from: receiver, to: source, number: packet.facts.link)
-        guard var counts = links.removeValue(forKey: link) else { return }
+        guard var counts = links.removeValue(forKey: link) else { return nil }
         defer { links[link] = counts }
         let now = Moment(packet)
         counts.answerer = node
-        guard let place = counts.outstanding.firstIndex(where: { $0.clock == packet.facts.pingTime }) else { return }
+        guard let place = counts.outstanding.firstIndex(where: { $0.clock == packet.facts.pingTime }) else { return nil }
         let delay = now.time - counts.outstanding[place].moment.time
         counts.outstanding.removeFirst(place + 1)
         counts.pongs += 1
@@ -101,6 +102,7 @@ struct LinkWatch {
             counts.silences.append(silence)
         }
         counts.silence = nil
+        return delay - counts.shortest
     }
 
     mutating func take(_ message: ICMPMessage, _ packet: Dissection) {

@@ -58,6 +58,25 @@ struct MembershipWatch {
         var merged: [RingID]
     }
 
+    /// A node sent the commit token of a ring, and kept it when it came round again.
+    ///
+    /// That is where corosync writes the number of the new ring to its disk, and waits for it (`memb_state_commit_enter` in totemsrp.c).
+    struct InterruptedCommit {
+        var node: UInt32
+        /// When it got the token, and when it passed it on.
+        var from: Moment
+        var to: Moment
+    }
+
+    /// The commit token of a ring, while it goes round.
+    private struct Commit {
+        var sequence: UInt32
+        var senders: Set<UInt32>
+        /// When it was passed on last, and the last time that this was repeated.
+        var first: Moment
+        var last: Moment
+    }
+
     /// A ring whose members look for others (merge detect).
     struct SearchingRing {
         var ring: RingID
@@ -74,11 +93,13 @@ struct MembershipWatch {
     private(set) var omittedChanges = 0
     /// JOINs together, and by the nodes that sent them.
     private(set) var joins: [UInt32: Int] = [:]
+    private(set) var interruptedCommits: [InterruptedCommit] = []
 
     private var rings: [RingID: Ring] = [:]
     private var announced: [RingID: [UInt32]] = [:]
     private var current: [UInt32: RingID] = [:]
     private var leaves: [UInt32: Moment] = [:]
+    private var commits: [RingID: Commit] = [:]
     private var gathering: Moment?
     private var accusations: [UInt32: (by: UInt32, moment: Moment)] = [:]
     /// For each node that is away, where its departure stands.
@@ -91,6 +112,8 @@ struct MembershipWatch {
     private static let changeLimit = 10_000
     private static let ringLimit = 4096
     private static let nodeLimit = 16_384
+    /// A node that keeps a commit token for so long waits for something.
+    private static let longCommit = 500 * Span.millisecond
 
     /// Takes a packet of Totem that `sender` sent.
     mutating func take(
@@ -106,11 +129,35 @@ struct MembershipWatch {
         } else if message.isOne(of: "join") {
             takeJoin(packet, from: sender)
         } else if message.isOne(of: "commit-token"), let ring = packet.ring, !packet.facts.processors.isEmpty {
+            takeCommit(packet, of: ring, from: sender, activities[sender])
             if announced.count >= Self.ringLimit { announced.removeAll() }
             announced[ring] = packet.facts.processors
         } else if message.isOne(of: "merge-detect"), let ring = packet.ring {
             takeSearch(ring, sender, Moment(packet))
         }
+    }
+
+    private mutating func takeCommit(_ packet: Dissection, of ring: RingID, from sender: UInt32, _ activity: NodeDirectory.Activity?) {
+        let now = Moment(packet)
+        let sequence = packet.facts.tokenSequence
+        guard var commit = commits.removeValue(forKey: ring) else {
+            if commits.count >= Self.ringLimit { commits.removeAll() }
+            return commits[ring] = Commit(sequence: sequence, senders: [sender], first: now, last: now)
+        }
+        defer { commits[ring] = commit }
+        guard sequence > commit.sequence else {
+            if sequence == commit.sequence { commit.last = now }
+            return
+        }
+        // Who answers a repeated token at once had not got the first one.
+        let wasSilent = activity?.beforeBurst.map { $0.time <= commit.first.time } ?? false
+        if commit.senders.contains(sender), wasSilent, now.time - commit.first.time >= Self.longCommit,
+            now.time - commit.last.time > TokenWatch.answerLimit, interruptedCommits.count < Self.changeLimit
+        {
+            interruptedCommits.append(InterruptedCommit(node: sender, from: commit.first, to: now))
+        }
+        (commit.sequence, commit.first, commit.last) = (sequence, now, now)
+        if commit.senders.count < Self.nodeLimit { commit.senders.insert(sender) }
     }
 
     private mutating func takeSearch(_ ring: RingID, _ sender: UInt32, _ now: Moment) {

@@ -32,7 +32,9 @@ struct MessageWatch {
     /// Lengths of the messages that were sent again, and of all: a way that large packets do not pass shows in them.
     private(set) var shortestRetransmission = Int.max
     private(set) var retransmissions = 0
-    private(set) var longerThanShortest = 0
+    /// Those of them that went to all nodes at once, and how many different messages they were.
+    private(set) var multicastRetransmissions = 0
+    private(set) var lackedByMulticast: Set<UInt32> = []
 
     private static let limit = 16_384
     /// The lengths of all messages in steps of 64 bytes, to know how many were as long as those sent again.
@@ -47,6 +49,10 @@ struct MessageWatch {
         switch packet.facts.repetition?.kind {
         case .retransmission:
             retransmissions += 1
+            if packet.content.destination?.isForMany == true {
+                multicastRetransmissions += 1
+                if lackedByMulticast.count < Self.limit { lackedByMulticast.insert(packet.facts.sequence) }
+            }
             shortestRetransmission = min(shortestRetransmission, length)
             senders[author, default: Sender()].retransmissions += 1
             if senders[author]?.firstRetransmission == nil { senders[author]?.firstRetransmission = packet.frame }
@@ -87,7 +93,11 @@ extension FieldTree {
     /// The number in the first field called `name` among `nodes`.
     func number(_ name: StaticString, in nodes: Range<Int>) -> UInt64? {
         for index in nodes where self.nodes[index].name.isEqual(to: name) {
-            if case .field(.unsigned(let number)) = self.nodes[index].kind { return number }
+            switch self.nodes[index].kind {
+            case .field(.unsigned(let number)): return number
+            case .field(.signed(let number)): return UInt64(bitPattern: number)
+            default: continue
+            }
         }
         return nil
     }

@@ -20,6 +20,8 @@ struct NodeDirectory {
         /// When the latest burst began, and the last packet before it.
         var burst: Moment
         var beforeBurst: Moment?
+        /// When it last answered a ping that had waited for it.
+        var latePong: Moment?
         var packets = 0
         var bytes = 0
     }
@@ -29,6 +31,8 @@ struct NodeDirectory {
     private static let addressLimit = 16_384
     /// A pause that ends a burst.
     private static let burstGap = 20 * Span.millisecond
+    /// The answer of a node that was not running when it was asked: others take less than a millisecond.
+    private static let lateAnswer = 50 * Span.millisecond
 
     /// The node that sends from `address`.
     subscript(address: IPAddress?) -> UInt32? { address.flatMap { entries[$0]?.node } }
@@ -52,6 +56,11 @@ struct NodeDirectory {
         guard let node = entry?.node ?? packet.node, node != 0 else { return nil }
         note(packet, of: node)
         return node
+    }
+
+    /// `node` answered a ping, by `delay` nanoseconds later than it could have.
+    mutating func takePong(of node: UInt32, at now: Moment, after delay: Int64) {
+        if delay >= Self.lateAnswer { activities[node]?.latePong = now }
     }
 
     private mutating func note(_ packet: Dissection, of node: UInt32) {

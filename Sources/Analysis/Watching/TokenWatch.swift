@@ -64,6 +64,10 @@ struct TokenWatch {
         /// When it went on.
         var end: Moment?
         var cause = Cause.unclear
+        /// Whether nothing at all came from the receiver for as long as it could have had the token.
+        var receiverWasSilent = false
+        /// Whether the receiver proved that it stood still: it answered a ping late.
+        var isProven = false
 
         var duration: Int64 { max(0, (end ?? lastRepetition ?? first).time - first.time) }
     }
@@ -77,16 +81,21 @@ struct TokenWatch {
 
     private(set) var holdings: [UInt32: Holding] = [:]
     private(set) var stalls: [Stall] = []
+    /// Times in which nobody passed a token on, whatever the ring.
+    private(set) var standstills: [(from: Int64, to: Int64)] = []
     /// Stalls that found no room.
     private(set) var omittedStalls = 0
     /// Rotations: how often the token came back to the node that sends it first in a ring.
     private(set) var rotation = Holding()
     /// Tokens, without those sent again.
     private(set) var count = 0
+    /// What the last packet ended: how long a node had had the token, and how long the token had taken to come round.
+    private(set) var newest: (holding: Int64?, rotation: Int64?)
     /// The longest holding since somebody asked last.
     private var longestOfInterval: (duration: Int64, node: UInt32, frame: Int)?
 
     private var arrivals: [UInt32: Arrival] = [:]
+    private var lastPass: Int64?
     private var latest: UInt32?
     private var requested: [UInt32] = []
     private var rotationStart: (ring: RingID, node: UInt32, moment: Moment)?
@@ -95,13 +104,17 @@ struct TokenWatch {
     private static let nodeLimit = 4096
     /// A node that keeps the token longer than that without a reason is remarkable: half of what corosync waits before it sends a token again.
     static let longHolding = 100 * Span.millisecond
+    /// A ring whose token has not gone on for so long stands still: in an idle one it goes round several times a second.
+    private static let standstill = 500 * Span.millisecond
+    private static let standstillLimit = 500
     /// Who passes the token on so soon after it came again, did so because it came.
-    private static let answerLimit = 20 * Span.millisecond
+    static let answerLimit = 20 * Span.millisecond
 
     /// Takes a token that `sender` sent to `receiver`.
     mutating func take(_ packet: Dissection, from sender: UInt32, to receiver: UInt32?, _ activity: NodeDirectory.Activity?) {
         guard let ring = packet.ring, holdings.count < Self.nodeLimit || holdings[sender] != nil else { return }
         let now = Moment(packet)
+        newest = (nil, nil)
         if let repetition = packet.facts.repetition {
             guard repetition.kind == .token else { return }
             holdings[sender, default: Holding()].repetitions += 1
@@ -111,12 +124,17 @@ struct TokenWatch {
             return
         }
         count += 1
+        if let lastPass, now.time - lastPass >= Self.standstill, standstills.count < Self.standstillLimit {
+            standstills.append((lastPass, now.time))
+        }
+        lastPass = now.time
         holdings[sender, default: Holding()].passes += 1
         takeRequests(packet, of: sender)
         if let arrival = arrivals[sender], arrival.stall.ring == ring, arrival.tokenSequence &+ 1 == packet.facts.tokenSequence {
             let duration = now.time - arrival.stall.first.time
             // The representative keeps the token of an idle ring for a while, so that it does not go round for nothing.
             let isIdle = sender == ring.representative && arrival.sequence == packet.facts.sequence && packet.facts.requested.isEmpty
+            if !isIdle { newest.holding = duration }
             if !isIdle, duration > longestOfInterval?.duration ?? -1 { longestOfInterval = (duration, sender, now.frame) }
             if arrival.stall.repetitions == 0, !isIdle || duration < Self.longHolding {
                 holdings[sender, default: Holding()].add(duration, from: arrival.stall.first, to: now)
@@ -144,6 +162,7 @@ struct TokenWatch {
     private mutating func takeRotation(_ packet: Dissection, from sender: UInt32, in ring: RingID, at now: Moment) {
         if let start = rotationStart, start.ring == ring {
             guard start.node == sender else { return }
+            newest.rotation = now.time - start.moment.time
             rotation.add(now.time - start.moment.time, from: start.moment, to: now)
         }
         rotationStart = (ring, sender, now)
@@ -162,7 +181,10 @@ struct TokenWatch {
         let answer = now.time - (stall.lastRepetition ?? stall.first).time
         let wasSilent =
             activity.map { $0.burst.frame <= now.frame && ($0.beforeBurst?.time ?? stall.first.time) <= stall.first.time } ?? false
-        if stall.repetitions > 0, answer <= Self.answerLimit {
+        stall.receiverWasSilent = wasSilent
+        if let late = activity?.latePong, late.time > stall.first.time {
+            (stall.cause, stall.isProven) = (.receiverStoodStill, true)
+        } else if stall.repetitions > 0, answer <= Self.answerLimit {
             stall.cause = .tokenWasLost
         } else if wasSilent, activity.map({ now.time - $0.burst.time <= Self.answerLimit }) == true {
             stall.cause = .receiverStoodStill

@@ -1,8 +1,11 @@
 import Bridging
+import ClusterServices
 import CmanNode
 import Configuration
+import EngineKit
 import HostRuntime
 import Sides
+import TotemSecurity
 import TotemWire
 import WireFormat
 
@@ -29,6 +32,7 @@ extension BridgeSettings {
         engine.totem = totemSettings
         engine.totem.storedRingSequences = state.all(.ringSequence)
         engine.reliableSequences = state.all(.reliableSequence).mapValues { UInt16(truncatingIfNeeded: $0) }
+        engine.unfinishedJoin = state.unfinishedJoin(at: MonotonicClock.now())
         engine.ports = PortMap(
             entries: Dictionary(
                 uniqueKeysWithValues: ports.map { port in
@@ -39,20 +43,36 @@ extension BridgeSettings {
         return engine
     }
 
-    /// What the engine has to know of corosync.conf.
+    /// What the engine has to know of the files of the ring.
     var totemSettings: BridgeEngineConfiguration.Totem {
-        var totem = BridgeEngineConfiguration.Totem(nodes: nodes.count)
-        totem.furtherNodes = furtherNodes.keys.sorted()
+        let generation = corosyncConf.generation
+        var totem = BridgeEngineConfiguration.Totem(nodes: nodes.count, generation: generation)
+        totem.furtherNodes = furtherNodes
+        totem.secondAddresses = secondAddresses
         totem.timers = corosyncConf.timers
-        totem.networkMTU = TotemGeneration.corosync3.networkMTU(
+        totem.networkMTU = generation.networkMTU(
             ofPackets: corosyncConf.networkMTU,
             family: nodes.first?.totemAddress.family ?? .ipv4,
-            networks: 1,
-            envelope: 0
+            networks: secondAddresses.isEmpty ? 1 : 2,
+            envelope: totemSecurity?.scheme.largestOverhead ?? 0
         )
         totem.configurationVersion = corosyncConf.configVersion == 0 ? nil : corosyncConf.configVersion
         totem.expectedVotes = corosyncConf.expectedVotes
         totem.quorumOptions = corosyncConf.quorumOptions
+        totem.cman = totemClusterConf.map { conf in
+            var cman = BridgeEngineConfiguration.Cman(
+                file: CmanOnTotemFile(
+                    version: conf.version,
+                    votes: Dictionary(uniqueKeysWithValues: corosyncConf.nodes.map { ($0.id, $0.votes) }),
+                    expectedVotes: conf.configuredExpectedVotes,
+                    twoNode: conf.twoNode
+                )
+            )
+            cman.clusterID = corosyncConf.cmanClusterID
+            cman.quorumDiskVotes = conf.quorumDiskVotes
+            cman.timeOrigin = UInt64(max(0, WallClock.now() - MonotonicClock.now().nanoseconds) / 1_000_000_000)
+            return cman
+        }
         return totem
     }
 }

@@ -5,6 +5,7 @@ import Glibc
 import HostRuntime
 import Logging
 import Sides
+import TotemNode
 import WireFormat
 
 /// Runs a bridge: sockets, addresses, state file, admin endpoint and the engine between them, on one thread.
@@ -26,10 +27,13 @@ public struct BridgeProcess: LoopParticipant {
     private let addresses: AddressManager
     private let state: StateFile
     private let admin: AdminEndpoint
+    private let flight: FlightRecorder?
     private var snapshots: SnapshotSchedule
     private var refusals = PerSide(both: RefusalLog())
     private var sightings: Sightings
     private var history = MembershipHistory()
+    private var members: BridgedView
+    private var events = StatusEvents()
     private var sending = SendTrouble()
     private let beginning = MonotonicClock.now()
 
@@ -41,6 +45,8 @@ public struct BridgeProcess: LoopParticipant {
     /// Whether it has to be read once more after that.
     private var mustReload = false
     private var nextLook = Instant.zero
+    /// Addresses that were asked for, and of which nothing is known yet.
+    private var awaitedAddresses: Set<IPAddress> = []
     /// Addresses that were held and are not on this host, each with what is done about it.
     private var missingAddresses: [IPAddress: String] = [:]
     private var deadlineOfStop: Instant?
@@ -49,24 +55,29 @@ public struct BridgeProcess: LoopParticipant {
 
     private static let inputToken = EventLoop.Token(rawValue: 3)
     private static let firstAddressToken: UInt64 = 1 << 48
-    /// How long an orderly stop may take, the drain of queues included, before the process ends without it.
-    private static let stopLimit = Interval.seconds(40)
+    /// How long an orderly stop may take, the drain of queues included, before the process ends without it. A ring with cman may
+    /// have to lose its token first.
+    private var stopLimit: Interval {
+        let timers = settings.corosyncConf.timers
+        return settings.totemClusterConf == nil ? .seconds(40) : .seconds(40) + timers.token + timers.consensus
+    }
     /// How often it is looked whether the configuration has been read.
     private static let reloadPoll = Interval.milliseconds(50)
 
     /// Runs the bridge that `settings` describes; returns the exit code.
     public static func run(_ settings: BridgeSettings, options: Options) throws -> Int32 {
-        let logger = Logger(label: "bridge") { _ in LineLogHandler() }
+        // A hook may call anything.
+        let excess = Privileges.membership.keep(bindsChildren: settings.addressHook == nil)
+        var logger = Logger(label: "bridge", factory: LineLogHandler.init)
+        logger[metadataKey: "cluster"] = "\(settings.cluster)"
+        if let excess { logger.warning("\(excess)") }
         for warning in settings.warnings { logger.warning("\(warning)") }
-        if settings.clusterConf.twoNode {
-            logger.warning(
-                "two_node: whenever this bridge is not running, a legacy and an upgraded node are both quorate, and both go on with all services. Add a third vote first, or stop both nodes for the step"
-            )
-        }
         let loop = try EventLoop(handlingSignals: true)
         var process = try BridgeProcess(settings, registry: loop.registry, logger: logger)
-        // On the loopback interface all members share this host's processors.
-        if !process.interfaces.totem.isLoopback { for problem in RealTimePriority.take() { logger.warning("\(problem)") } }
+        // Members on the loopback interface share this host's processors, as do those whose corosync.conf says so.
+        if settings.corosyncConf.usesRealTimePriority, !process.interfaces.totem.isLoopback {
+            for problem in RealTimePriority.take() { logger.warning("\(problem)") }
+        }
         if options.stopsWithInput, !loop.registry.watchStandardInput(as: inputToken) {
             throw SystemCallError("watch the standard input: it is a file", code: 1)
         }
@@ -81,19 +92,14 @@ public struct BridgeProcess: LoopParticipant {
         self.settings = settings
         self.registry = registry
         self.logger = logger
-        interfaces = PerSide(
-            legacy: try Self.interface(
-                named: settings.legacyInterface,
-                of: settings.nodes.map(\.legacyAddress),
-                "legacy.interface",
-                settings
-            ),
-            totem: try Self.interface(named: settings.totemInterface, of: settings.nodes.map(\.totemAddress), "totem.interface", settings)
-        )
+        interfaces = try settings.interfaces()
         try RuntimeFolder.make(containing: settings.stateFile)
         try RuntimeFolder.make(containing: settings.adminSocket)
         state = try StateFile(path: settings.stateFile)
-        let recorder = try settings.capture.map { try PacketRecorder(path: $0, direction: settings.captureDirection, logger: logger) }
+        flight = settings.recordings.map { FlightRecorder(folder: $0, name: settings.cluster, logger: logger) }
+        let recorder =
+            settings.capture == nil && flight == nil
+            ? nil : try PacketRecorder(path: settings.capture, direction: settings.captureDirection, flight: flight, logger: logger)
         sockets = try BridgeSockets(settings, interfaces: interfaces, registry: registry, recorder: recorder, logger: logger)
         if let hook = settings.addressHook, !ConfigurationFile.isExecutable(hook) {
             throw ConfigurationError(settings.place, "addressHook: \(hook) cannot be run", remedy: "name a program by its path")
@@ -102,26 +108,10 @@ public struct BridgeProcess: LoopParticipant {
             if let hook = settings.addressHook { .hook(hook) } else if settings.manageAddresses { .managed } else { .present }
         addresses = AddressManager(policy: policy, registry: registry, firstToken: Self.firstAddressToken)
         engine = BridgeEngine(configuration: settings.engineConfiguration(state: state), seed: UInt64.random(in: 0 ... .max))
+        members = BridgedView(of: settings.nodes)
         sightings = Sightings(settings)
         snapshots = SnapshotSchedule()
         admin = try AdminEndpoint(path: settings.adminSocket)
-    }
-
-    private static func interface(
-        named name: String?,
-        of addresses: [IPAddress],
-        _ key: String,
-        _ settings: BridgeSettings
-    ) throws -> NetworkInterface {
-        if let name { return try NetworkInterface(named: name) }
-        for address in addresses {
-            if let interface = try? NetworkInterface.holding(address).interface { return interface }
-        }
-        throw ConfigurationError(
-            settings.place,
-            "no interface of this host holds any of its addresses",
-            remedy: "write \(key)"
-        )
     }
 
     private mutating func begin() throws(SystemCallError) {
@@ -133,17 +123,21 @@ public struct BridgeProcess: LoopParticipant {
         logger.info(
             "bridge of cluster \(settings.cluster): \(settings.nodes.count) nodes, legacy on \(interfaces.legacy.name), totem on \(interfaces.totem.name)"
         )
+        engine.start(at: now, into: &effects)
         for side in SideID.allCases {
             for node in settings.nodes {
-                guard let address = sockets.address(of: node.id, on: side), !inUse.contains(address),
-                    addresses.removeLeftover(address, from: interfaces[side])
-                else { continue }
-                logger.warning("removed \(address) of \(node.name) from \(interfaces[side].name): an earlier process had left it there")
+                for (address, interface) in sockets.addresses(of: node.id, on: side) where !inUse.contains(address) {
+                    if engine.heirs[side].contains(node.id), addresses.keepLeftover(address, on: interface, at: now) {
+                        logger.warning("the process before was killed while a \(side) proxy joined: answering for that of \(node.name)")
+                    } else if addresses.removeLeftover(address, from: interface) {
+                        logger.warning("removed \(address) of \(node.name) from \(interface.name): an earlier process had left it there")
+                    }
+                }
             }
         }
-        engine.start(at: now, into: &effects)
         settle(at: now)
         publish(at: now)
+        ServiceReadiness.announce()
     }
 
     /// Addresses of nodes that were added as a bridge adds them, and that a process of this host uses. One may be used by chance; several are
@@ -180,7 +174,10 @@ public struct BridgeProcess: LoopParticipant {
 
     public var nextDeadline: Instant? {
         var earliest = snapshots.nextDeadline
-        for deadline in [sockets.nextDeadline, engine.nextDeadline, addresses.nextDeadline, deadlineOfStop, reload.map { _ in nextLook }] {
+        for deadline in [
+            sockets.nextDeadline, engine.nextDeadline, addresses.nextDeadline, deadlineOfStop, flight?.nextDeadline,
+            reload.map { _ in nextLook },
+        ] {
             if let deadline, deadline < earliest { earliest = deadline }
         }
         return earliest
@@ -198,7 +195,7 @@ public struct BridgeProcess: LoopParticipant {
             addresses.ready(token)
             settle(at: now)
         } else {
-            sockets.receive(token) { datagram, source, arrival in
+            sockets.receive(token, at: now, refused: { sightings.takeUnconfirmed($0, from: $1, at: now) }) { datagram, source, arrival in
                 sightings.take(datagram, from: source, on: arrival.side, at: now) { [sockets] in sockets.isOpen($0, on: $1) }
                 engine.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
                 settle(at: now)
@@ -215,16 +212,18 @@ public struct BridgeProcess: LoopParticipant {
         addresses.advance(to: now)
         engine.advance(to: now, into: &effects)
         settle(at: now)
+        flight?.advance(to: now)
         if snapshots.isDue(at: now) { publish(at: now) }
         if reload != nil, nextLook <= now { finishReload(at: now) }
-        if let rival = addresses.rival, !isInterrupted {
+        // With two networks a node's own host has two of the addresses.
+        if let rival = addresses.rival, !isInterrupted, Set(rival.addresses.map { sockets.owner(of: $0)?.node }).count > 1 {
             logger.error(
                 "the host with the Ethernet address \(rival.hardware) has or takes \(rival.addresses.map { "\($0)" }.joined(separator: ", ")): another bridge serves this cluster from there, or was killed and has left them. There must be only one: this one ends"
             )
             isInterrupted = true
         }
         if let deadlineOfStop, deadlineOfStop <= now, !isFinished {
-            logger.error("not everything could be withdrawn within \(Self.stopLimit)")
+            logger.error("not everything could be withdrawn within \(stopLimit)")
             isInterrupted = true
         }
     }
@@ -235,7 +234,7 @@ public struct BridgeProcess: LoopParticipant {
             return
         }
         logger.info("stopping: proxies are withdrawn in order")
-        deadlineOfStop = now + Self.stopLimit
+        deadlineOfStop = now + stopLimit
         engine.stop(at: now, into: &effects)
         settle(at: now)
     }
@@ -246,6 +245,8 @@ public struct BridgeProcess: LoopParticipant {
         beginReload(at: now)
     }
 
+    public mutating func recordingRequested(at now: Instant) { flight?.record("request", at: now) }
+
     private mutating func publish(at now: Instant) {
         snapshots.published(at: now)
         let status = engine.status(at: now)
@@ -254,8 +255,12 @@ public struct BridgeProcess: LoopParticipant {
                 status,
                 settings: settings,
                 refusedPackets: engine.refusedPackets,
+                tokenRotations: engine.tokenRotations,
+                events: events.list,
                 sockets: sockets.counters,
                 circumstances: circumstances(of: status, at: now),
+                view: members.view,
+                recording: flight?.latestFile,
                 process: admin.process,
                 time: WallClock.now(),
                 clock: now
@@ -264,6 +269,8 @@ public struct BridgeProcess: LoopParticipant {
     }
 
     private mutating func circumstances(of status: BridgeStatus, at now: Instant) -> UpgradeCircumstances {
+        let ring = status.sides.totem
+        sightings.forgetJoins { node in ring.proxies.isEmpty || ring.natives.contains { $0.id == node } }
         var circumstances = UpgradeCircumstances(settings, age: now - beginning)
         circumstances.add(sightings, history, of: settings, at: now) { node, side in
             status.sides[side].natives.contains { $0.id == node }
@@ -292,15 +299,21 @@ public struct BridgeProcess: LoopParticipant {
     private mutating func take(_ outcome: AddressManager.Outcome, of node: UInt32, on side: SideID, _ address: IPAddress, at now: Instant) {
         switch outcome {
         case .held:
+            // A proxy has all its networks, or none.
+            guard awaitedAddresses.remove(address) != nil,
+                !sockets.addresses(of: node, on: side).contains(where: { awaitedAddresses.contains($0.address) })
+            else { return }
             do {
                 try sockets.open(node, on: side)
-                logger.info("address \(address) of node \(node) is held")
+                logAddresses(of: node, on: side, are: "held")
                 engine.addressHeld(node, on: side, at: now, into: &effects)
             } catch {
-                addresses.release(address, at: now)
+                releaseAddresses(of: node, on: side, at: now)
                 engine.addressRefused(node, on: side, holder: "\(error)", at: now, into: &effects)
             }
-        case .refused(let holder): engine.addressRefused(node, on: side, holder: holder, at: now, into: &effects)
+        case .refused(let holder):
+            releaseAddresses(of: node, on: side, at: now)
+            engine.addressRefused(node, on: side, holder: holder, at: now, into: &effects)
         case .lost(let holder): engine.addressLost(node, on: side, holder: holder, at: now, into: &effects)
         case .stuck(let reason): tellStuck(address, reason)
         case .missing(let reason):
@@ -309,6 +322,20 @@ public struct BridgeProcess: LoopParticipant {
         case .restored:
             logger.info("address \(address) of node \(node) is there again")
             missingAddresses[address] = nil
+        }
+    }
+
+    private mutating func releaseAddresses(of node: UInt32, on side: SideID, at now: Instant) {
+        for (address, _) in sockets.addresses(of: node, on: side) {
+            addresses.release(address, at: now)
+            awaitedAddresses.remove(address)
+            missingAddresses[address] = nil
+        }
+    }
+
+    private func logAddresses(of node: UInt32, on side: SideID, are state: String) {
+        for (address, _) in sockets.addresses(of: node, on: side) {
+            logger.info("address \(address) of node \(node) is \(state)", metadata: BridgeWords.fields(node: node, side: side))
         }
     }
 
@@ -357,6 +384,7 @@ public struct BridgeProcess: LoopParticipant {
         do throws(ConfigurationError) {
             let new = try result.get()
             settings.corosyncConf = new.corosyncConf
+            settings.totemClusterConf = new.totemClusterConf
             if new.nodes != settings.nodes {
                 logger.error("\(new.place.file): nodes that are bridged have changed; that takes effect when the bridge starts again")
             }
@@ -364,40 +392,60 @@ public struct BridgeProcess: LoopParticipant {
             let inRing = new.furtherNodes.merging(new.nodes.map { ($0.id, $0.totemAddress) }) { _, address in address }
             settings.furtherNodes = inRing.filter { entry in !settings.nodes.contains { $0.id == entry.key } }
             sockets.setFurtherNodes(settings.furtherNodes)
+            sockets.second?.add(new.secondAddresses)
+            settings.secondAddresses = sockets.second?.addresses ?? [:]
             engine.reconfigure(settings.totemSettings, at: now, into: &effects)
         } catch {
             logger.error("the configuration stays as it was: \(error)")
         }
     }
 
+    /// Has the last packets written down where they may tell what went wrong.
+    private func noteForRecording(_ event: BridgeEvent, at now: Instant) {
+        switch event {
+        case .alarm(.proxyLost): flight?.note("lost-proxy", at: now)
+        case .note(.operational(false, .totem)): flight?.note("new-ring", at: now)
+        case .refusedPacket: flight?.note("refused-packet", at: now)
+        default: break
+        }
+    }
+
     private mutating func handle(_ event: BridgeEvent, at now: Instant) {
+        noteForRecording(event, at: now)
         switch event {
         case .acquireAddress(let node, let side):
-            guard let address = sockets.address(of: node, on: side) else { return }
-            addresses.acquire(address, on: interfaces[side], at: now)
+            for (address, interface) in sockets.addresses(of: node, on: side) {
+                awaitedAddresses.insert(address)
+                addresses.acquire(address, on: interface, at: now)
+            }
         case .releaseAddress(let node, let side):
-            guard let address = sockets.address(of: node, on: side) else { return }
             sockets.close(node, on: side)
-            addresses.release(address, at: now)
-            missingAddresses[address] = nil
-            logger.info("address \(address) of node \(node) is given back")
+            releaseAddresses(of: node, on: side, at: now)
+            logAddresses(of: node, on: side, are: "given back")
         case .storeRingSequence(let proxy, let sequence): state.store(sequence, .ringSequence, of: proxy)
         case .storeReliableSequence(let sender, let sequence): state.store(UInt64(sequence), .reliableSequence, of: sender)
+        case .storeJoin(let join): state.store(join)
         case .alarm(let alarm):
-            logger.warning("\(BridgeWords.describe(alarm, nodes: settings.nodes))")
+            let text = BridgeWords.describe(alarm, nodes: settings.nodes)
+            logger.warning("\(text)", metadata: BridgeWords.fields(of: alarm))
+            events.add(alarm, text, at: WallClock.now())
             snapshots.hasNews = true
         case .note(let note):
             history.take(note, at: now)
-            logger.info("\(BridgeWords.describe(note, nodes: settings.nodes))")
+            let text = BridgeWords.describe(note, nodes: settings.nodes)
+            logger.info("\(text)", metadata: BridgeWords.fields(of: note))
+            let change = members.take(note) { [engine] in engine.bootTime(of: $0, on: $1) }
+            events.add(note, clm: change, text, at: WallClock.now())
             snapshots.hasNews = true
         case .reloadOrdered(let node):
             logger.notice("node \(node) has all members of the ring read corosync.conf again")
             beginReload(at: now)
         case .refusedPacket(let side, let proxy, let reason):
             guard let others = refusals[side].admit(at: now) else { return }
-            logger.warning(
+            let text =
                 "the \(side.name) proxy of node \(proxy) refused \(reason)\(others > 0 ? "; \(others) others since the last such line" : "")"
-            )
+            logger.warning("\(text)", metadata: BridgeWords.fields(node: proxy, side: side))
+            events.add(.refused, side: side.name, text, at: WallClock.now())
         case .stopped: hasStopped = true
         }
     }

@@ -34,8 +34,15 @@ final class BridgeSockets {
     private var furtherNodes: [UInt32: IPAddress] = [:]
     private let registry: EventLoop.Registry
     private let recorder: PacketRecorder?
+    private let generation: TotemGeneration
+    /// Around what Totem proxies send to others; nil where packets are plain, and with knet.
+    private let envelopes: RingEnvelopes?
     /// How Totem proxies reach the ring, if it runs over knet.
     private let knet: KnetProxies?
+    /// The second network of a redundant ring.
+    let second: SecondNetwork?
+    /// With two networks: who gets the tokens of each Totem proxy.
+    private var successors: [UInt32: UInt32] = [:]
     private var proxies = PerSide<[UInt32: DatagramSocket]>(both: [:])
 
     private let handOver = HandOver()
@@ -59,20 +66,17 @@ final class BridgeSockets {
         registry: EventLoop.Registry,
         recorder: PacketRecorder?,
         logger: Logger
-    ) throws(SystemCallError) {
+    ) throws {
         legacyInterface = interfaces.legacy
         totemInterface = interfaces.totem
         self.registry = registry
         self.recorder = recorder
-        let group: IPAddress
-        if let configured = settings.legacyGroup {
-            group = configured
-        } else {
-            group = try legacyInterface.broadcast(for: settings.nodes.first?.legacyAddress ?? IPAddress(ipv4: 0))
-        }
-        legacyGroup = try DatagramSocket.receivingGroup(Endpoint(group, settings.clusterConf.port), on: legacyInterface)
+        legacyGroup = try settings.openLegacyGroup(on: legacyInterface)
+        second = try SecondNetwork(settings, registry: registry, recorder: recorder)
         hops = settings.corosyncConf.hops
         knet = settings.corosyncConf.knet.map { KnetProxies($0, settings.totemSecurity, recorder: recorder, logger: logger) }
+        generation = settings.corosyncConf.generation
+        envelopes = knet == nil ? try settings.totemSecurity.map { try RingEnvelopes($0, logger: logger) } : nil
         totemPort = settings.corosyncConf.port
         let totemPort = totemPort
         let totemInterface = totemInterface
@@ -99,7 +103,7 @@ final class BridgeSockets {
     }
 
     /// Why the system would not send a datagram last, and for whom it was; nil when it never refused one.
-    var lastSendError: SystemCallError? { outgoing.lastError }
+    var lastSendError: SystemCallError? { outgoing.lastError ?? second?.lastError }
 
     /// Whether the bridge has the address of `node` on `side`, and speaks from it.
     func isOpen(_ node: UInt32, on side: SideID) -> Bool { proxies[side][node] != nil }
@@ -107,9 +111,9 @@ final class BridgeSockets {
     /// Numbers of datagrams so far.
     var counters: Counters {
         Counters(
-            received: receivedCount + (knet?.received ?? 0),
-            sent: outgoing.sent + (knet?.sent ?? 0),
-            sendFailures: outgoing.failed + handOver.lost + (knet?.failed ?? 0),
+            received: receivedCount + (knet?.received ?? second?.received ?? 0),
+            sent: outgoing.sent + (knet?.sent ?? second?.sent ?? 0),
+            sendFailures: outgoing.failed + handOver.lost + (knet?.failed ?? second?.failed ?? 0),
             truncated: incoming.truncated + multicasts.truncated,
             handedOver: handOver.count
         )
@@ -118,15 +122,20 @@ final class BridgeSockets {
     /// Where the proxy of `node` on `side` is reached.
     func endpoint(of node: UInt32, on side: SideID) -> Endpoint? { endpoints[side][node] }
 
-    /// The address that `node` has on `side`.
-    func address(of node: UInt32, on side: SideID) -> IPAddress? { endpoints[side][node]?.address }
+    /// The addresses that `node` has on `side`, one on each network.
+    func addresses(of node: UInt32, on side: SideID) -> [(address: IPAddress, interface: NetworkInterface)] {
+        guard let first = endpoints[side][node]?.address else { return [] }
+        guard side == .totem else { return [(first, legacyInterface)] }
+        guard let second, let other = second.addresses[node] else { return [(first, totemInterface)] }
+        return [(first, totemInterface), (other, second.interface)]
+    }
 
     /// Whose address on which side `address` is.
     func owner(of address: IPAddress) -> (node: UInt32, side: SideID)? {
         for side in SideID.allCases {
             if let node = endpoints[side].first(where: { $0.value.address == address })?.key { return (node, side) }
         }
-        return nil
+        return second?.owners[address].map { ($0, .totem) }
     }
 
     // MARK: Proxies
@@ -142,6 +151,7 @@ final class BridgeSockets {
             loops: side == .legacy || totemInterface.isLoopback
         )
         try registry.watch(socket.descriptor, as: Self.token(node, side))
+        if side == .totem { try second?.open(node) }
         proxies[side][node] = socket
     }
 
@@ -150,7 +160,10 @@ final class BridgeSockets {
         flush()
         sender = nil
         proxies[side][node] = nil
-        if side == .totem { knet?.close(node) }
+        guard side == .totem else { return }
+        knet?.close(node)
+        second?.close(node)
+        successors[node] = nil
     }
 
     /// Where the proxy of `node` on `side` is; nil when it has no socket.
@@ -169,17 +182,25 @@ final class BridgeSockets {
     ///
     /// On a Totem token, multicasts that already wait come first, as in the daemons: the token's sender sent them before it. A token that
     /// is first in its queue was there when the loop looked, and the group socket was reported, and read, before it.
-    func receive(_ token: EventLoop.Token, _ body: (UnsafeRawBufferPointer, Endpoint, BridgeArrival) -> Void) {
+    ///
+    /// `refused` gets what the ring's key does not confirm.
+    func receive(
+        _ token: EventLoop.Token,
+        at now: Instant,
+        refused: (UnsafeRawBufferPointer, Endpoint) -> Void,
+        _ body: (UnsafeRawBufferPointer, Endpoint, BridgeArrival) -> Void
+    ) {
         switch token {
-        case Self.legacyGroupToken: receive(from: legacyGroup, .group(side: .legacy), body)
-        case Self.totemGroupToken: receiveMulticasts(body)
+        case Self.legacyGroupToken: receive(from: legacyGroup, .group(side: .legacy), at: now, refused, body)
+        case Self.totemGroupToken: receiveMulticasts(at: now, refused, body)
+        case _ where second?.watches(token) == true: receiveOverSecond(token, at: now, refused, body)
         default:
             guard token.rawValue >= Self.firstProxyToken, let side = SideID(rawValue: UInt8(token.rawValue & 1)) else { return }
             let node = UInt32(truncatingIfNeeded: (token.rawValue - Self.firstProxyToken) >> 1)
             if side == .totem, let knet {
-                knet.receive(node, at: MonotonicClock.now()) { take($0, from: $1, .proxy(node, side: side), body) }
+                knet.receive(node, at: now) { take($0, from: $1, .proxy(node, side: side), body) }
             } else if let socket = proxies[side][node] {
-                receive(from: socket, .proxy(node, side: side), body)
+                receive(from: socket, .proxy(node, side: side), at: now, refused, body)
             }
         }
     }
@@ -187,16 +208,56 @@ final class BridgeSockets {
     private func receive(
         from socket: DatagramSocket,
         _ arrival: BridgeArrival,
+        at now: Instant,
+        _ refused: (UnsafeRawBufferPointer, Endpoint) -> Void,
         _ body: (UnsafeRawBufferPointer, Endpoint, BridgeArrival) -> Void
     ) {
         incoming.receive(from: socket)
         receivedCount += UInt64(incoming.count)
         for index in 0..<incoming.count {
             let (datagram, source) = (incoming.bytes(index), incoming.source(index))
-            if index > 0 || multicasts.isFull, Self.isToken(datagram, arrival) { receiveMulticasts(body) }
+            if index > 0 || multicasts.isFull, isToken(datagram, arrival, isSealed: envelopes != nil) {
+                receiveMulticasts(at: now, refused, body)
+            }
             recorder?.received(datagram, from: source, at: socket.local)
-            take(datagram, from: source, arrival, body)
+            guard arrival.side == .totem, let envelopes else {
+                take(datagram, from: source, arrival, body)
+                continue
+            }
+            if let packet = envelopes.open(datagram, from: source, at: now) {
+                take(packet, from: source, arrival, body)
+            } else {
+                refused(datagram, source)
+            }
         }
+    }
+
+    private func receiveOverSecond(
+        _ token: EventLoop.Token,
+        at now: Instant,
+        _ refused: (UnsafeRawBufferPointer, Endpoint) -> Void,
+        _ body: (UnsafeRawBufferPointer, Endpoint, BridgeArrival) -> Void
+    ) {
+        second?.receive(token) { datagram, source, proxy in
+            let sender = second?.owners[source.address].flatMap { endpoints.totem[$0] } ?? source
+            guard let packet = envelopes == nil ? datagram : envelopes?.open(datagram, from: source, at: now) else {
+                return refused(datagram, sender)
+            }
+            take(packet, from: sender, proxy.map { .proxy($0, side: .totem, interface: 1) } ?? .group(side: .totem, interface: 1), body)
+        }
+    }
+
+    /// A native member's test of a network goes the way of the token, over that network, up to the next native member
+    /// (docs/protocol/totem-redundant-ring.md#faulty-networks).
+    private func passOn(test datagram: UnsafeRawBufferPointer, _ byteOrder: ByteOrder, from first: UInt32, over network: Int) {
+        // One that a node began before it got a proxy would go round for ever.
+        guard let test = try? RingTest(reading: datagram, byteOrder: byteOrder), !isHandedOver(to: UInt32(bitPattern: test.activator)),
+            let proxy = sequence(first: first, next: { self.successors[$0] }).prefix(successors.count).prefix(while: isHandedOver(to:))
+                .last,
+            let native = successors[proxy], !isHandedOver(to: native), let target = endpoints.totem[native]
+        else { return }
+        seal(datagram) { if network == 0 { send($0, proxy, .totem, to: target) } else { second?.send($0, proxy, to: native) } }
+        flush()
     }
 
     /// Hands in a datagram, or lets it wait behind what proxies have sent to each other.
@@ -206,29 +267,44 @@ final class BridgeSockets {
         _ arrival: BridgeArrival,
         _ body: (UnsafeRawBufferPointer, Endpoint, BridgeArrival) -> Void
     ) {
-        if !handOver.isEmpty, Self.isToken(datagram, arrival) {
+        if second != nil, case .proxy(let proxy, .totem, let network) = arrival, let (_, byteOrder) = RingTest.identify(datagram) {
+            passOn(test: datagram, byteOrder, from: proxy, over: network)
+        } else if !handOver.isEmpty, isToken(datagram, arrival, isSealed: false) {
             handOver.add(datagram, from: source, to: arrival)
         } else {
             body(datagram, source, arrival)
         }
     }
 
-    /// Whether a datagram is a token, or the one that forms a ring: what a Totem proxy must not get before that which was sent earlier.
-    private static func isToken(_ datagram: UnsafeRawBufferPointer, _ arrival: BridgeArrival) -> Bool {
+    /// Whether a datagram is a token, or the one that forms a ring: what a Totem proxy must not get before that which was sent earlier. In an
+    /// envelope everything that is addressed to one proxy counts as a token: with multicasts hardly anything else is.
+    private func isToken(_ datagram: UnsafeRawBufferPointer, _ arrival: BridgeArrival, isSealed: Bool) -> Bool {
         guard case .proxy(_, .totem, _) = arrival else { return false }
-        let kind = TotemGeneration.corosync3.identify(datagram)?.kind
+        if isSealed { return true }
+        let kind = generation.identify(datagram)?.kind
         return kind == .token || kind == .commitToken
     }
 
-    private func receiveMulticasts(_ body: (UnsafeRawBufferPointer, Endpoint, BridgeArrival) -> Void) {
+    private func isJoin(_ datagram: UnsafeRawBufferPointer) -> Bool { generation.identify(datagram)?.kind == .join }
+
+    private func receiveMulticasts(
+        at now: Instant,
+        _ refused: (UnsafeRawBufferPointer, Endpoint) -> Void,
+        _ body: (UnsafeRawBufferPointer, Endpoint, BridgeArrival) -> Void
+    ) {
         guard let totemGroup else { return }
         // Bounded, because senders could keep it up for ever: a token must be passed on in time.
         for _ in 0..<8 {
             multicasts.receive(from: totemGroup)
             receivedCount += UInt64(multicasts.count)
             for index in 0..<multicasts.count where !isHandedOver(from: multicasts.source(index)) {
-                recorder?.received(multicasts.bytes(index), from: multicasts.source(index), at: totemGroup.local)
-                body(multicasts.bytes(index), multicasts.source(index), .group(side: .totem))
+                let (datagram, source) = (multicasts.bytes(index), multicasts.source(index))
+                recorder?.received(datagram, from: source, at: totemGroup.local)
+                if let packet = envelopes == nil ? datagram : envelopes?.open(datagram, from: source, at: now) {
+                    body(packet, source, .group(side: .totem))
+                } else {
+                    refused(datagram, source)
+                }
             }
             guard multicasts.isFull else { return }
         }
@@ -260,31 +336,57 @@ final class BridgeSockets {
         switch destination {
         case .legacy(let proxy, .group): send(datagram, proxy, .legacy, to: legacyGroup.local)
         case .legacy(let proxy, .endpoint(let target, _)): send(datagram, proxy, .legacy, to: target)
-        case .totem(let proxy, .node(let node)): send(datagram, proxy, toTotem: node)
+        case .totem(let proxy, .node(let node)):
+            if second != nil { successors[proxy] = node }
+            if isHandedOver(to: node) { return pass(datagram, proxy, to: node) }
+            seal(datagram) { send($0, proxy, toNative: node) }
         case .totem(let proxy, let target):
             if let totemGroup {
-                send(datagram, proxy, .totem, to: totemGroup.local)
+                seal(datagram) {
+                    send($0, proxy, .totem, to: totemGroup.local)
+                    second?.send($0, proxy, to: nil)
+                }
                 guard proxies.totem.count > 1, let socket = proxies.totem[proxy] else { return }
-                handOver.add(datagram, from: socket.local, to: .group(side: .totem))
+                handOver.add(datagram, from: socket.local, to: .group(side: .totem), isJoin: isJoin(datagram))
             } else if let knet {
                 knet.send(datagram, proxy, to: target)
-                for node in knet.proxies where node != proxy { send(datagram, proxy, toTotem: node) }
+                for node in knet.proxies where node != proxy { pass(datagram, proxy, to: node) }
             } else if target == .members, let members = members(proxy) {
-                for node in members where node != proxy { send(datagram, proxy, toTotem: node) }
+                send(datagram, proxy, toAll: members)
             } else {
-                for node in endpoints.totem.keys where node != proxy { send(datagram, proxy, toTotem: node) }
+                send(datagram, proxy, toAll: endpoints.totem.keys)
             }
         }
     }
 
-    private func send(_ datagram: UnsafeRawBufferPointer, _ proxy: UInt32, toTotem node: UInt32) {
-        guard let target = endpoints.totem[node], let source = endpoint(ofProxy: proxy, on: .totem) else { return }
-        guard endpoint(ofProxy: node, on: .totem) != nil else {
-            if let knet { return knet.send(datagram, proxy, to: .node(node)) }
-            return send(datagram, proxy, .totem, to: target)
+    /// Whether the Totem address of `node` is a proxy's.
+    private func isHandedOver(to node: UInt32) -> Bool { endpoint(ofProxy: node, on: .totem) != nil }
+
+    /// A copy for each of `nodes` but the sender; those for native members share one envelope.
+    private func send(_ datagram: UnsafeRawBufferPointer, _ proxy: UInt32, toAll nodes: some Sequence<UInt32>) {
+        for node in nodes where node != proxy && isHandedOver(to: node) { pass(datagram, proxy, to: node) }
+        seal(datagram) { sealed in
+            for node in nodes where node != proxy && !isHandedOver(to: node) { send(sealed, proxy, toNative: node) }
         }
-        recorder?.sent(datagram, from: source, to: target)
-        handOver.add(datagram, from: source, to: .proxy(node, side: .totem))
+    }
+
+    /// Hands `body` what of `datagram` leaves this host.
+    private func seal(_ datagram: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) -> Void) {
+        if let envelopes { envelopes.seal(datagram, body) } else { body(datagram) }
+    }
+
+    private func send(_ sealed: UnsafeRawBufferPointer, _ proxy: UInt32, toNative node: UInt32) {
+        if let knet { return knet.send(sealed, proxy, to: .node(node)) }
+        guard let target = endpoints.totem[node] else { return }
+        send(sealed, proxy, .totem, to: target)
+        second?.send(sealed, proxy, to: node)
+    }
+
+    private func pass(_ datagram: UnsafeRawBufferPointer, _ proxy: UInt32, to node: UInt32) {
+        guard let target = endpoints.totem[node], let source = endpoint(ofProxy: proxy, on: .totem) else { return }
+        // As it would have gone over the wire.
+        if let recorder { seal(datagram) { recorder.sent($0, from: source, to: target) } }
+        handOver.add(datagram, from: source, to: .proxy(node, side: .totem), isJoin: isJoin(datagram))
     }
 
     private func send(_ datagram: UnsafeRawBufferPointer, _ node: UInt32, _ side: SideID, to target: Endpoint) {
@@ -303,6 +405,7 @@ final class BridgeSockets {
             outgoing.flush(through: sender)
             if outgoing.failed != knownFailures { renewMulticasts() }
         }
+        second?.flush()
         knet?.flush()
     }
 

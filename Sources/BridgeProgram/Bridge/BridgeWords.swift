@@ -30,9 +30,23 @@ enum BridgeWords {
         case .proxyLost(let node, let side, let loss):
             "the \(side.name) proxy of \(name(of: node, nodes)) was lost: \(describe(loss))"
         case .refused(let refusal, let side, let node, let count):
-            "refused something of \(name(of: node, nodes)) from the \(side.name) side: \(refusal.rawValue), \(count) so far"
+            "refused something of \(name(of: node, nodes)) from the \(side.name) side: \(refusal.rawValue), \(count) so far\(explain(refusal))"
         case .acknowledgedEarly(let side, let count):
             "messages of the \(side.name) side are acknowledged before the ring has ordered them, \(count) so far"
+        }
+    }
+
+    /// What a refusal means and what to do about it, where an operator can do something (docs/bridge.md#what-is-refused).
+    private static func explain(_ refusal: Refusal) -> String {
+        switch refusal {
+        case .tooLarge: "; cman carries 1480 bytes at most: let the program send it in parts"
+        case .unicastOnRawPort: "; give its port the mapping cman, so that a message can be for one node"
+        case .unmappedPort: "; ports below 3 belong to cman itself"
+        case .queueFull: "; more is sent than the other side takes: let the program send less"
+        case .barrier, .serviceGroup: "; stop what needs it before its node moves, or run it on one side only"
+        case .unknownNode: "; add it to cluster.conf, corosync.conf and bridge.yaml, and start the bridge again"
+        case .reconfiguration: "; change the votes on the other side, too"
+        case .noSuchTarget, .sourceNotMember, .sourceMismatch, .portMismatch, .malformed, .proxyLost, .senderGone: ""
         }
     }
 

@@ -26,6 +26,12 @@ struct Sightings {
         case unanswering
     }
 
+    /// What a legacy member said of its cluster in its last HELLO.
+    struct View: Sendable, Hashable {
+        var members: Int
+        var isQuorate: Bool
+    }
+
     private struct Seen {
         var first: Instant
         var last: Instant
@@ -45,11 +51,13 @@ struct Sightings {
     private let places: [IPAddress: Place]
     private let ids: PerSide<[UInt32: IPAddress]>
     private let clusterNumber: UInt16
+    private let generation: TotemGeneration
     private var heard: [Place: Seen] = [:]
     private var joins: [Place: Seen] = [:]
     private var faults: [Place: (fault: Fault, seen: Seen)] = [:]
-    /// Whether the last HELLO of a node said that its cluster is quorate.
-    private var quorate: [UInt32: (isQuorate: Bool, at: Instant)] = [:]
+    private var views: [UInt32: (view: View, at: Instant)] = [:]
+    /// When any node was heard last on the legacy side.
+    private var lastOnLegacy: Instant?
 
     /// Members say HELLO every 5 s; whoever is silent for longer than this is dead to the others.
     static let memory = Interval.seconds(26)
@@ -68,6 +76,7 @@ struct Sightings {
             totem: Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.id, $0.totemAddress) })
         )
         clusterNumber = cmanClusterNumber(settings.cluster.utf8)
+        generation = settings.corosyncConf.generation
     }
 
     // MARK: Listening
@@ -89,6 +98,7 @@ struct Sightings {
     }
 
     private mutating func takeLegacy(_ datagram: UnsafeRawBufferPointer, from address: IPAddress, _ place: Place?, at now: Instant) {
+        if let place, place.side == .legacy { lastOnLegacy = now }
         // Other messages come from members, whose HELLO tells the same.
         guard case .hello = CmanPacket(shapeOf: datagram).body, let packet = try? CmanPacket(reading: datagram),
             case .hello(let hello) = packet.body, let id = UInt32(exactly: packet.header.sourceID)
@@ -105,11 +115,11 @@ struct Sightings {
         guard id == place.node else { return note(.id(id), of: place, at: now) }
         faults[place] = nil
         hear(place, at: now)
-        quorate[id] = (hello.flags & CmanHello.quorateFlag != 0, now)
+        views[id] = (View(members: Int(hello.members), isQuorate: hello.flags & CmanHello.quorateFlag != 0), now)
     }
 
     private mutating func takeTotem(_ datagram: UnsafeRawBufferPointer, from address: IPAddress, _ place: Place?, at now: Instant) {
-        guard let (kind, byteOrder) = TotemGeneration.corosync3.identify(datagram) else {
+        guard let kind = generation.identify(datagram)?.kind else {
             if let place, place.side == .totem { note(.speech(RingSpeech(datagram)), of: place, at: now) }
             return
         }
@@ -122,18 +132,32 @@ struct Sightings {
             }
             return hear(place, at: now)
         }
-        guard let join = try? MemberJoin<Corosync3>(reading: datagram, byteOrder: byteOrder), !join.isLeave else { return }
-        let id = join.systemFrom.nodeID
+        guard let (id, isLeave) = generation.readJoin(datagram), !isLeave else { return }
         guard let place, place.side == .totem else {
             if ids.totem[id] != nil { note(.address(address), of: Place(node: id, side: .totem), at: now) }
             return
         }
-        guard id == place.node else { return note(.id(id), of: place, at: now) }
+        // In 2005 a JOIN had no id.
+        guard id == place.node || generation == .totem2005 else { return note(.id(id), of: place, at: now) }
         var seen = joins[place] ?? Seen(first: now, last: now)
         seen.note(now)
         joins[place] = seen
         faults[place] = seen.last - seen.first > Self.patience ? (.unanswering, Seen(first: now, last: now)) : nil
         hear(place, at: now)
+    }
+
+    /// Takes a datagram that came in on the ring's side and that the ring's key does not confirm.
+    mutating func takeUnconfirmed(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, at now: Instant) {
+        if let place = places[source.address], place.side == .totem { note(.speech(RingSpeech(datagram)), of: place, at: now) }
+    }
+
+    /// Forgets that nodes asked to join which are in the ring, or which no proxy could have answered: only the token of a proxy's predecessor
+    /// comes by to tell that.
+    mutating func forgetJoins(where isExcused: (UInt32) -> Bool) {
+        for place in joins.keys where isExcused(place.node) {
+            joins[place] = nil
+            if faults[place]?.fault == .unanswering { faults[place] = nil }
+        }
     }
 
     private mutating func hear(_ place: Place, at now: Instant) {
@@ -161,9 +185,15 @@ struct Sightings {
 
     /// Whether the legacy members say that their cluster is quorate; nil while none is heard.
     func isLegacyQuorate(at now: Instant) -> Bool? {
-        let recent = quorate.values.filter { now - $0.at <= Self.memory }
+        let recent = views(at: now).values
         return recent.isEmpty ? nil : recent.contains { $0.isQuorate }
     }
+
+    /// What legacy members said last of their cluster, by id.
+    func views(at now: Instant) -> [UInt32: View] { views.filter { now - $0.value.at <= Self.memory }.mapValues(\.view) }
+
+    /// How long nothing has come from any node of the legacy side; nil before the first datagram.
+    func silenceOnLegacy(at now: Instant) -> Interval? { lastOnLegacy.map { now - $0 } }
 }
 
 extension BridgeArrival {

@@ -1,4 +1,5 @@
 import Bridging
+import ClusterServices
 import Configuration
 import EngineKit
 import HostRuntime
@@ -10,8 +11,12 @@ extension StatusDocument {
         _ status: BridgeStatus,
         settings: BridgeSettings,
         refusedPackets: PerSide<UInt64>,
+        tokenRotations: DurationHistogram,
+        events: [StatusEvent],
         sockets: BridgeSockets.Counters,
         circumstances: UpgradeCircumstances,
+        view: ClusterView? = nil,
+        recording: String? = nil,
         process: StatusEndpoint.Process,
         time: Int64,
         clock: Instant
@@ -44,6 +49,10 @@ extension StatusDocument {
             truncated: sockets.truncated,
             handedOver: sockets.handedOver
         )
+        tokenRotation = StatusHistogram(tokenRotations)
+        self.events = events
+        clm = view
+        self.recording = recording
         problems = []
         nextStep = ""
         let advice = UpgradeAdvice(self, circumstances)

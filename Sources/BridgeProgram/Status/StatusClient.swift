@@ -46,8 +46,8 @@ public enum StatusClient {
         return "\(folder)/\(only)"
     }
 
-    /// The status as lines for people.
-    public static func text(_ document: StatusDocument) -> String { StatusText.render(document) }
+    /// The status as lines for people, with a table of nodes that fits into `width` columns.
+    public static func text(_ document: StatusDocument, width: Int = .max) -> String { StatusText.render(document, width: width) }
 
     /// The status as one JSON object.
     public static func json(_ document: StatusDocument) throws -> String {

@@ -1,4 +1,6 @@
+import ClusterServices
 import EngineKit
+import HostRuntime
 
 /// What the admin endpoint tells, as JSON: everything an operator may want to see of a bridge, at one moment. The names of its
 /// fields are stable.
@@ -117,23 +119,40 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     public var legacy: Side
     public var totem: Side
     public var sockets: Sockets
+    /// The native members of both sides as one cluster. A bridge of an earlier version does not tell it.
+    public var clm: ClusterView?
+    /// The file with the last packets that was written last; nil when there is none yet. A bridge of an earlier version does not tell it.
+    public var recording: String?
     /// What needs attention; empty when all is well.
     public var problems: [String]
     /// What the operator may do next.
     public var nextStep: String
+    /// What happened last, from the oldest to the newest. A bridge of an earlier version does not tell it.
+    public var events: [StatusEvent]?
+    /// How long the token took to come back to each proxy. A bridge of an earlier version does not tell it.
+    public var tokenRotation: StatusHistogram?
 
     enum CodingKeys: String, CodingKey {
         case cluster, processID, started, time, clock, isStopping, isConverged, doubleIdentities, nodes, legacy
         // `StatusCoding` tells why.
         case totem = "corosync"
-        case sockets, problems, nextStep
+        case sockets, clm, recording, problems, nextStep, events, tokenRotation
     }
 
-    /// Says so when this is an old picture at `now` (nanoseconds since 1970) and `clock` (on the monotonic clock): the thread that answers
+    /// How old this picture is, in seconds, at `now` (nanoseconds since 1970) and `clock` (on the monotonic clock): the thread that answers
     /// runs on when the loop does not.
+    public func age(at now: Int64, clock: Instant) -> Double {
+        self.clock.map { Double(clock.nanoseconds) / 1e9 - $0 } ?? Double(now) / 1e9 - time
+    }
+
+    /// The age in seconds from which on a picture tells that the bridge hangs. A new one comes twice a second; members take a silent proxy for
+    /// dead after 4 s.
+    public static let ageLimit = 2.0
+
+    /// Says so when this is an old picture.
     mutating func noteAge(at now: Int64, clock: Instant) {
-        let age = self.clock.map { Double(clock.nanoseconds) / 1e9 - $0 } ?? Double(now) / 1e9 - time
-        guard age > 5 else { return }
+        let age = age(at: now, clock: clock)
+        guard age > Self.ageLimit else { return }
         let problem =
             "the bridge (process \(processID)) has done nothing for \(Int(min(age, 1e9))) s: if it stays like this, start it again"
         problems.insert(problem, at: 0)

@@ -1,21 +1,26 @@
+import Configuration
+
 /// A status for people to read.
 package enum StatusText {
-    package static func render(_ status: StatusDocument) -> String {
+    /// The lines of `status`. Where the table of nodes does not fit into `width` columns, it is drawn together, and last goes without addresses.
+    package static func render(_ status: StatusDocument, width: Int = .max) -> String {
         var lines: [String] = []
         let health = status.isStopping ? "stopping" : status.problems.isEmpty ? "healthy" : "needs attention"
         lines.append("cluster \(status.cluster): \(health)")
         lines.append("")
-        lines.append(row(["node", "id", "votes", "native on", "proxy on", "legacy address", "totem address"]))
-        for node in status.nodes { lines.append(row(columns(node, status))) }
+        let titles = ["node", "id", "votes", "native on", "proxy on", "legacy address", "totem address"]
+        lines += table([titles] + status.nodes.map { columns($0, status) }, width)
         lines.append("")
         for side in [status.legacy, status.totem] { lines += describe(side) }
         let sockets = status.sockets
         if sockets.sendFailures + sockets.truncated > 0 {
             lines.append("datagrams: \(sockets.sendFailures) that the system would not send, \(sockets.truncated) too long to be read")
         }
+        if let recording = status.recording { lines.append("recording: \(recording)") }
         for problem in status.problems { lines.append("problem: \(problem)") }
         lines.append("next step: \(status.nextStep)")
-        return lines.joined(separator: "\n") + "\n"
+        // Names come from files, and who holds an address from the network.
+        return lines.map(\.visible).joined(separator: "\n") + "\n"
     }
 
     private static func columns(_ node: StatusDocument.Node, _ status: StatusDocument) -> [String] {
@@ -68,10 +73,19 @@ package enum StatusText {
 
     private static let widths = [20, 6, 6, 16, 22, 18]
 
-    private static func row(_ columns: [String]) -> String {
+    private static func table(_ rows: [[String]], _ width: Int) -> [String] {
+        let lines = rows.map { row($0, widths) }
+        guard lines.contains(where: { $0.count > width }) else { return lines }
+        // Two spaces between columns, and as many columns as have room; who is where is always told.
+        var needed = rows[0].indices.map { column in (rows.map { $0[column].count }.max() ?? 0) + 2 }
+        while needed.count > 5, needed.reduce(0, +) - 2 > width { needed.removeLast() }
+        return rows.map { row(Array($0.prefix(needed.count)), needed) }
+    }
+
+    private static func row(_ columns: [String], _ widths: [Int]) -> String {
         var line = ""
         for (index, column) in columns.enumerated() {
-            let width = index < widths.count ? widths[index] : 0
+            let width = index < widths.count && index + 1 < columns.count ? widths[index] : 0
             line += column + String(repeating: " ", count: max(index + 1 < columns.count ? 1 : 0, width - column.count))
         }
         return line

@@ -1,4 +1,5 @@
 import Bridging
+import UpgradePreparation
 
 /// What an operator is told on top of the facts: what needs attention, and the next safe step of the upgrade.
 ///
@@ -45,8 +46,24 @@ struct UpgradeAdvice {
                 "with two_node each side goes on alone, with all services, when the bridge stops: do not stop it, and move \(names(legacy)) soon"
             )
         }
+        if !legacy.isEmpty, let silence = circumstances.legacySilence {
+            problems.append("nothing has come from the legacy side for \(silence) s: look at the network of the bridge's host")
+        }
         if !status.isConverged { problems.append("the two sides have not converged: they do not list the same members yet") }
-        return problems
+        return problems.isEmpty ? dissent : problems
+    }
+
+    /// Legacy members who say something else of their cluster than the bridge's proxies among them.
+    private var dissent: [String] {
+        let members = legacy.union(status.legacy.proxies.filter { ["member", "draining", "leaving"].contains($0.phase) }.map(\.id))
+        return status.legacy.natives.compactMap { native in
+            guard let view = circumstances.legacyViews[native.id] else { return nil }
+            if view.members != members.count {
+                return
+                    "\(native.name) counts \(view.members) members of the legacy side, and there are \(members.count): if that stays for more than some seconds, look at `cman_tool nodes` there"
+            }
+            return view.isQuorate ? nil : "\(native.name) says that it is not quorate: look at `cman_tool status` there"
+        }
     }
 
     private func mishaps(of side: StatusDocument.Side, _ other: StatusDocument.Side) -> [String] {
@@ -93,17 +110,7 @@ struct UpgradeAdvice {
             return away.filter { circumstances.faults[$0.id] == nil }.map(absence)
         }
         let inRing = away.filter { circumstances.farewells[$0.id]?.side == .totem }
-        if !inRing.isEmpty {
-            // Proxies of legacy members are the bridge's eyes on the ring.
-            return [
-                Absence(
-                    problem:
-                        "the bridge sees nobody any more: no node is left on the legacy side, and without one it has no proxy in the ring, whose last known members were \(names(inRing))",
-                    remedy:
-                        "start corosync on every node; when `corosync-quorumtool` there lists all of them, the upgrade is done: stop the bridge"
-                )
-            ]
-        }
+        if !inRing.isEmpty { return [end(ring: inRing, rest: away.filter { circumstances.farewells[$0.id]?.side != .totem })] }
         if !circumstances.faults.isEmpty { return [] }
         let age = circumstances.age
         guard age > 12 else {
@@ -122,6 +129,26 @@ struct UpgradeAdvice {
         ]
     }
 
+    /// No native legacy member is left. Their proxies were the bridge's eyes on the ring, where `ring` was seen last; `rest` was not.
+    private func end(ring: [StatusDocument.Node], rest: [StatusDocument.Node]) -> Absence {
+        let silent = rest.filter { circumstances.farewells[$0.id]?.departure == .died }
+        guard silent.isEmpty else {
+            return Absence(
+                problem:
+                    "the bridge hears nobody any more: \(names(silent)) fell silent, and without a legacy member it does not see the ring, whose members were \(names(ring))",
+                remedy:
+                    "look at the network of the bridge's host first; if that is well, start cman again on \(names(silent)), or corosync with the Totem address"
+            )
+        }
+        let last = rest.isEmpty ? "every node" : rest.map { "\($0.name) (\($0.totemAddress))" }.joined(separator: ", ")
+        return Absence(
+            problem:
+                "no node is left on the legacy side, as at the end of an upgrade: without one the bridge does not see the ring, whose last known members were \(names(ring))",
+            remedy:
+                "start \(circumstances.totemDaemon) on \(last) if it does not run there yet; when `\(circumstances.totemTool)` lists all \(status.nodes.count) nodes, the upgrade is done: stop the bridge, which cannot see that"
+        )
+    }
+
     private func absence(_ node: StatusDocument.Node) -> Absence {
         if node.standing == "unseen" {
             return Absence(
@@ -136,10 +163,13 @@ struct UpgradeAdvice {
             case .killed?: "it was killed"
             case .unobserved?, nil: "it is heard on neither side"
             }
+        if status.totem.proxies.contains(where: { $0.id == node.id && ["draining", "leaving"].contains($0.phase) }) {
+            return Absence(problem: "\(node.name) is down: \(cause)", remedy: "wait until the proxy of \(node.name) has left the ring")
+        }
         return Absence(
             problem: "\(node.name) is down: \(cause)",
             remedy:
-                "\(node.name) is down: give its host the address \(node.totemAddress) and start corosync there, or start cman again with \(node.legacyAddress); if one of them runs, look at its log and firewall (UDP \(circumstances.totemPort), \(circumstances.legacyPort))"
+                "\(node.name) is down: give its host the address \(circumstances.totemAddresses(of: node)) and start \(circumstances.totemDaemon) there, or start cman again with \(node.legacyAddress); if one of them runs, look at its log and firewall (UDP \(circumstances.totemPort), \(circumstances.legacyPort))"
         )
     }
 
@@ -154,25 +184,42 @@ struct UpgradeAdvice {
             return
                 "none is safe node by node: with two_node each node goes on alone, with all services, when the bridge stops; add a third node first, or stop both nodes and start both with corosync"
         }
-        // The lowest id is the one that other members look to when a master dies, so it goes last.
-        let candidates = status.nodes.reversed().filter { legacy.contains($0.id) }
-        if let node = candidates.first(where: { shortage(without: $0) == nil }) {
+        let candidates = status.nodes.filter { legacy.contains($0.id) }
+        if let node = UpgradeOrder.next(of: candidates, votes: \.votes, from: margins().map(\.margin)) { return move(node) }
+        let disk = circumstances.quorumDiskVotes
+        if status.legacy.quorum == nil, disk > 0,
+            let node = UpgradeOrder.next(of: candidates, votes: \.votes, from: margins(disk: disk).map(\.margin))
+        {
+            let votes = UInt64(expectedQuorum?.votes ?? 0) + UInt64(disk)
             return
-                "stop cman on \(node.name), remove the address \(node.legacyAddress) there, add and announce \(node.totemAddress), and start corosync"
+                "if `cman_tool status` says that there are \(votes) votes, those of the quorum disk among them: \(move(node)); otherwise none is safe"
         }
-        guard let node = candidates.first, let shortage = shortage(without: node) else { return "none" }
+        guard let node = candidates.last, let shortage = shortage(without: node) else { return "none" }
         return
             "none: without \(node.name) \(shortage); \(circumstances.hasQuorumDisk ? "make sure that the votes of the quorum disk count (`cman_tool status`), " : "")raise votes or start another node first"
     }
 
+    private func move(_ node: StatusDocument.Node) -> String {
+        "stop cman on \(node.name), remove the address \(node.legacyAddress) there, add and announce \(circumstances.totemAddresses(of: node)), and start \(circumstances.totemDaemon)"
+    }
+
     /// What is missing on a side while `node` is away; nil when both stay quorate.
     private func shortage(without node: StatusDocument.Node) -> String? {
-        for (side, quorum) in [(status.legacy, status.legacy.quorum ?? expectedQuorum), (status.totem, status.totem.quorum)] {
-            guard let quorum, UInt64(quorum.votes) < UInt64(quorum.needed) + UInt64(node.votes) else { continue }
-            let rest = quorum.votes > node.votes ? quorum.votes - node.votes : 0
-            return "the \(side.name) side would have \(rest) of \(quorum.needed) votes needed"
+        for (side, margin) in margins() {
+            let rest = margin.without(node.votes)
+            if !rest.isQuorate { return "the \(side) side would have \(rest.votes) of \(rest.needed) votes needed" }
         }
         return nil
+    }
+
+    /// The votes of each side, as far as they are known. A quorum disk adds `disk` on the legacy side.
+    private func margins(disk: UInt32 = 0) -> [(side: String, margin: QuorumMargin)] {
+        [(status.legacy, status.legacy.quorum ?? expectedQuorum, disk), (status.totem, status.totem.quorum, 0)].compactMap {
+            side,
+            quorum,
+            more in
+            quorum.map { (side.name, QuorumMargin(votes: UInt64($0.votes) + UInt64(more), needed: UInt64($0.needed))) }
+        }
     }
 
     /// The quorum of the legacy side before the bridge has a proxy there that could tell: as cman counts it, from its members and

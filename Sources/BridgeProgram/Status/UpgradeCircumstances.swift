@@ -1,9 +1,11 @@
 import Bridging
 import ClusterServices
+import CmanNode
 import Configuration
 import EngineKit
 import HostRuntime
 import TotemSecurity
+import TotemWire
 
 /// What an advice depends on besides who is a member of what: what the files say, and what the bridge has noticed of the network.
 struct UpgradeCircumstances: Sendable {
@@ -13,10 +15,16 @@ struct UpgradeCircumstances: Sendable {
     var isLegacyTwoNode = false
     /// Two-node mode of corosync.conf.
     var isTotemTwoNode = false
-    /// cluster.conf has a quorum disk, whose votes the bridge does not see.
+    /// cluster.conf has a quorum disk, whose votes the bridge sees only when it has a proxy among the legacy members.
     var hasQuorumDisk = false
+    /// The votes that cluster.conf gives to it.
+    var quorumDiskVotes: UInt32 = 0
     /// Whether the legacy members say that they are quorate; nil while none is heard.
     var isLegacyQuorate: Bool?
+    /// What each legacy member says of its cluster, by its id.
+    var legacyViews: [UInt32: Sightings.View] = [:]
+    /// For how many seconds nothing has come from the legacy side, when that is longer than all can be silent at once.
+    var legacySilence: Int?
     /// What is wrong with a node that is heard, by its id: with its name, address, cause and remedy.
     var faults: [UInt32: String] = [:]
     /// What else is wrong with the bridge's host or network.
@@ -28,6 +36,17 @@ struct UpgradeCircumstances: Sendable {
     /// The ports of both sides, for whoever looks at a firewall.
     var legacyPort: UInt16 = 6809
     var totemPort: UInt16 = 5405
+    /// What a node runs on the ring's side.
+    var totemDaemon = "corosync"
+    /// What lists its members.
+    var totemTool = "corosync-quorumtool"
+    /// What nodes have on the second network of a redundant ring, by id.
+    var secondAddresses: [UInt32: String] = [:]
+
+    /// The addresses that `node` needs on the ring, in words.
+    func totemAddresses(of node: StatusDocument.Node) -> String {
+        node.totemAddress + (secondAddresses[node.id].map { " and \($0)" } ?? "")
+    }
 
     /// Whether a half of the cluster goes on alone when the bridge is gone.
     var isTwoNode: Bool { isLegacyTwoNode || isTotemTwoNode }
@@ -41,8 +60,11 @@ extension UpgradeCircumstances {
         isLegacyTwoNode = settings.clusterConf.twoNode
         isTotemTwoNode = settings.corosyncConf.quorumOptions.twoNode
         hasQuorumDisk = settings.clusterConf.hasQuorumDisk
+        quorumDiskVotes = settings.clusterConf.quorumDiskVotes
         legacyPort = settings.clusterConf.port
         totemPort = settings.corosyncConf.port
+        secondAddresses = settings.secondAddresses.mapValues { "\($0)" }
+        if settings.totemClusterConf != nil { (totemDaemon, totemTool) = ("its new cman", "cman_tool nodes") }
     }
 
     /// Adds what the bridge knows at `now`; `isMember` tells whether a node is a native member of a side.
@@ -54,6 +76,11 @@ extension UpgradeCircumstances {
         isMember: (UInt32, SideID) -> Bool
     ) {
         isLegacyQuorate = sightings.isLegacyQuorate(at: now)
+        legacyViews = sightings.views(at: now)
+        // Every member says HELLO once in a period.
+        if let silence = sightings.silenceOnLegacy(at: now), silence > settings.legacyTimers.hello * 3 / 2 {
+            legacySilence = Int(silence.milliseconds / 1000)
+        }
         farewells = history.farewells
         for node in settings.nodes {
             for side in SideID.allCases where !isMember(node.id, side) {
@@ -61,9 +88,14 @@ extension UpgradeCircumstances {
                 faults[node.id] = Self.describe(fault, of: node, on: side, settings)
             }
         }
+        func name(_ id: UInt32) -> String { settings.nodes.first { $0.id == id }?.name ?? "node \(id)" }
+        if let (nodes, time) = history.unadmitted(at: now), settings.nodes.contains(where: { isMember($0.id, .legacy) }) {
+            troubles.append(
+                "the legacy members have not let in the proxies of \(nodes.map(name).joined(separator: ", ")) for \(time.milliseconds / 1000) s: if `cman_tool status` tells of a transition there, restart cman on the node that is its master"
+            )
+        }
         for id in history.restlessNodes(at: now) {
-            let name = settings.nodes.first { $0.id == id }?.name ?? "node \(id)"
-            troubles.append("\(name) is lost again and again: look at its network, its load and its log")
+            troubles.append("\(name(id)) is lost again and again: look at its network, its load and its log")
         }
         if history.isRingRestless(at: now) {
             troubles.append(
@@ -93,10 +125,12 @@ extension UpgradeCircumstances {
             return
                 "\(address) (\(node.name)) runs cman in another cluster than \(settings.cluster) (number \(number)): compare its cluster.conf"
         case (.speech(let speech), _):
+            let isOwn = speech == (settings.corosyncConf.generation == .corosync2 ? .corosync2 : .corosync3)
+            let key = settings.totemSecurity?.scheme.needsKey ?? false ? "the same key" : "no encryption"
             let remedy =
-                speech == .corosync3 || speech == .unknown
+                speech == .unknown || isOwn && !(settings.totemSecurity?.scheme.needsKey ?? false)
                 ? "look what uses UDP \(settings.corosyncConf.port) there"
-                : "give it the corosync.conf of the bridge (transport: \(settings.corosyncConf.transport), no encryption), and start corosync again"
+                : "give it the corosync.conf of the bridge (transport: \(settings.corosyncConf.transport), \(key)), and start corosync again"
             return "\(address) (\(node.name)) speaks \(speech), which the bridge does not: \(remedy)"
         case (.unanswering, _):
             let multicasts = settings.corosyncConf.multicast == nil ? "" : ", and does it get multicasts (IGMP snooping)"

@@ -42,8 +42,8 @@ typedef struct {
 /// A non-blocking UDP socket bound to (`address`, `port`) with SO_PRIORITY 6. A link-local address is that of the interface.
 int linuxnet_udp_open(const linuxnet_address *address, uint16_t port, int options, int interface_index);
 
-/// Lets the kernel hand over datagrams of one sender that follow each other together (udp(7), UDP_GRO).
-int linuxnet_udp_receive_together(int socket);
+/// Lets the kernel hand over datagrams of one sender that follow each other together (udp(7), UDP_GRO), or forbids it with 0.
+int linuxnet_udp_receive_together(int socket, int is_wanted);
 
 /// Opens the kernel's table of sockets for questions (sock_diag(7)).
 int linuxnet_diagnosis_open(void);
@@ -141,6 +141,12 @@ int linuxnet_port_rule_change(int add, const linuxnet_address *address, uint16_t
 /// Adds or removes the route of `table` by which `address` is this host's own; errors as above, but -ESRCH where it is not there.
 int linuxnet_local_route_change(int add, const linuxnet_address *address, uint32_t table);
 
+/// A descriptor that hears of every change of rules, routes, addresses and interfaces.
+int linuxnet_routing_watch(void);
+
+/// Whether there was one since the last call.
+int linuxnet_routing_has_changed(int watch);
+
 /// A non-blocking packet socket for frames of one EtherType on one interface.
 int linuxnet_packet_open(int interface_index, uint16_t ethertype);
 
@@ -149,6 +155,37 @@ int linuxnet_packet_send(int socket, int interface_index, const uint8_t *frame, 
 
 /// Takes the next frame that waits; 0 when none does.
 int linuxnet_packet_receive(int socket, uint8_t *frame, size_t capacity);
+
+/// What the network, or this host, said of a datagram that was sent.
+typedef struct {
+    /// Where the datagram was to go.
+    linuxnet_address target;
+    uint16_t port;
+    /// The errno that stands for the report.
+    int32_t error;
+    /// Whether an ICMP message said it; `type` and `code` are then its own.
+    uint8_t is_from_network;
+    uint8_t type;
+    uint8_t code;
+} linuxnet_report;
+
+/// Keeps such reports for `linuxnet_probe_report`, for a UDP socket of family 4 or 6.
+int linuxnet_probe_prepare(int socket, int family);
+
+/// Sends `size` zero bytes.
+int linuxnet_probe_send(int socket, const linuxnet_address *target, uint16_t port, size_t size);
+
+/// Takes the next report: 1 if there was one, 0 if not.
+int linuxnet_probe_report(int socket, linuxnet_report *report);
+
+/// A socket for questions about the clocks of other hosts (ICMP Timestamp, RFC 792). Needs CAP_NET_RAW.
+int linuxnet_clock_open(void);
+
+/// Asks the host at an IPv4 address.
+int linuxnet_clock_ask(int socket, const linuxnet_address *target, uint16_t identifier);
+
+/// Takes the next answer to questions of `identifier`, in milliseconds since midnight, universal time: 1 if there was one, 0 if not.
+int linuxnet_clock_answer(int socket, uint16_t identifier, linuxnet_address *source, uint32_t *milliseconds);
 
 /// Makes a pipe whose ends are closed when another program is run.
 int linuxnet_pipe(int *reading, int *writing);
@@ -159,8 +196,12 @@ int linuxnet_unix_listen(const char *path);
 /// Connects to the Unix stream socket at `path`.
 int linuxnet_unix_connect(const char *path);
 
-/// Sends a datagram to the Unix socket at `path`; one that begins with @ is in the abstract namespace.
-int linuxnet_unix_notify(const char *path, const void *bytes, size_t count);
+/// Sends a datagram to the Unix socket at `path`; one that begins with @ is in the abstract namespace. Waits for room only if `waits`.
+int linuxnet_unix_notify(const char *path, const void *bytes, size_t count, int waits);
+
+/// Takes all capabilities but those of `kept` (a bit each, capabilities(7)) from this thread and those that it will start; if
+/// `binds_children`, programs that it runs cannot regain them.
+int linuxnet_capabilities_keep(uint64_t kept, int binds_children);
 
 /// Names of hosts are looked up in /etc/hosts and by DNS only, whatever /etc/nsswitch.conf says: a static executable cannot load the
 /// modules of this host, which were built for its own C library. Without effect in a program that is linked dynamically.

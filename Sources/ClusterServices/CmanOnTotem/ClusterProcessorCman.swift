@@ -1,5 +1,6 @@
 import EngineKit
 import TotemNode
+import TotemWire
 
 /// cman on Totem (`ProcessorConfiguration.cman`). Without it nothing happens and nobody listens.
 extension ClusterProcessor {
@@ -69,6 +70,31 @@ extension ClusterProcessor {
         carryOut(at: now, into: &effects)
         return true
     }
+
+    /// Says in the name of this node that it waits at barrier `name`, or that everybody does, whatever it has counted itself: for who stands in
+    /// for a node.
+    package mutating func say(
+        _ operation: CmanOnTotemBarrier.Operation,
+        barrier name: String,
+        at now: Instant,
+        into effects: inout ProcessorEffects
+    ) {
+        services.say(operation, barrier: name)
+        carryOut(at: now, into: &effects)
+    }
+
+    /// The oldest sighting that was announced and not taken (`CmanOnTotemConfiguration.standsIn`).
+    package mutating func takeSighting() -> CmanSighting? { services.takeCmanSighting() }
+
+    /// Tells a processor that stands in for a node which members are no native ones.
+    package mutating func setCmanProxies(_ nodes: Set<UInt32>) { services.cman?.proxies = nodes }
+
+    /// A time of joining that a processor which stands in for a node has not told yet, in seconds since 1970; 0 without cman,
+    /// and with the first one.
+    package var cmanJoinTime: UInt64 { services.cmanJoinTime }
+
+    /// The ports that programs of member `node` listen to, ascending; nil while they are not known.
+    package func cmanPorts(of node: UInt32) -> [UInt8]? { services.cmanPorts(of: node) }
 
     /// An administrator wants `node` gone; false when it is no member.
     @discardableResult

@@ -31,8 +31,12 @@ extension CmanOnTotemService {
         _ effects: inout ProcessorEffects
     ) {
         let name = (0..<33).prefix { message.name.bytes[$0] != 0 }.map { message.name.bytes[$0] }
+        let operation = CmanOnTotemBarrier.Operation(rawValue: message.subcmd)
+        if let operation, sender != id {
+            sightings.add(.barrier(String(decoding: name, as: UTF8.self), operation, node: sender), from: sender, into: &effects)
+        }
         guard nodes[sender] != nil, var barrier = barriers[name] else { return }
-        switch CmanOnTotemBarrier.Operation(rawValue: message.subcmd) {
+        switch operation {
         case .wait:
             guard !barrier.isFull else { return }
             barrier.waiting += 1
@@ -68,6 +72,11 @@ extension CmanOnTotemService {
         barriers[name]?.isWaiting = true
         say(.wait, name, into: &outbox)
         return true
+    }
+
+    /// Says in the name of this node that it waits at barrier `name`, or that everybody does, whatever it has counted itself.
+    package func say(_ operation: CmanOnTotemBarrier.Operation, barrier name: String, into outbox: inout Outbox) {
+        say(operation, Array(name.utf8), into: &outbox)
     }
 
     private func say(_ operation: CmanOnTotemBarrier.Operation, _ name: [UInt8], into outbox: inout Outbox) {

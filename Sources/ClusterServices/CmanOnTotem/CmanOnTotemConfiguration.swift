@@ -26,6 +26,10 @@ public struct CmanOnTotemConfiguration: Sendable, Hashable {
     public var joinTime: UInt64
     /// Whether nodes that come back with state of their own are disallowed: always in RHEL 5, in RHEL 6 with `cman/@disallowed`.
     public var disallows: Bool
+    /// Whether this processor only stands in for a node that runs elsewhere. Then it is told messages for others and for every port, and what
+    /// others say of barriers and votes (`CmanSighting`). It never disallows anybody, and has a new time of joining whenever it
+    /// has lost every native member: it has no state, so that none of them needs to refuse it.
+    public var standsIn = false
 
     /// A node of cluster `clusterName` with the `votes` of its nodes, that joined at `joinTime`.
     public init(_ release: Release, clusterName: String, votes: [UInt32: UInt32], joinTime: UInt64) {

@@ -88,7 +88,7 @@ extension CmanOnTotemService {
 
     /// Whether a node comes back that has been down here and still has the state from before.
     private func hasOwnState(_ transition: CmanOnTotemTransition, _ flags: CmanOnTotemNodeFlags, _ sender: UInt32) -> Bool {
-        guard configuration.disallows, let node = nodes[sender] else { return false }
+        guard configuration.disallows, !configuration.standsIn, let node = nodes[sender] else { return false }
         let wasDown = node.flags.contains(.beenDown)
         let isFirstOfOther = configuration.release == .cman3 && transition.firstTransition != 0 && sender != id
         if flags.contains(.dirty), wasDown || isFirstOfOther { return true }

@@ -38,6 +38,12 @@ extension CmanOnTotemService {
         return true
     }
 
+    /// The ports that programs of member `node` listen to, ascending; nil until it has told them.
+    package func ports(of node: UInt32) -> [UInt8]? {
+        guard let known = nodes[node], known.state == .member, known.knowsPorts else { return nil }
+        return known.ports.ports.filter { $0 != 0 }
+    }
+
     /// Whether a program of `node` listens to `port`. Who has not told its ports is asked.
     package func isListening(_ node: UInt32, port: UInt8, into outbox: inout Outbox) -> CmanOnTotemListening {
         guard let known = nodes[node], known.state == .member else { return .notMember }

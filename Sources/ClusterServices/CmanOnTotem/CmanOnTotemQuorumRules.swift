@@ -71,6 +71,7 @@ extension CmanOnTotemService {
         guard let node = UInt32(exactly: order.nodeID), nodes[node] != nil else { return }
         switch CmanOnTotemReconfigure.Parameter(rawValue: order.param) {
         case .expectedVotes:
+            sightings.add(.expectedVotes(order.value, by: sender), from: sender, into: &effects)
             nodes[node]?.expectedVotes = order.value
             capExpectedVotes { min($0, order.value) }
             recalculate(allowDecrease: true, into: &outbox, &effects)

@@ -24,6 +24,12 @@ package struct CmanOnTotemService: Sendable {
     /// Votes of this node's quorum device while it is alive.
     var deviceVotes: UInt32 = 0
     var barriers: [[UInt8]: CmanOnTotemBarrierState] = [:]
+    /// For who stands in for a node.
+    var sightings: CmanSightings
+    /// For who stands in for a node: all that its process stands in for.
+    var proxies: Set<UInt32> = []
+    /// The time of joining that it tells, until it has lost every native member.
+    private var toldJoinTime: UInt64?
     private var isFirst = true
     /// Who was not in the last transitional configuration.
     private var missing: [UInt32] = []
@@ -39,6 +45,7 @@ package struct CmanOnTotemService: Sendable {
         self.generation = generation
         self.configuration = configuration
         self.reportsUnheard = reportsUnheard
+        sightings = CmanSightings(areWanted: configuration.standsIn)
         for (node, votes) in configuration.votes {
             // A node that was read from the file, as cman3 says of itself ever after (docs/protocol/cman-on-totem.md#transition).
             let flags: CmanOnTotemNodeFlags = configuration.release == .cman3 ? .reread : []
@@ -70,9 +77,16 @@ package struct CmanOnTotemService: Sendable {
         case (.cman2, false): for node in missing where !membership.members.contains(node) { remove(node, into: &effects, &outbox) }
         case (.cman3, false): break
         }
-        guard !membership.isTransitional else { return }
+        guard !membership.isTransitional else {
+            if membership.members.allSatisfy({ $0 == id || proxies.contains($0) }) { toldJoinTime = nil }
+            return
+        }
         unreadTransitions.removeAll()
         say(.transition(transition), into: &outbox)
+        if configuration.standsIn, toldJoinTime == nil {
+            toldJoinTime = configuration.joinTime
+            configuration.joinTime += 1
+        }
         switch configuration.release {
         case .cman2: isFirst = false
         case .cman3: if membership.members.count > 1 { isFirst = false }
@@ -92,7 +106,7 @@ package struct CmanOnTotemService: Sendable {
         transition.configVersion = configuration.configVersion
         transition.flags = (seesDisallowed ? us.flags.union(.seesDisallowed) : us.flags).rawValue
         transition.fenceTime = us.fenceTime
-        transition.joinTime = configuration.joinTime
+        transition.joinTime = toldJoinTime ?? configuration.joinTime
         for (index, byte) in configuration.clusterName.utf8.prefix(15).enumerated() { transition.clusterName.bytes[index] = byte }
         transition.fenceAgent = us.fenceAgent
         return transition
@@ -116,18 +130,19 @@ package struct CmanOnTotemService: Sendable {
             effects.report(.refused(.wrongSource(claimed: message.header.srcid, from: sender)))
             return
         }
-        guard message.header.tgtid == 0 || UInt32(exactly: message.header.tgtid) == id else { return }
+        guard message.header.tgtid == 0 || UInt32(exactly: message.header.tgtid) == id || configuration.standsIn else { return }
         guard case .data(let range) = message.body else {
+            guard message.header.tgtid == 0 || UInt32(exactly: message.header.tgtid) == id else { return }
             receive(message, from: sender, into: &outbox, &effects)
             return
         }
         let port = message.header.tgtport
-        guard nodes[id]?.ports.contains(port) == true else {
+        guard configuration.standsIn || nodes[id]?.ports.contains(port) == true else {
             if reportsUnheard { effects.report(.cman(.unheard(node: sender, port: port))) }
             return
         }
         let payload = effects.keep(UnsafeRawBufferPointer(rebasing: bytes[range.range]))
-        let target = UInt32(message.header.tgtid)
+        let target = UInt32(clamping: message.header.tgtid)
         effects.report(
             .cman(.data(node: sender, sourcePort: message.header.srcport, target: target, targetPort: port, payload: payload))
         )
@@ -146,7 +161,10 @@ package struct CmanOnTotemService: Sendable {
         case .portEnquiry: say(.portStatus(nodes[id]?.ports ?? CmanOnTotemPortStatus()), into: &outbox)
         case .portStatus(let ports): receive(ports, of: sender, into: &effects)
         case .barrier(let barrier): receive(barrier, from: sender, into: &outbox, &effects)
-        case .killNode(let kill): if UInt32(exactly: kill.nodeID) == id { effects.report(.killed(by: sender)) }
+        case .killNode(let kill):
+            guard UInt32(exactly: kill.nodeID) == id else { return }
+            sightings.add(.killed(CmanOnTotemKill.Reason(rawValue: kill.reason), by: sender), from: sender, into: &effects)
+            effects.report(.killed(by: sender))
         case .leave(let leave): receive(leave, from: sender, into: &effects)
         case .reconfigure(let order): receive(order, from: sender, into: &outbox, &effects)
         case .fenceStatus(let status): receive(status, from: sender, into: &effects)

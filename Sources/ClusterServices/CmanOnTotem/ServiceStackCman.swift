@@ -16,14 +16,21 @@ extension ServiceStack {
     /// Longest message of a program, in bytes (MAX_CLUSTER_MESSAGE).
     package static var largestCmanMessage: Int { 1500 }
 
+    /// Lets cman say something for a program. On corosync 1 that waits for the synchronisation, during which it would overtake what was
+    /// said before (docs/protocol/totem-ring.md#entering-operational).
+    private mutating func forProgram<Result>(_ body: (inout CmanOnTotemService?, inout Outbox) -> Result) -> Result {
+        let waits = generation == .corosync1 && !(isSynchronised && clientMessages.isEmpty)
+        return waits ? body(&cman, &clientMessages) : body(&cman, &serviceMessages)
+    }
+
     /// See `CmanOnTotemService.open`.
     package mutating func open(port: UInt8) -> Bool {
-        cman?.open(port, into: &serviceMessages) ?? firstCman?.open(port, into: &serviceMessages) ?? false
+        forProgram { $0?.open(port, into: &$1) } ?? firstCman?.open(port, into: &serviceMessages) ?? false
     }
 
     /// See `CmanOnTotemService.close`.
     package mutating func close(port: UInt8) -> Bool {
-        cman?.close(port, into: &serviceMessages) ?? firstCman?.close(port, into: &serviceMessages) ?? false
+        forProgram { $0?.close(port, into: &$1) } ?? firstCman?.close(port, into: &serviceMessages) ?? false
     }
 
     /// See `CmanOnTotemService.isListening`.
@@ -33,7 +40,7 @@ extension ServiceStack {
 
     /// See `CmanOnTotemService.send`.
     package mutating func send(_ payload: UnsafeRawBufferPointer, to node: UInt32, port: UInt8, from sourcePort: UInt8) {
-        cman?.send(payload, to: node, port: port, from: sourcePort, into: &serviceMessages)
+        forProgram { $0?.send(payload, to: node, port: port, from: sourcePort, into: &$1) }
         firstCman?.send(payload, to: node, port: port, from: sourcePort, into: &serviceMessages)
     }
 
@@ -44,8 +51,23 @@ extension ServiceStack {
 
     /// See `CmanOnTotemService.wait`.
     package mutating func wait(barrier name: String) -> Bool {
-        cman?.wait(barrier: name, into: &serviceMessages) ?? firstCman?.wait(barrier: name, into: &serviceMessages) ?? false
+        forProgram { $0?.wait(barrier: name, into: &$1) } ?? firstCman?.wait(barrier: name, into: &serviceMessages) ?? false
     }
+
+    /// See `ClusterProcessor.say(_:barrier:at:into:)`.
+    package mutating func say(_ operation: CmanOnTotemBarrier.Operation, barrier name: String) {
+        forProgram { $0?.say(operation, barrier: name, into: &$1) }
+        firstCman?.say(operation, barrier: name, into: &serviceMessages)
+    }
+
+    /// See `ClusterProcessor.takeSighting`.
+    package mutating func takeCmanSighting() -> CmanSighting? { cman?.sightings.takeFirst() ?? firstCman?.sightings.takeFirst() }
+
+    /// See `ClusterProcessor.cmanJoinTime`.
+    package var cmanJoinTime: UInt64 { cman?.configuration.joinTime ?? 0 }
+
+    /// See `ClusterProcessor.cmanPorts(of:)`.
+    package func cmanPorts(of node: UInt32) -> [UInt8]? { cman?.ports(of: node) ?? firstCman?.ports(of: node) }
 
     /// See `CmanOnTotemService.kill`.
     package mutating func cmanKill(_ node: UInt32) -> Bool {
@@ -78,7 +100,8 @@ extension ServiceStack {
 
     /// See `CmanOnTotemService.reread`.
     package mutating func reread(_ file: CmanOnTotemFile, announcing: Bool, into effects: inout ProcessorEffects) -> Bool {
-        cman?.reread(file, announcing: announcing, into: &serviceMessages, &effects) ?? false
+        if let firstCman { return announcing && firstCman.reconfigure(version: file.version, into: &serviceMessages) }
+        return cman?.reread(file, announcing: announcing, into: &serviceMessages, &effects) ?? false
     }
 
     /// See `CmanOnTotemService.setQuorumDevice`.

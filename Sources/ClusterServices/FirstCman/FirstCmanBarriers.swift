@@ -11,8 +11,12 @@ extension FirstCmanService {
         _ effects: inout ProcessorEffects
     ) {
         let name = (0..<33).prefix { message.name.bytes[$0] != 0 }.map { message.name.bytes[$0] }
+        let operation = CmanOnTotemBarrier.Operation(rawValue: message.subcmd)
+        if let operation, source != us.id {
+            sightings.add(.barrier(String(decoding: name, as: UTF8.self), operation, node: source), from: source, into: &effects)
+        }
         guard us.state == .member, index(ofID: source) != nil, var barrier = barriers[name] else { return }
-        switch CmanOnTotemBarrier.Operation(rawValue: message.subcmd) {
+        switch operation {
         case .wait:
             guard !barrier.isFull else { return }
             barrier.waiting += 1
@@ -50,6 +54,11 @@ extension FirstCmanService {
         barriers[name]?.isWaiting = true
         say(.wait, name, into: &outbox)
         return true
+    }
+
+    /// Says in the name of this node that it waits at barrier `name`, or that everybody does, whatever it has counted itself.
+    func say(_ operation: CmanOnTotemBarrier.Operation, barrier name: String, into outbox: inout Outbox) {
+        say(operation, Array(name.utf8), into: &outbox)
     }
 
     private func say(_ operation: CmanOnTotemBarrier.Operation, _ name: [UInt8], into outbox: inout Outbox) {

@@ -16,6 +16,8 @@ public struct FirstCmanConfiguration: Sendable, Hashable {
     public var twoNode = false
     /// Version of the configuration file; all members must have the same.
     public var configVersion: UInt32 = 1
+    /// Whether this processor only stands in for a node that runs elsewhere, and is told what `CmanOnTotemConfiguration.standsIn` says.
+    public var standsIn = false
 
     /// Node `nodeName` of cluster `clusterName`, which wants `nodeID` and has `votes` of `expectedVotes`.
     public init(clusterName: String, nodeName: String, nodeID: UInt32, votes: UInt32, expectedVotes: UInt32) {

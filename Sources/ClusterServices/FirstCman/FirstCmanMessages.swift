@@ -15,23 +15,28 @@ extension FirstCmanService {
         let service = try ServiceMessage(reading: bytes, in: .cman, of: .totem2005, byteOrder: byteOrder)
         guard case .cman(let message) = service.body else { return }
         let target = message.header.tgtid
-        guard target == 0 || target == -1 || UInt32(exactly: target) == us.id else { return }
+        let isForUs = target == 0 || target == -1 || UInt32(exactly: target) == us.id
+        guard isForUs || configuration.standsIn else { return }
         let source = UInt32(clamping: message.header.srcid)
         // Nobody but a node that is joining may speak for an id that belongs to another address.
         if let known = index(ofID: source), nodes[known].address != sender {
             effects.report(.refused(.wrongSource(claimed: message.header.srcid, from: sender)))
             return
         }
+        if !isForUs { guard case .data = message.body else { return } }
         switch message.body {
         case .joinRequest(let request): receive(request, from: sender, into: &outbox, &effects)
-        case .joinConfirmation(let confirmation): receive(confirmation, into: &effects)
+        case .joinConfirmation(let confirmation): receive(confirmation, into: &outbox, &effects)
         case .portOpened(let port): receive(port, isOpen: true, of: source, into: &effects)
         case .portClosed(let port): receive(port, isOpen: false, of: source, into: &effects)
-        case .killNode(let kill): if UInt32(clamping: kill.nodeID) == configuration.nodeID { effects.report(.killed(by: source)) }
+        case .killNode(let kill):
+            guard UInt32(clamping: kill.nodeID) == configuration.nodeID else { return }
+            sightings.add(.killed(nil, by: source), from: source, into: &effects)
+            effects.report(.killed(by: source))
         case .leave(let leave): receive(leave, from: source, into: &effects)
         case .reconfigure(let order): receive(order, into: &effects)
         case .data(let range):
-            guard us.ports.contains(message.header.tgtport) else { return }
+            guard configuration.standsIn || us.ports.contains(message.header.tgtport) else { return }
             let payload = effects.keep(UnsafeRawBufferPointer(rebasing: bytes[range.range]))
             let port = message.header.tgtport
             effects.report(
@@ -75,6 +80,7 @@ extension FirstCmanService {
         guard let index = index(ofID: UInt32(clamping: order.nodeID)) else { return }
         switch CmanOnTotemReconfigure.Parameter(rawValue: order.param) {
         case .expectedVotes:
+            sightings.add(.expectedVotes(order.value, by: nodes[index].id), from: nodes[index].id, into: &effects)
             nodes[index].expectedVotes = order.value
             for other in nodes.indices where nodes[other].state == .member {
                 nodes[other].expectedVotes = min(nodes[other].expectedVotes, order.value)
@@ -85,6 +91,7 @@ extension FirstCmanService {
             recalculate(allowDecrease: true, into: &effects)
         case .configVersion:
             if order.value != configuration.configVersion { effects.report(.cman(.newerConfiguration(order.value, of: nodes[index].id))) }
+            configuration.configVersion = order.value
         case .ccs, nil:
             break
         }
@@ -114,6 +121,12 @@ extension FirstCmanService {
         return nodes[index].ports.contains(port) ? .yes : .no
     }
 
+    /// The ports that programs of member `id` listen to, ascending; nil while it is none.
+    func ports(of id: UInt32) -> [UInt8]? {
+        guard let index = index(ofID: id), nodes[index].state == .member else { return nil }
+        return nodes[index].ports.ports.filter { $0 != 0 }
+    }
+
     /// An administrator wants node `id` gone; false when it is no member.
     func kill(_ id: UInt32, into outbox: inout Outbox) -> Bool {
         guard let index = index(ofID: id), nodes[index].state == .member else { return false }
@@ -135,6 +148,13 @@ extension FirstCmanService {
     func reconfigure(votes: UInt32, of id: UInt32, into outbox: inout Outbox) -> Bool {
         guard index(ofID: id) != nil else { return false }
         say(.reconfigure(CmanOnTotemReconfigure(.nodeVotes, value: votes, node: Int32(clamping: id))), into: &outbox)
+        return true
+    }
+
+    /// Asks every member to take `version` for that of the configuration; false unless it is higher.
+    func reconfigure(version: UInt32, into outbox: inout Outbox) -> Bool {
+        guard version > configuration.configVersion else { return false }
+        say(.reconfigure(CmanOnTotemReconfigure(.configVersion, value: version, node: Int32(clamping: us.id))), into: &outbox)
         return true
     }
 }

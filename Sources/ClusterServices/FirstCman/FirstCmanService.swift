@@ -34,11 +34,13 @@ package struct FirstCmanService: Sendable {
     private static let nodeLimit = 64
 
     let address: UInt32
-    let configuration: FirstCmanConfiguration
+    var configuration: FirstCmanConfiguration
     /// All nodes in the order in which they became known, this one first.
     var nodes: [Node]
     var quorum: UInt32 = 0
     var isQuorate = false
+    /// For who stands in for a node.
+    var sightings: CmanSightings
     private var lastReport: CmanOnTotemQuorum?
     private var hasAskedOthers = false
     /// What programs of this node have registered, by name.
@@ -51,6 +53,7 @@ package struct FirstCmanService: Sendable {
     package init(address: UInt32, configuration: FirstCmanConfiguration) {
         self.address = address
         self.configuration = configuration
+        sightings = CmanSightings(areWanted: configuration.standsIn)
         var us = Node(address: address, id: configuration.nodeID, votes: configuration.votes)
         us.expectedVotes = configuration.expectedVotes
         us.name = Array(configuration.nodeName.utf8.prefix(63))
@@ -185,7 +188,11 @@ package struct FirstCmanService: Sendable {
     }
 
     /// A node is taken in (do_process_joinconf).
-    mutating func receive(_ confirmation: CmanOnTotemJoinConfirmation, into effects: inout ProcessorEffects) {
+    mutating func receive(
+        _ confirmation: CmanOnTotemJoinConfirmation,
+        into outbox: inout Outbox,
+        _ effects: inout ProcessorEffects
+    ) {
         let granted = UInt32(clamping: confirmation.nodeID)
         guard us.state == .joining else {
             // Somebody else's: the one node that is joining.
@@ -204,6 +211,8 @@ package struct FirstCmanService: Sendable {
         us.id = granted
         for entry in confirmation.nodes { take(entry) }
         us.state = .member
+        // Its JOINREQ has made everybody forget what its programs listen to.
+        for port in us.ports.ports where port != 0 { say(.portOpened(CmanOnTotemPort(port)), into: &outbox) }
         for member in members { effects.report(.cman(.memberUp(member))) }
         recalculate(allowDecrease: false, into: &effects)
     }

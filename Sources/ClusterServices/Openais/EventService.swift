@@ -26,7 +26,7 @@ struct EventService: Sendable {
     private let node: UInt32
     private let generation: TotemGeneration
     /// When the hosts of members started, as CLM tells it.
-    private var bootTimes: [UInt32: UInt64] = [:]
+    private(set) var bootTimes: [UInt32: UInt64] = [:]
     private var transitional: [UInt32] = []
     private var phase = Phase.complete
     private var members: [UInt32] = []

@@ -12,7 +12,7 @@ package struct ProcessGroupService: Sendable {
     private let rules: ProcessGroupRules
     private let reportsUnheard: Bool
     private var table = ProcessGroupTable()
-    private var partialMessages = PartialMessages()
+    private var partialMessages: PartialMessages
     /// Own processes as the joinlist names them: by process id, then in the order of joining.
     private var ownProcesses: [CPGJoinList.Entry] = []
     /// What clients of this node have asked for; a process is in it from `join` to `leave`.
@@ -24,10 +24,12 @@ package struct ProcessGroupService: Sendable {
     private var downLists = DownLists()
     private var joinLists: [(sender: UInt32, entry: CPGJoinList.Entry)] = []
 
-    /// The CPG service of `node` as daemons of `generation` run it; `reportsUnheard` as `ProcessorConfiguration.reportsUnheardMessages`.
-    package init(node: UInt32, generation: TotemGeneration = .corosync3, reportsUnheard: Bool = false) {
+    /// The CPG service of `node` as daemons of `generation` run it; `reportsUnheard` as `ProcessorConfiguration.reportsUnheardMessages`,
+    /// `keptBytes` as `ProcessorConfiguration.keptBytesOfPieces`.
+    package init(node: UInt32, generation: TotemGeneration = .corosync3, reportsUnheard: Bool = false, keptBytes: Int? = nil) {
         self.node = node
         self.reportsUnheard = reportsUnheard
+        partialMessages = PartialMessages(keptBytes: keptBytes)
         rules = ProcessGroupRules(of: generation)
         downList.nodeids = Array(repeating: 0, count: CPGDownList.capacity)
     }
@@ -211,8 +213,14 @@ package struct ProcessGroupService: Sendable {
         from sender: UInt32,
         into effects: inout ProcessorEffects
     ) {
-        guard let group = table[message.groupName], group.hasProcess(of: node) else { return }
         let process = CPGProcess(node: sender, pid: message.pid)
+        guard let group = table[message.groupName], group.hasProcess(of: node) else {
+            // What nobody here gets counts once, when it is complete.
+            if message.type == CPGPartialMulticast.Part.last.rawValue {
+                deliver(content, to: message.groupName, from: process, into: &effects)
+            }
+            return
+        }
         guard group.hasProcess(of: sender) else {
             effects.report(.refused(.unknownSender(group: group.text, from: process)))
             return

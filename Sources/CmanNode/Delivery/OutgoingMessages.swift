@@ -74,6 +74,8 @@ struct OutgoingQueues: Sendable {
     private var always: BoundedQueue<OutgoingMessage>
     private var blockable: BoundedQueue<OutgoingMessage>
     private var nextNumber: UInt64 = 0
+    /// Messages of `always` below this number go before all of `blockable`.
+    private var urgentBelow: UInt64 = 0
 
     init(bound: Int) {
         always = BoundedQueue(bound: bound)
@@ -88,10 +90,13 @@ struct OutgoingQueues: Sendable {
         return message.targetPort > CmanPort.highestProtected ? blockable.append(message) : always.append(message)
     }
 
+    /// Lets what waits for ports up to 9 go before all other messages.
+    mutating func hurry() { urgentBelow = nextNumber }
+
     /// The oldest message that may go out.
     mutating func takeNext(isBlocked: Bool) -> OutgoingMessage? {
         guard !isBlocked, let candidate = blockable.first else { return always.removeFirst() }
-        if let other = always.first, other.number < candidate.number { return always.removeFirst() }
+        if let other = always.first, other.number < max(candidate.number, urgentBelow) { return always.removeFirst() }
         return blockable.removeFirst()
     }
 

@@ -22,6 +22,9 @@ extension CmanNode {
             completionFailed(outcome, into: &effects)
             return
         }
+        // This node's own COMPLETE may still wait, and everybody else for it.
+        if rules.completesFirst { queues.hurry() }
+        noteDeviceVotes(outcome)
         finishTransition(
             CmanQuorum(quorum: outcome.quorum, totalVotes: outcome.totalVotes, expectedVotes: membersExpectedVotes),
             into: &effects

@@ -6,6 +6,13 @@ import WireFormat
 extension CmanNode {
     /// Becomes master and begins a transition, or begins it again.
     mutating func startTransition(_ requested: CmanTransitionReason, subject requestedSubject: UInt32, into effects: inout CmanEffects) {
+        if let deputy {
+            transition.reason = requested
+            enterTransition(.client(master: deputy, view: ViewComparison()), into: &effects)
+            timers[.transition] = now + configuration.timers.transition
+            send(.nominate(startTrans(requested, subject: requestedSubject)), to: .node(deputy), into: &effects)
+            return
+        }
         var reason = requested
         var subject = requestedSubject
         if reason == .restart || reason == .newMaster {
@@ -62,7 +69,7 @@ extension CmanNode {
         table.records.allSatisfy { $0.isSelf || $0.state != .member || $0.hasAnswered }
     }
 
-    private mutating func sendStartTrans(_ reason: CmanTransitionReason, subject: UInt32, into effects: inout CmanEffects) {
+    private func startTrans(_ reason: CmanTransitionReason, subject: UInt32) -> CmanTransitionStart {
         let record = table[table.index(ofID: subject) ?? 0]
         var message = CmanTransitionStart()
         message.reason = reason.rawValue
@@ -75,6 +82,11 @@ extension CmanNode {
             message.addresses = record.addresses
             message.nodeName = record.name
         }
+        return message
+    }
+
+    private mutating func sendStartTrans(_ reason: CmanTransitionReason, subject: UInt32, into effects: inout CmanEffects) {
+        let message = startTrans(reason, subject: subject)
         send(.startTrans(message), to: .everyone, flags: rules.startTransExpectsReply ? .replyExpected : [], into: &effects)
     }
 

@@ -8,13 +8,16 @@ import EngineKit
 ///
 /// - leaves it to members with a link of their own to notice silence, and never tells a stranger to leave;
 /// - takes a member that does not acknowledge for dead only while it hears another one; when it hears nobody, it leaves by itself;
-/// - leaves where its view differs from that of a member with a link of its own, instead of voting against it.
+/// - leaves where its view differs from that of a member with a link of its own, instead of voting against it;
+/// - leaves it to such a member to master transitions when a quorum device has votes, which it does not see itself.
 struct SharedLink: Sendable {
     /// Ids of the other members on this host.
     var companions: Set<UInt32>
     /// When members of other hosts, from which nothing is awaited, were heard first and last since the message that waits for acknowledgements
     /// went out.
     var witnessed: (first: Instant, last: Instant)?
+    /// Votes that the last master with a link of its own counted beyond those of the members: its quorum device's.
+    var deviceVotes: UInt32 = 0
 }
 
 /// What follows from missing acknowledgements.
@@ -62,5 +65,21 @@ extension CmanNode {
             return .dead
         }
         return now - message.launched < timers.deadNode ? .unknown : .cutOff
+    }
+
+    // MARK: Quorum devices
+
+    /// All members take the votes that a master counts, and only whoever has a quorum device sees whether it works
+    /// (docs/protocol/cman-membership.md#quorum).
+    mutating func noteDeviceVotes(_ outcome: TransitionOutcome) {
+        guard sharedLink != nil, !outcome.isMaster, let master = outcome.master, hasOwnLink(master) else { return }
+        let votes = table.records.reduce(0) { $1.state == .member ? $0 + UInt32($1.votes) : $0 }
+        sharedLink?.deviceVotes = outcome.totalVotes > votes ? outcome.totalVotes - votes : 0
+    }
+
+    /// Who masters a transition in place of this node, which would take the votes of a quorum device from the cluster.
+    var deputy: UInt32? {
+        guard case .member = role, let sharedLink, sharedLink.deviceVotes > 0 else { return nil }
+        return table.records.lazy.filter { $0.state == .member && !$0.isSelf && $0.id != 0 && hasOwnLink($0.id) }.map(\.id).min()
     }
 }

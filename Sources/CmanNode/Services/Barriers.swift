@@ -45,6 +45,15 @@ extension CmanNode {
         startBarrier(bytes, expected: count, timeout: timeout, isCompletion: false, into: &effects)
     }
 
+    /// Goes on at barrier `name`, at which this node waits, because others are known to wait too, whatever it has counted.
+    package mutating func passBarrier(name: String, at now: Instant, into effects: inout CmanEffects) {
+        self.now = now
+        let bytes = Array(name.utf8)
+        guard let barrier = barriers.first(where: { $0.name == bytes && $0.isEntered && !$0.isCompletion }) else { return }
+        if !barrier.isComplete { sendBarrier(.complete, bytes, into: &effects) }
+        removeBarrier(bytes)
+    }
+
     private static var maximumBarriers: Int { 256 }
 
     mutating func startBarrier(_ name: [UInt8], expected: Int, timeout: Interval?, isCompletion: Bool, into effects: inout CmanEffects) {

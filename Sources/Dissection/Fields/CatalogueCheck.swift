@@ -18,12 +18,9 @@ extension FieldCatalogue {
         for carried in packet.carries where knownValues(of: .carriedMessage)?.contains(carried.message.description) != true {
             gaps.append("carried message \(carried.message)")
         }
-        var paths = TreePaths()
-        paths.take(packet.tree)
+        let paths = TreePaths(packet.tree)
         for (index, node) in packet.tree.nodes.enumerated() {
-            var text = TextBuffer()
-            paths.append(nameOf: index, in: packet.tree, separator: ".", to: &text)
-            let name = String(decoding: text.bytes, as: UTF8.self)
+            let name = paths.name(ofNode: index, in: packet.tree)
             switch node.kind {
             case .field(let value):
                 guard let field = field(name) else {

@@ -21,6 +21,8 @@ extension CatalogueBuilder {
         addKnet()
         addProcessGroups()
         addServices(index)
+        addPacemaker()
+        addRedHatPrograms()
         let data = PacketDissector.dataProtocol
         add(data, dialects: []) { (describer: inout Describer) throws(WireError) in
             var bytes = ByteRange()
@@ -147,6 +149,26 @@ extension CatalogueBuilder {
                     try message.visit(&describer)
                 }
             }
+        }
+    }
+
+    private mutating func addPacemaker() {
+        let dialects = TotemGeneration.allCases.filter { $0 >= .openais080 }.map { Dialect($0) }
+        add(PacemakerMessage.protocolName, of: "cpg.mcast", dialects: dialects) { (describer: inout Describer) throws(WireError) in
+            var message = PacemakerMessage()
+            try message.visit(&describer)
+        }
+    }
+
+    private mutating func addRedHatPrograms() {
+        let dialects = [Dialect.openais080, .corosync1]
+        add(GroupdNotice.protocolName, of: "cpg.mcast", dialects: dialects) { (describer: inout Describer) throws(WireError) in
+            var notice = GroupdNotice()
+            try notice.visit(&describer)
+        }
+        add(RgmanagerRequest.protocolName, of: "cman.data", dialects: dialects) { (describer: inout Describer) throws(WireError) in
+            var request = RgmanagerRequest()
+            try request.visit(&describer)
         }
     }
 

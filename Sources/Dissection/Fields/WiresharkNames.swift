@@ -1,10 +1,11 @@
 /// Wireshark's names of what has another name here (docs/wireshark-names.md). They are told to who asks for them, and stand for nothing:
 /// Wireshark has one name for several fields.
-enum WiresharkNames {
+package enum WiresharkNames {
     /// What is called `name` there.
     static func ours(for name: String) -> String? { names[name] }
 
-    private static let names = [
+    /// Ours by Wireshark's; where it has one for several, they are told with `, or ` in between.
+    package static let names = [
         "_ws.col.Info": "summary",
         "_ws.col.Protocol": "dialect",
         "corosync_totemnet": "security",

@@ -6,18 +6,12 @@ import WireFormat
 /// A document has one layer a protocol; a field's key is the protocol and the full name with underscores. A field that a packet has
 /// several times is an array. Unlike tshark's, numbers are numbers, and the index line has no `_type`, which Elasticsearch 8 refuses.
 public struct ElasticRenderer: PacketRenderer {
-    private var paths = TreePaths()
-    private var written: [UInt64] = []
-    private var scratch = TextBuffer()
-    private var reader = FieldReader()
+    private let fields = FlatFieldWriter()
+    /// The day of the packet before, in days since 1970, and its date as text: few packets begin another one.
+    private var day: Int64?
+    private var date = TextBuffer()
 
-    private static let frameKeys: [PacketKey] = [
-        .frameNumber, .frameTime, .frameRelativeTime, .frameLength, .frameRecordedLength, .frameProtocols,
-    ]
-    private static let ownKeys: [PacketKey] = [
-        .source, .destination, .dialect, .alternatives, .message, .node, .ring, .length, .carriedMessage, .carriedSender, .summary,
-        .problems, .notes,
-    ]
+    private static let nanosecondsPerDay: Int64 = 86_400_000_000_000
 
     /// A renderer.
     public init() {}
@@ -25,92 +19,152 @@ public struct ElasticRenderer: PacketRenderer {
     public var needsFrames: Bool { true }
 
     public mutating func append(_ packet: Dissection, to text: inout TextBuffer) {
+        let day = packet.time / Self.nanosecondsPerDay
+        // Before 1970 the division does not tell days apart.
+        if day != self.day || packet.time < 0 {
+            self.day = day
+            date.removeAll()
+            date.append(dateOf: CalendarTime(nanoseconds: packet.time))
+        }
         text.append("{\"index\":{\"_index\":\"packets-")
-        text.append(dateOf: CalendarTime(nanoseconds: packet.time))
-        text.append("\"}}\n{\"timestamp\":\"")
-        text.append(packet.time / 1_000_000)
-        text.append("\",\"layers\":{")
-        append(Self.frameKeys, layer: "frame", packet, to: &text)
-        append(packet.headers, to: &text)
-        append(packet.tree, to: &text)
-        text.append(",")
-        append(Self.ownKeys, layer: "ringbridge", packet, to: &text)
+        text.append(contentsOf: date)
+        appendFrame(of: packet, to: &text)
+        fields.append(packet.headers, to: &text)
+        fields.append(packet.tree, to: &text)
+        appendMeaning(of: packet, to: &text)
         text.append("}}\n")
     }
 
-    private mutating func append(_ keys: [PacketKey], layer: StaticString, _ packet: Dissection, to text: inout TextBuffer) {
-        text.append(quoted: layer)
-        text.append(":{")
-        var needsComma = false
-        for key in keys {
-            scratch.removeAll()
-            var count = 0
-            let isTime = key.kind == .time
-            reader.forEachValue(of: .key(key), in: packet) { datum, style in
-                if count > 0 { scratch.append(",") }
-                count += 1
-                if isTime { scratch.append("\"") }
-                scratch.append(json: datum, style)
-                if isTime { scratch.append("\"") }
-                return true
+    /// What the packet is as a frame, from the end of the index line on.
+    private func appendFrame(of packet: Dissection, to text: inout TextBuffer) {
+        let limits = TextWriter.Limit.self
+        let protocolCount = packet.content.protocols.count + packet.upperProtocols.count
+        text.write(atMost: 256 + 4 * limits.number + 2 * limits.seconds + protocolCount * (limits.name + 1)) { line in
+            line.append("\"}}\n{\"timestamp\":\"")
+            line.append(packet.time / 1_000_000)
+            line.append("\",\"layers\":{\"frame\":{\"frame_frame_number\":")
+            line.append(packet.frame)
+            line.append(",\"frame_frame_time_epoch\":\"")
+            line.append(seconds: packet.time)
+            line.append("\",\"frame_frame_time_relative\":\"")
+            line.append(seconds: packet.relativeTime)
+            line.append("\",\"frame_frame_len\":")
+            line.append(packet.frameLength.original)
+            line.append(",\"frame_frame_cap_len\":")
+            line.append(packet.frameLength.recorded)
+            line.append(",\"frame_frame_protocols\":\"")
+            var isFirst = true
+            for layer in packet.content.protocols {
+                if !isFirst { line.append(byte: UInt8(ascii: ":")) }
+                isFirst = false
+                line.append(name: layer.name)
             }
-            guard count > 0 else { continue }
-            if needsComma { text.append(",") }
-            needsComma = true
-            text.append("\"")
-            text.append(layer)
-            text.append("_")
-            for byte in key.rawValue.utf8 { text.append(byte: byte == UInt8(ascii: ".") ? UInt8(ascii: "_") : byte) }
-            text.append("\":")
-            append(scratch, isArray: count > 1, to: &text)
+            for name in packet.upperProtocols {
+                if !isFirst { line.append(byte: UInt8(ascii: ":")) }
+                isFirst = false
+                line.append(name: name)
+            }
+            line.append("\"}")
         }
+    }
+
+    /// What the packet means as a whole. Members without a value are left out.
+    private func appendMeaning(of packet: Dissection, to text: inout TextBuffer) {
+        text.append(",\"ringbridge\":{")
+        appendAddresses(of: packet, to: &text)
+        let limits = TextWriter.Limit.self
+        let names = packet.alternatives.count + 2
+        text.write(atMost: 256 + names * (limits.name + 3) + 2 * limits.number + limits.ring) { line in
+            if let dialect = packet.dialect {
+                line.append("\"ringbridge_dialect\":")
+                line.append(quoted: dialect.name)
+                line.append(byte: UInt8(ascii: ","))
+            }
+            if !packet.alternatives.isEmpty {
+                line.append("\"ringbridge_alternatives\":")
+                append(packet.alternatives, to: &line)
+                line.append(byte: UInt8(ascii: ","))
+            }
+            line.append("\"ringbridge_message\":")
+            line.append(quoted: packet.message)
+            if let node = packet.node {
+                line.append(",\"ringbridge_node\":")
+                line.append(node)
+            }
+            if let ring = packet.ring {
+                line.append(",\"ringbridge_ring\":\"")
+                line.append(ring)
+                line.append(byte: UInt8(ascii: "\""))
+            }
+            if packet.content.kind == .datagram {
+                line.append(",\"ringbridge_length\":")
+                line.append(packet.content.length)
+            }
+        }
+        if !packet.carries.isEmpty {
+            append(",\"ringbridge_carries_message\":", packet.carries, to: &text) { $1.append(quoted: $0.message) }
+            append(",\"ringbridge_carries_sender\":", packet.carries, to: &text) { $1.append($0.sender) }
+        }
+        text.append(",\"ringbridge_summary\":\"")
+        packet.appendSummary(to: &text, escaped: true)
+        text.append("\"")
+        append(",\"ringbridge_problems\":", packet.problems, to: &text)
+        append(",\"ringbridge_notes\":", packet.notes, to: &text)
         text.append("}")
     }
 
-    private func append(_ values: TextBuffer, isArray: Bool, to text: inout TextBuffer) {
-        if isArray { text.append("[") }
-        text.append(bytes: values.bytes)
-        if isArray { text.append("]") }
-    }
-
-    /// The layers of a tree, each protocol once.
-    private mutating func append(_ tree: FieldTree, to text: inout TextBuffer) {
-        paths.take(tree)
-        for (index, node) in tree.nodes.enumerated() {
-            guard case .protocol = node.kind, paths.protocols[index] == index else { continue }
-            text.append(",")
-            text.append(quoted: node.name)
-            text.append(":{")
-            append(fieldsOf: index, tree, to: &text)
-            text.append("}")
-        }
-    }
-
-    private mutating func append(fieldsOf layer: Int, _ tree: FieldTree, to text: inout TextBuffer) {
-        written.removeAll(keepingCapacity: true)
-        for index in layer..<tree.nodes.count where paths.protocols[index] == layer {
-            guard case .field = tree.nodes[index].kind, !tree.nodes[index].isTakenApart else { continue }
-            // Layouts have few names, however many fields a packet has.
-            let name = paths.names[index]
-            guard !written.contains(name) else { continue }
-            if !written.isEmpty { text.append(",") }
-            written.append(name)
-            text.append("\"")
-            text.append(tree.nodes[layer].name)
-            text.append("_")
-            paths.append(nameOf: index, in: tree, separator: "_", to: &text)
-            text.append("\":")
-            scratch.removeAll()
-            var count = 0
-            for other in index..<tree.nodes.count where paths.names[other] == name && !tree.nodes[other].isTakenApart {
-                guard case .field(let value) = tree.nodes[other].kind else { continue }
-                let format = tree.format(ofNode: other)
-                if count > 0 { scratch.append(",") }
-                count += 1
-                FieldReader.withDatum(value, format, tree, other) { scratch.append(json: $0, FieldReader.Style(format: format)) }
+    private func appendAddresses(of packet: Dissection, to text: inout TextBuffer) {
+        if let source = packet.content.sourceEndpoint, let destination = packet.content.destinationEndpoint {
+            text.write(atMost: 2 * EndpointNames.room + 64) { line in
+                line.append("\"ringbridge_source\":\"")
+                packet.endpointNames.append(source, to: &line)
+                line.append("\",\"ringbridge_destination\":\"")
+                packet.endpointNames.append(destination, to: &line)
+                line.append("\",")
             }
-            append(scratch, isArray: count > 1, to: &text)
+            return
         }
+        if packet.content.source != nil {
+            text.append("\"ringbridge_source\":\"")
+            text.append(source: packet.content)
+            text.append("\",")
+        }
+        if packet.content.destination != nil {
+            text.append("\"ringbridge_destination\":\"")
+            text.append(destination: packet.content)
+            text.append("\",")
+        }
+    }
+
+    /// One name by itself, several as an array.
+    private func append(_ dialects: DialectSequence, to line: inout TextWriter) {
+        if dialects.count > 1 { line.append(byte: UInt8(ascii: "[")) }
+        for (index, dialect) in dialects.enumerated() {
+            if index > 0 { line.append(byte: UInt8(ascii: ",")) }
+            line.append(quoted: dialect.name)
+        }
+        if dialects.count > 1 { line.append(byte: UInt8(ascii: "]")) }
+    }
+
+    private func append(_ key: StaticString, _ list: TextList, to text: inout TextBuffer) {
+        guard !list.isEmpty else { return }
+        append(key, 0..<list.count, to: &text) { $1.append(quoted: list[$0]) }
+    }
+
+    /// A member with one value, or with an array of several.
+    private func append<Values: RandomAccessCollection>(
+        _ key: StaticString,
+        _ values: Values,
+        to text: inout TextBuffer,
+        _ body: (Values.Element, inout TextBuffer) -> Void
+    ) {
+        text.append(key)
+        if values.count > 1 { text.append("[") }
+        for (index, value) in values.enumerated() {
+            if index > 0 { text.append(",") }
+            body(value, &text)
+        }
+        if values.count > 1 { text.append("]") }
     }
 }
 

@@ -4,6 +4,8 @@ public protocol PacketRenderer {
     mutating func begin(to text: inout TextBuffer)
     /// Appends a packet.
     mutating func append(_ packet: Dissection, to text: inout TextBuffer)
+    /// Appends what it holds back, because nothing may come for a while.
+    mutating func pause(to text: inout TextBuffer)
     /// Appends what stands behind the last packet.
     mutating func end(to text: inout TextBuffer)
     /// Whether it shows the frame's own bytes or all its headers, which `PacketDissector.keepsFrames` is needed for.
@@ -16,6 +18,7 @@ public protocol PacketRenderer {
 
 extension PacketRenderer {
     public mutating func begin(to text: inout TextBuffer) {}
+    public mutating func pause(to text: inout TextBuffer) {}
     public mutating func end(to text: inout TextBuffer) {}
     public var needsFrames: Bool { false }
     public var interest: Interest { .everything }

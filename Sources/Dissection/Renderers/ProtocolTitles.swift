@@ -20,6 +20,8 @@ enum ProtocolTitles {
         case "votequorum": "Votes and quorum"
         case "cfg": "Configuration service"
         case "cmap": "Configuration map"
+        case "pacemaker": "Pacemaker"
+        case "groupd1": "groupd of RHEL 5"
         case "data": "Data"
         default: name
         }

@@ -33,22 +33,24 @@ public struct TextRenderer {
     public func append(_ packet: Dissection, to text: inout TextBuffer) {
         let limits = TextWriter.Limit.self
         // Most lines are written at once. Sizes: frame, time, two addresses, dialect and message, and what stands between them.
-        let (placeRoom, messageRoom) = (limits.number + limits.seconds + 32, limits.name + 32 + packet.detail.count)
-        let endsHere = !packet.hasRemarks && !packet.isOfSeveralInputs && !packet.isOfSeveralInterfaces
+        let remarks = packet.problems.byteCount &+ packet.notes.byteCount &+ 5 &* (packet.problems.count &+ packet.notes.count)
+        let (placeRoom, messageRoom) = (limits.number + limits.seconds + 32, limits.name + 32 &+ packet.detail.count &+ remarks)
         if let source = packet.content.sourceEndpoint, let destination = packet.content.destinationEndpoint {
-            text.write(atMost: placeRoom + 2 * EndpointNames.room + messageRoom) { line in
+            @inline(__always)
+            func write(_ line: inout TextWriter) {
                 appendPlace(of: packet, to: &line)
                 packet.endpointNames.append(source, to: &line)
                 line.append(" → ")
                 packet.endpointNames.append(destination, to: &line)
-                appendMessage(of: packet, endsHere: endsHere, to: &line)
+                appendMessage(of: packet, to: &line)
             }
+            text.write(atMost: placeRoom + 2 * EndpointNames.room + messageRoom, write)
         } else {
             text.write(atMost: placeRoom) { appendPlace(of: packet, to: &$0) }
             text.append(packet.content)
-            text.write(atMost: messageRoom) { appendMessage(of: packet, endsHere: endsHere, to: &$0) }
+            text.write(atMost: messageRoom) { appendMessage(of: packet, to: &$0) }
         }
-        if !endsHere { appendRemarks(of: packet, to: &text) }
+        if packet.isOfSeveralInputs || packet.isOfSeveralInterfaces { insertOrigin(of: packet, into: &text) }
     }
 
     /// Frame and time since the first frame.
@@ -56,12 +58,13 @@ public struct TextRenderer {
     private func appendPlace(of packet: Dissection, to line: inout TextWriter) {
         line.append(packet.frame, columns: 6)
         line.append(byte: UInt8(ascii: " "))
-        if times == .relative { line.append(seconds: packet.relativeTime) } else { appendTime(of: packet, to: &line) }
+        if times == .relative { line.append(seconds: packet.relativeTime) } else { line = appendingTime(of: packet, to: line) }
         line.append("  ")
     }
 
     @inline(never)
-    private func appendTime(of packet: Dissection, to line: inout TextWriter) {
+    private func appendingTime(of packet: Dissection, to line: TextWriter) -> TextWriter {
+        var line = line
         switch times {
         case .relative: line.append(seconds: packet.relativeTime)
         case .epoch: line.append(seconds: packet.time)
@@ -79,11 +82,12 @@ public struct TextRenderer {
             text.append(timeOf: time)
             text.withBytes { line.append($0) }
         }
+        return line
     }
 
-    /// Dialect, message and detail, and the end of the line when nothing follows.
+    /// Dialect, message, detail, problems and notes, and the end of the line.
     @inline(__always)
-    private func appendMessage(of packet: Dissection, endsHere: Bool, to line: inout TextWriter) {
+    private func appendMessage(of packet: Dissection, to line: inout TextWriter) {
         line.append("  ")
         if let dialect = packet.dialect { line.append(name: dialect.name) } else { line.append("-") }
         line.append("  ")
@@ -92,14 +96,22 @@ public struct TextRenderer {
             line.append("  ")
             packet.detail.withBytes { line.append($0) }
         }
-        if endsHere { line.append(byte: UInt8(ascii: "\n")) }
+        for index in 0..<packet.problems.count {
+            line.append("  !! ")
+            packet.problems.withBytes(at: index) { line.append($0) }
+        }
+        for index in 0..<packet.notes.count {
+            line.append("  [")
+            packet.notes.withBytes(at: index) { line.append($0) }
+            line.append("]")
+        }
+        line.append("\n")
     }
 
-    /// Problems, notes and the file, and the end of the line.
+    /// File and interface, before the end of the line.
     @inline(never)
-    private func appendRemarks(of packet: Dissection, to text: inout TextBuffer) {
-        append(packet.problems, marked: "  !! ", to: &text)
-        append(packet.notes, marked: "  [", closed: "]", to: &text)
+    private func insertOrigin(of packet: Dissection, into text: inout TextBuffer) {
+        text.removeLast()
         append(packet.fileName, to: &text)
         if packet.isOfSeveralInterfaces { append(packet.interfaceName, to: &text) }
         text.append("\n")
@@ -111,14 +123,6 @@ public struct TextRenderer {
         text.append("  <")
         origin.withUTF8 { text.append(foreign: UnsafeRawBufferPointer($0)) }
         text.append(">")
-    }
-
-    private func append(_ list: TextList, marked mark: StaticString, closed end: StaticString = "", to text: inout TextBuffer) {
-        for index in 0..<list.count {
-            text.append(mark)
-            text.append(bytes: list[index])
-            text.append(end)
-        }
     }
 }
 

@@ -114,8 +114,10 @@ struct MessageKey: CountingKey {
 
 /// Lines of columns that are as wide as their widest entry.
 package struct TextTable {
-    private var rows: [[String]] = []
-    private let numbers: Set<Int>
+    /// The headings, and behind them the lines.
+    package private(set) var rows: [[String]] = []
+    /// The columns that are set flush right.
+    package let numbers: Set<Int>
 
     /// A table with `headings`; the columns in `numbers` are set flush right.
     package init(_ headings: [String], numbers: Set<Int>) {

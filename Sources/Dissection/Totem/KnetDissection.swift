@@ -154,21 +154,25 @@ extension TotemDissector {
         beginBytes(message, data.compression == 0 ? nil : .decompressed, into: result)
         self.isCopy = isCopy
         defer { self.isCopy = false }
-        dissect(tokens.corosync3, message, into: result)
+        dissect(tokens.corosync3.place, message, into: result)
     }
 
     private func inflate(_ message: UnsafeRawBufferPointer, _ data: KnetData, into result: Dissection) -> UnsafeRawBufferPointer? {
-        let compression = KnetCompression(rawValue: data.compression)
-        guard compression == .zlib else {
+        let name = KnetCompression(rawValue: data.compression)?.name
+        guard let method = MessageInflater.Method(rawValue: data.compression) else {
             result.notes.add {
                 $0.append("compressed with ")
-                if let compression { $0.append(compression.name) } else { $0.append(data.compression) }
+                if let name { $0.append(name) } else { $0.append(data.compression) }
                 $0.append(", which is not read")
             }
             return nil
         }
-        if let inflated = inflater.inflate(message) { return inflated }
-        result.problems.add { $0.append("is not what zlib compressed, or too long") }
+        if let inflated = inflater.inflate(message, method) { return inflated }
+        result.problems.add {
+            $0.append("is not what ")
+            $0.append(name ?? "it says")
+            $0.append(" compressed, or too long")
+        }
         return nil
     }
 }

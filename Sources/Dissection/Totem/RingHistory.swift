@@ -74,6 +74,7 @@ struct RingHistory {
     }
 
     /// The token that `token` repeats; nil when it is new, and then it is remembered.
+    @inline(__always)
     mutating func repeated(_ token: TokenRecord) -> TokenRecord? {
         if tokens.isEmpty { tokens = [TokenRecord](repeating: TokenRecord(), count: Self.tokenCount) }
         let index = Int(token.sequence) & (Self.tokenCount - 1)

@@ -1,9 +1,18 @@
 import TotemWire
 
 /// The token of a dialect that was read last, kept for the memory of its list. Most packets are tokens: to make and destroy one for each
-/// takes as long as to read it.
+/// takes as long as to read it. Who has the place of the token needs no reference to this, which would be counted for every packet.
 final class TokenMemory<Dialect: TotemDialect> {
-    var token = OrfToken<Dialect>()
+    let place = UnsafeMutablePointer<OrfToken<Dialect>>.allocate(capacity: 1)
+
+    init() {
+        place.initialize(to: OrfToken())
+    }
+
+    deinit {
+        place.deinitialize(count: 1)
+        place.deallocate()
+    }
 }
 
 /// One for every dialect.

@@ -49,6 +49,7 @@ struct TotemConversations {
         set { notedEnvelopes[Self.index(source.address, destination.port)] = newValue }
     }
 
+    @inline(__always)
     private static func index(_ source: IPAddress, _ port: UInt16) -> Int {
         // The upper bits of the product depend on all bits.
         let mixed = (source.bits ^ UInt64(port) << 40) &* 0x9E37_79B9_7F4A_7C15

@@ -7,9 +7,9 @@ import WireFormat
 extension TotemDissector {
     static let protocolName: StaticString = "totem"
 
-    /// A message of the dialect that `tokens` is of, without any envelope; what its header says when that is known already.
+    /// A message without any envelope, of the dialect of `token`, into which a token is read; what its header says when that is known already.
     mutating func dissect<Dialect: TotemDialect>(
-        _ tokens: TokenMemory<Dialect>,
+        _ token: UnsafeMutablePointer<OrfToken<Dialect>>,
         _ bytes: UnsafeRawBufferPointer,
         identified: (TotemMessageKind, ByteOrder)? = nil,
         into result: Dissection
@@ -22,7 +22,7 @@ extension TotemDissector {
             result.message = kind.name
             guard result.looksInside else { return }
             switch kind {
-            case .token: try dissect(&tokens.token, bytes, byteOrder, into: result)
+            case .token: try dissect(&token.pointee, bytes, byteOrder, into: result)
             case .mcast: try dissect(mcastOf: dialect, bytes, byteOrder, into: result)
             case .mergeDetect:
                 var detect = MergeDetect<Dialect>()
@@ -107,6 +107,7 @@ extension TotemDissector {
     }
 
     /// `token` is whatever was read last.
+    @inline(__always)
     private mutating func dissect<Dialect: TotemDialect>(
         _ token: inout OrfToken<Dialect>,
         _ bytes: UnsafeRawBufferPointer,
@@ -142,6 +143,7 @@ extension TotemDissector {
     }
 
     /// Reads a message, with its fields when they are wanted, and says where it ends; nil when it cannot be read.
+    @inline(__always)
     private func read<Dialect: TotemDialect, Message: WireStructure>(
         _ message: inout Message,
         of dialect: Dialect.Type,
@@ -152,9 +154,7 @@ extension TotemDissector {
         var end = 0
         do throws(WireError) {
             if result.wantsFields {
-                var dissector = WireDissector(bytes, byteOrder: byteOrder, sink: result.tree)
-                defer { end = dissector.offset }
-                try message.visit(&dissector)
+                try readFields(&message, bytes, byteOrder, end: &end, into: result)
             } else {
                 var reader = WireReader(bytes, byteOrder: byteOrder)
                 try message.visit(&reader)
@@ -168,6 +168,19 @@ extension TotemDissector {
             endProtocol(at: end, into: result)
             return nil
         }
+    }
+
+    @inline(never)
+    private func readFields(
+        _ message: inout some WireStructure,
+        _ bytes: UnsafeRawBufferPointer,
+        _ byteOrder: ByteOrder,
+        end: inout Int,
+        into result: Dissection
+    ) throws(WireError) {
+        var dissector = WireDissector(bytes, byteOrder: byteOrder, sink: result.tree)
+        defer { end = dissector.offset }
+        try message.visit(&dissector)
     }
 
     /// What is the same for all messages that carry nothing.
@@ -192,6 +205,7 @@ extension TotemDissector {
     }
 
     /// Bytes behind the message.
+    @inline(__always)
     private func noteRest(_ count: Int, into result: Dissection) {
         guard count > 0, result.problems.isEmpty else { return }
         result.notes.add {
@@ -200,6 +214,7 @@ extension TotemDissector {
         }
     }
 
+    @inline(__always)
     private mutating func note(tokenOf ring: RingKey, from sender: UInt32, _ sequence: UInt32, into result: Dissection) {
         guard !isCopy else { return }
         let destination = result.content.destination ?? IPAddress(ipv4: 0)

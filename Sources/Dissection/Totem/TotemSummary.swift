@@ -29,8 +29,8 @@ extension TextBuffer {
         let (sequence, tokenSequence, allReceived) = (token.sequence, token.tokenSequence, token.allReceivedUpTo)
         let (address, backlog) = (token.allReceivedUpToAddress, token.backlog)
         let (flowControlCount, retransmitFlag) = (token.flowControlCount, token.retransmitFlag)
-        // A ring, six numbers of 32 bits, and the words.
-        write(atMost: TextWriter.Limit.ring + 6 * 10 + 80) { line in
+        @inline(__always)
+        func numbers(_ line: inout TextWriter) {
             line.append(ring)
             line.append(" seq ")
             line.append(sequence)
@@ -52,6 +52,8 @@ extension TextBuffer {
             }
             if retransmitFlag != 0 { line.append(" recovering") }
         }
+        // A ring, six numbers of 32 bits, and the words.
+        write(atMost: TextWriter.Limit.ring + 6 * 10 + 80, numbers)
         if !token.retransmitList.isEmpty {
             append(" asks for {")
             for (index, item) in token.retransmitList.enumerated() {

@@ -287,6 +287,20 @@ package final class AddressManager {
         return linuxnet_address_change(0, interface.index, &system) == 0
     }
 
+    /// Goes on with `address` where an earlier process, which was killed, has left it on `interface`, and announces it: `acquire` then gives it at
+    /// once. For when somebody waits for an answer from there. False when it is not there.
+    package func keepLeftover(_ address: IPAddress, on interface: NetworkInterface, at now: Instant) -> Bool {
+        guard case .managed = policy, !address.isLoopback, entries[address] == nil,
+            (try? NetworkInterface.localAddresses(withoutNetwork: true))?.contains(address) == true
+        else { return false }
+        let entry = Entry(interface: interface, stage: .there, token: token())
+        entry.isGiven = true
+        entries[address] = entry
+        renew(entry, AddressClaim(announcingAt: now), address)
+        if nextInspection == nil { nextInspection = now + Self.inspection }
+        return true
+    }
+
     /// Gives back, in an end without order, what is still held; returns what only a hook could give back.
     package func releaseAll(at now: Instant) -> [IPAddress] {
         let held = entries.keys.filter { !$0.isLoopback }

@@ -12,6 +12,9 @@ public struct HardwareAddress: Sendable, Hashable, CustomStringConvertible {
         self.number = number
     }
 
+    /// The address whose bytes are those of `number`, most significant first.
+    package init(number: UInt64) { self.number = number & 0xFFFF_FFFF_FFFF }
+
     /// Its six bytes.
     var bytes: InlineArray<6, UInt8> {
         var bytes = InlineArray<6, UInt8>(repeating: 0)

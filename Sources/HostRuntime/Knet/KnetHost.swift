@@ -11,12 +11,13 @@ import WireFormat
 package final class KnetHost {
     /// Takes an event, and the bytes of a message that was received.
     ///
-    /// No message comes compressed: those of peers that do it with zlib are inflated, and others refused.
+    /// No message comes compressed: those of peers that do it with zlib or zstd are inflated, and others refused.
     package typealias Handler = (KnetEvent, UnsafeRawBufferPointer) -> Void
 
     private var node: KnetNode
     /// One for each link, at this host's end: peers look at address and port.
     private let sockets: [DatagramSocket]
+    private var reception = JointReception()
     private let settings: KnetSettings
     private let room: KnetPacketRoom
     private let recorder: PacketRecorder?
@@ -61,7 +62,6 @@ package final class KnetHost {
         sockets = try ends.map { end in
             let socket = try DatagramSocket(bindingTo: end, role: .node)
             try socket.keepPacketsWhole()
-            socket.receiveTogether()
             return socket
         }
         self.settings = settings
@@ -88,6 +88,7 @@ package final class KnetHost {
     /// Reads what waits at this host's end of `link`.
     package func receive(_ link: Int, at now: Instant, _ handler: Handler) {
         guard sockets.indices.contains(link) else { return }
+        if let isWanted = reception.change() { for socket in sockets { socket.receiveTogether(isWanted) } }
         let socket = sockets[link]
         room.receive(from: socket) { datagram, source in
             recorder?.received(datagram, from: source, at: socket.local)
@@ -135,7 +136,7 @@ package final class KnetHost {
     private static var nothing: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: nil, count: 0) }
 
     private func open(_ message: UnsafeRawBufferPointer, _ compression: KnetCompression, from host: UInt16, _ handler: Handler) {
-        if compression == .zlib, let inflated = inflater.inflate(message) {
+        if let method = MessageInflater.Method(rawValue: compression.rawValue), let inflated = inflater.inflate(message, method) {
             handler(.received(ByteRange(start: 0, count: inflated.count), from: host), inflated)
         } else if let source = node.status.first(where: { $0.host == host })?.endpoint {
             handler(.refused(.compressed(host: host, by: compression.rawValue), from: source), Self.nothing)

@@ -26,11 +26,15 @@ public protocol LoopParticipant: ~Copyable {
 
     /// SIGHUP arrived, as after a change of the configuration or a rotation of logs: read the configuration again, or do nothing.
     mutating func reloadRequested(at now: Instant)
+
+    /// SIGUSR1 arrived: write down the last packets, or do nothing.
+    mutating func recordingRequested(at now: Instant)
 }
 
 extension LoopParticipant where Self: ~Copyable {
     public mutating func finishTurn(at now: Instant) {}
     public mutating func reloadRequested(at now: Instant) {}
+    public mutating func recordingRequested(at now: Instant) {}
 }
 
 /// One thread around epoll and a timer.
@@ -79,9 +83,15 @@ public final class EventLoop {
     private let epoll: FileDescriptor
     private let signals: SignalWatch?
     private var tokens = [UInt64](repeating: 0, count: Int(LINUXNET_BATCH))
+    /// Until when the loop asks instead of sleeping.
+    private var pollingEnd = Instant.zero
 
-    /// A loop that watches nothing yet. With `handlingSignals` the process's SIGTERM, SIGINT and SIGHUP come to the participant; they
-    /// and SIGPIPE no longer have their usual effect.
+    /// For how long after something was read the loop keeps asking for more, which saves a wake-up and costs that processor time; nil when
+    /// it sleeps at once.
+    package var busyPolling: Interval?
+
+    /// A loop that watches nothing yet. With `handlingSignals` the process's SIGTERM, SIGINT, SIGHUP and SIGUSR1 come to the
+    /// participant; they and SIGPIPE no longer have their usual effect.
     public init(handlingSignals: Bool) throws(SystemCallError) {
         epoll = FileDescriptor(owning: try SystemCallError.check(linuxnet_epoll_open(), "open epoll"))
         signals = handlingSignals ? try SignalWatch() : nil
@@ -95,7 +105,7 @@ public final class EventLoop {
     public func run<Participant: LoopParticipant & ~Copyable>(_ participant: inout Participant) throws(SystemCallError) {
         var deadline = participant.nextDeadline
         while !participant.isFinished {
-            report(try wait(until: deadline), to: &participant)
+            report(try pollThenWait(until: deadline), to: &participant)
             deadline = participant.nextDeadline
             guard Self.isDue(deadline) else { continue }
             try readBeforeTimers(&participant)
@@ -129,6 +139,7 @@ public final class EventLoop {
                 switch signals?.take() {
                 case nil: break
                 case SIGHUP: participant.reloadRequested(at: now)
+                case SIGUSR1: participant.recordingRequested(at: now)
                 default: participant.stopRequested(at: now)
                 }
             } else {
@@ -136,6 +147,17 @@ public final class EventLoop {
             }
         }
         participant.finishTurn(at: now)
+        if let busyPolling { pollingEnd = MonotonicClock.now() + busyPolling }
+    }
+
+    private func pollThenWait(until deadline: Instant?) throws(SystemCallError) -> Int {
+        while busyPolling != nil, MonotonicClock.now() < min(pollingEnd, deadline ?? pollingEnd) {
+            // Who is to answer may wait for this very processor.
+            sched_yield()
+            let count = try wait(until: .zero)
+            if count > 0 { return count }
+        }
+        return try wait(until: deadline)
     }
 
     private func wait(until deadline: Instant?) throws(SystemCallError) -> Int {
@@ -145,7 +167,7 @@ public final class EventLoop {
     }
 }
 
-/// SIGTERM, SIGINT and SIGHUP as something to read.
+/// SIGTERM, SIGINT, SIGHUP and SIGUSR1 as something to read.
 private final class SignalWatch: Sendable {
     let descriptor: FileDescriptor
 

@@ -1,14 +1,28 @@
+import Configuration
 import EngineKit
 import Glibc
 import Logging
 
-/// Writes log records to stderr as plain lines: time, level, message, metadata. It does not wait for whoever reads them.
+/// Writes log records to the standard error as lines, and where the journal reads it, to the journal with fields. It does not wait for whoever
+/// reads them.
+///
+/// Metadata (`node`, `side`, `cluster`) are for the journal, where one looks for them; a line says the same in its text.
 public struct LineLogHandler: LogHandler {
     public var logLevel: Logger.Level = .info
     public var metadata: Logger.Metadata = [:]
 
-    /// A handler for lines from `info` up.
-    public init() {}
+    private let program: String
+    private let journal: Journal?
+
+    /// A handler for lines from `info` up, of the program that its logger is called after.
+    public init(program: String) {
+        self.init(program: program, journal: Journal.ofStandardError)
+    }
+
+    init(program: String, journal: Journal?) {
+        self.program = program
+        self.journal = journal
+    }
 
     public subscript(metadataKey key: String) -> Logger.Metadata.Value? {
         get { metadata[key] }
@@ -16,15 +30,25 @@ public struct LineLogHandler: LogHandler {
     }
 
     public func log(event: LogEvent) {
-        var line = "\(Self.timestamp(WallClock.now())) \(event.level) \(event.message)"
-        let all = metadata.merging(event.metadata ?? [:]) { $1 }
-        for (key, value) in all.sorted(by: { $0.key < $1.key }) { line += " \(key)=\(value)" }
-        line += "\n"
-        BackgroundOutput.log.write(Array(line.utf8))
+        let text = Self.shown("\(event.message)")
+        if let journal {
+            var record = JournalRecord(text, level: event.level, program: program)
+            for (key, value) in metadata.merging(event.metadata ?? [:], uniquingKeysWith: { $1 }) { record.add(key, "\(value)") }
+            if journal.take(record) { return }
+        }
+        // systemd reads the priority off the line, and notes the time itself (sd-daemon(3)).
+        let beginning = journal == nil ? "\(Self.timestamp(WallClock.now())) \(event.level) " : "<\(JournalRecord.priority(event.level))>"
+        BackgroundOutput.log.write(Array("\(beginning)\(text)\n".utf8))
+    }
+
+    /// `message`, which may quote what came from the network, with its control characters made visible. Further lines are set in, so that none
+    /// passes for a record of its own.
+    static func shown(_ message: String) -> String {
+        message.split(separator: "\n").map { String($0).visible }.joined(separator: "\n    ")
     }
 
     /// `nanoseconds` since 1970 as local date and time with milliseconds and the offset from UTC: in autumn an hour comes twice.
-    static func timestamp(_ nanoseconds: Int64) -> String {
+    package static func timestamp(_ nanoseconds: Int64) -> String {
         var seconds = time_t(nanoseconds / 1_000_000_000)
         var parts = tm()
         localtime_r(&seconds, &parts)

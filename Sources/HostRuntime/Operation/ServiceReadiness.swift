@@ -8,6 +8,6 @@ public enum ServiceReadiness {
         guard let path = getenv("NOTIFY_SOCKET") else { return }
         let text = Array("READY=1".utf8)
         // Nobody could act upon a failure: systemd reports that it has waited in vain.
-        _ = linuxnet_unix_notify(path, text, text.count)
+        _ = linuxnet_unix_notify(path, text, text.count, 1)
     }
 }

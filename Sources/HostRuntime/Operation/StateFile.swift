@@ -18,6 +18,8 @@ public final class StateFile {
         case ringSequence = 2
         /// The highest expected votes that a node has seen (`expected_votes_tracking`).
         case expectedVotes = 3
+        /// When a proxy was let into the legacy cluster last that this node was a member of, and what part the node had in it.
+        case partInJoin = 4
     }
 
     /// Names a number: what it is, and of which node.

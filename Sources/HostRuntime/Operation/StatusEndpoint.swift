@@ -32,15 +32,7 @@ public final class StatusEndpoint: Sendable {
         self.path = path
         process = Process(id: getpid(), started: WallClock.now())
         snapshot = SnapshotBox()
-        let other = linuxnet_unix_connect(path)
-        if other >= 0 {
-            close(other)
-            throw SystemCallError("listen at \(path): another \(program) answers there", code: EADDRINUSE)
-        }
-        // A file of another kind refuses too.
-        var found = stat()
-        if -other == ECONNREFUSED, lstat(path, &found) == 0, found.st_mode & S_IFMT == S_IFSOCK { unlink(path) }
-        let listener = FileDescriptor(owning: try SystemCallError.check(linuxnet_unix_listen(path), "listen at \(path)"))
+        let listener = try UnixListener.open(path, of: program)
         let endpoint = ListeningEnd(listener, snapshot)
         try BackgroundThread.start { endpoint.serve() }
     }

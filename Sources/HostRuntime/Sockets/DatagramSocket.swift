@@ -78,7 +78,7 @@ public final class DatagramSocket: Sendable {
 
     /// Lets the kernel hand over datagrams together that one sender sent one after the other: `ReceiveBatch.eachPart` takes them apart. An old
     /// kernel goes on with single ones.
-    package func receiveTogether() { _ = linuxnet_udp_receive_together(descriptor.number) }
+    package func receiveTogether(_ isWanted: Bool = true) { _ = linuxnet_udp_receive_together(descriptor.number, isWanted ? 1 : 0) }
 
     /// The socket that receives what goes to `group` on `interface`. A multicast group is joined; a broadcast address needs
     /// nothing.

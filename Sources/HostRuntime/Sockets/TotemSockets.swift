@@ -22,12 +22,15 @@ package final class TotemSockets {
     /// Endpoints of `ringMembers` without this processor, from the next one on, kept because the same members are sent to again and again.
     private var ringPeers: [Endpoint] = []
     private var ringMembers: [UInt32] = []
-    /// The only multicast since the last flush, while it has not left for anybody but the next member.
-    private var delayed: SendBatch.Stored?
+    /// Multicasts that have left for nobody but the next member.
+    private var delayed: [SendBatch.Stored] = []
+    /// Whether the last multicast is all that waits to be sent.
+    private var isAlone = false
     private let recorder: PacketRecorder?
+    private var reception = JointReception()
     private var incoming = ReceiveBatch()
     private var multicasts = ReceiveBatch()
-    private var outgoing = SendBatch()
+    private var outgoing = SendBatch(joinsEqual: true)
     /// Refused datagrams after which the group was joined anew.
     private var knownFailures: UInt64 = 0
 
@@ -74,25 +77,45 @@ package final class TotemSockets {
     /// With `inOrder` the event loop has reported the socket, and the group's before it if that could be read: what is first in the queue
     /// was there then, and nothing that was sent before it waits any more.
     package func receive(viaGroup: Bool, inOrder: Bool, _ body: (UnsafeRawBufferPointer, Endpoint, Bool) -> Void) {
+        if let isWanted = reception.change() {
+            node.receiveTogether(isWanted)
+            group?.receiveTogether(isWanted)
+        }
         if viaGroup { return receiveMulticasts(body) }
         incoming.receive(from: node)
-        var token: Int?
+        var token: Token?
+        var isFirst = true
         for index in 0..<incoming.count {
-            let datagram = incoming.bytes(index)
-            // In an envelope everything that is addressed to this processor alone counts as a token: hardly anything else is.
-            let kind = isSealed ? (group == nil ? nil : .token) : generation.identify(datagram)?.kind
-            if kind != .mcast, let earlier = token {
-                handToken(earlier, inOrder: inOrder, body)
-                token = nil
+            let source = incoming.source(index)
+            incoming.eachPart(of: index) { datagram in
+                // In an envelope everything that is addressed to this processor alone counts as a token: hardly anything else is.
+                let kind = isSealed ? (group == nil ? nil : .token) : generation.identify(datagram)?.kind
+                if kind != .mcast, let earlier = token {
+                    hand(earlier, inOrder: inOrder, body)
+                    token = nil
+                }
+                if kind == .token {
+                    token = Token(datagram: datagram, source: source, isFirst: isFirst)
+                } else {
+                    hand(datagram, from: source, viaGroup: false, body)
+                }
+                isFirst = false
             }
-            if kind == .token { token = index } else { hand(datagram, from: incoming.source(index), viaGroup: false, body) }
         }
-        if let token { handToken(token, inOrder: inOrder, body) }
+        if let token { hand(token, inOrder: inOrder, body) }
     }
 
-    private func handToken(_ index: Int, inOrder: Bool, _ body: (UnsafeRawBufferPointer, Endpoint, Bool) -> Void) {
-        if group != nil, !inOrder || index > 0 || multicasts.isFull { receiveMulticasts(body) }
-        hand(incoming.bytes(index), from: incoming.source(index), viaGroup: false, body)
+    /// A token that waits for the multicasts before it.
+    private struct Token {
+        var datagram: UnsafeRawBufferPointer
+        var source: Endpoint
+        /// Whether it was the first in the queue.
+        var isFirst: Bool
+    }
+
+    private func hand(_ token: Token, inOrder: Bool, _ body: (UnsafeRawBufferPointer, Endpoint, Bool) -> Void) {
+        if group != nil, !inOrder || !token.isFirst || multicasts.isFull { receiveMulticasts(body) }
+        hand(token.datagram, from: token.source, viaGroup: false, body)
     }
 
     /// Reads and hands in the multicasts that wait.
@@ -101,7 +124,10 @@ package final class TotemSockets {
         // Bounded, because senders could keep it up for ever: a token must be passed on in time.
         for _ in 0..<8 {
             multicasts.receive(from: group)
-            for index in 0..<multicasts.count { hand(multicasts.bytes(index), from: multicasts.source(index), viaGroup: true, body) }
+            for index in 0..<multicasts.count {
+                let source = multicasts.source(index)
+                multicasts.eachPart(of: index) { hand($0, from: source, viaGroup: true, body) }
+            }
             guard multicasts.isFull else { return }
         }
     }
@@ -123,44 +149,47 @@ package final class TotemSockets {
         case .node(let id):
             // The engine refuses an id that is not configured; one that is not any more may still be in the ring, which ends with its token.
             guard let peer = peers[id] else { return }
-            if peer != ringPeers.first { sendDelayed() }
+            if peer != ringPeers.first || !isAlone { sendDelayed() }
             send(datagram, to: peer)
             sendDelayed()
         case .everyone, .members:
+            if group == nil, destination == .members, let members { return send(datagram, toRingOf: members) }
             sendDelayed()
             if let group {
                 send(datagram, to: group.local)
-            } else if destination == .members, let members {
-                send(datagram, toRingOf: members)
             } else {
                 for peer in others { send(datagram, to: peer) }
             }
         }
     }
 
-    /// Sends copies to the members of the ring. The next one gets the first, and when the token follows at once, it goes before the other
-    /// copies: those members see it later by a hop for each copy at least, and the ring need not wait until all have left. In a burst they
-    /// could fall behind, and everything keeps its order.
+    /// Sends copies to the members of the ring. The next one gets all of them first: packets of one length for one node pass through the kernel
+    /// together. When there is only one and the token follows, that goes before the other copies: those members see it later by a hop for each
+    /// copy at least, and the ring need not wait until all have left. In a burst they could fall behind, and everything keeps its order.
     private func send(_ datagram: UnsafeRawBufferPointer, toRingOf members: [UInt32]) {
         if members != ringMembers {
+            sendDelayed()
             ringMembers = members
             let next = members.firstIndex { $0 > nodeID } ?? 0
             ringPeers = (members[next...] + members[..<next]).compactMap { $0 == nodeID ? nil : peers[$0] }
         }
         guard let next = ringPeers.first else { return }
-        let isFirst = outgoing.isEmpty
+        // What the batch sends to make room is gone.
+        if !outgoing.hasRoom(for: datagram.count) { sendDelayed() }
+        isAlone = outgoing.isEmpty
         recorder?.sent(datagram, from: node.local, to: next)
-        delayed = outgoing.add(datagram, to: next, through: node)
-        if !isFirst { sendDelayed() }
+        if let stored = outgoing.add(datagram, to: next, through: node) { delayed.append(stored) }
     }
 
     private func sendDelayed() {
-        guard let stored = delayed else { return }
-        delayed = nil
+        guard !delayed.isEmpty else { return }
         for peer in ringPeers.dropFirst() {
-            recorder?.sent(outgoing.bytes(of: stored), from: node.local, to: peer)
-            outgoing.add(stored, to: peer, through: node)
+            for stored in delayed {
+                recorder?.sent(outgoing.bytes(of: stored), from: node.local, to: peer)
+                outgoing.add(stored, to: peer, through: node)
+            }
         }
+        delayed.removeAll(keepingCapacity: true)
     }
 
     private func send(_ datagram: UnsafeRawBufferPointer, to target: Endpoint) {

@@ -1,4 +1,5 @@
 import Configuration
+import UpgradePreparation
 
 /// What is wrong with an upgrade, and what may be done next. It claims no more than what the relay has heard.
 struct RelayAdvice {
@@ -36,15 +37,15 @@ struct RelayAdvice {
             return "ask corosync-quorumtool: the ring is older than this relay, which therefore does not know its members"
         }
         // A node that moves is away for a while; the others must go on without it.
-        let votes = status.nodes.reduce(0) { $0 + $1.votes }
-        let needed = votes / 2 + 1
+        let votes = status.nodes.reduce(UInt64(0)) { $0 + UInt64($1.votes) }
+        let ring = QuorumMargin(votes: votes, expected: votes)
         let isTwoNodes = status.nodes.count == 2
-        guard let next = old.last(where: { votes - $0.votes >= needed }) ?? (isTwoNodes ? old.last : nil) else {
+        guard let next = UpgradeOrder.nextBesideRelay(of: old, votes: \.votes, from: ring, count: status.nodes.count) else {
             return "no node can leave without taking quorum from the others: stop the cluster's services first"
         }
         if old.count == 1 || isTwoNodes {
             return
-                "\(pacemaker)upgrade \(next.name), the last old node; there is no way back from there: once it has left, even for a restart, Pacemaker lets no older one in"
+                "\(pacemaker)upgrade \(next.name), the last old node; with a newer Pacemaker there is no way back from there: once it has left, even for a restart, Pacemaker lets no older one in"
         }
         let upgraded = status.nodes.count - old.count
         let isEvenSplit = 2 * upgraded == status.nodes.count

@@ -1,3 +1,5 @@
+import HostRuntime
+
 /// What a relay tells `ringbridge status`, as JSON: everything an operator may want to see of it, at one moment. The names of its fields are
 /// stable.
 public struct RelayStatus: Codable, Sendable, Equatable {
@@ -57,4 +59,16 @@ public struct RelayStatus: Codable, Sendable, Equatable {
     public var problems: [String]
     /// What the operator may do next.
     public var nextStep: String
+    /// What happened last, from the oldest to the newest. A relay of an earlier version does not tell it.
+    public var events: [StatusEvent]?
+    /// How long the token took to come back to the daemon. A relay of an earlier version does not tell it.
+    public var tokenRotation: StatusHistogram?
+    /// The files with the last packets that were written last, one for each wire. A relay of an earlier version does not tell it.
+    public var recordings: [String]?
+
+    /// The age in seconds from which on a status tells that the relay hangs; a new one comes every second.
+    public static let ageLimit = 5.0
+
+    /// How old it is, in seconds, at `now` (nanoseconds since 1970).
+    public func age(at now: Int64) -> Double { Double(now) / 1e9 - time }
 }

@@ -7,8 +7,8 @@ public enum RelayStatusClient {
     public static func read(_ answer: [UInt8]) -> RelayStatus? {
         guard var status = try? JSONDecoder().decode(RelayStatus.self, from: Data(answer)), status.program == "relay" else { return nil }
         // The thread that answers runs on when the loop does not.
-        let age = Double(WallClock.now()) / 1e9 - status.time
-        if age > 5 {
+        let age = status.age(at: WallClock.now())
+        if age > RelayStatus.ageLimit {
             status.problems.insert(
                 "the relay (process \(status.processID)) has done nothing for \(Int(min(age, 1e9))) s: start it again",
                 at: 0

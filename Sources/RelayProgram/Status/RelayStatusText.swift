@@ -31,6 +31,7 @@ enum RelayStatusText {
             let present = status.nodes.reduce(0) { $0 + ($1.isMember == true ? $1.votes : 0) }
             lines.append("votes in the ring: \(present) of \(votes)")
         }
+        for recording in status.recordings ?? [] { lines.append("recording: \(recording.visible)") }
         lines.append("next step: \(status.nextStep)")
         return lines.joined(separator: "\n") + "\n"
     }

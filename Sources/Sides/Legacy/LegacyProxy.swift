@@ -12,6 +12,8 @@ struct LegacyProxy: Sendable {
     private(set) var nextDeadline: Instant?
     /// Whether its membership was reported.
     var isMember = false
+    /// Whether it stands in for a proxy of an earlier process (`Succession`); the bridge does not know of it.
+    var isHeir = false
     /// Whether the bridge has ordered it to leave.
     var isLeaving = false
     /// What it is to say when it is its turn to leave, and not before when.

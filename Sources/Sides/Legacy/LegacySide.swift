@@ -30,6 +30,9 @@ struct LegacySide: EngineSide {
     var deadEnds = DeadEnds()
     var farewells = Farewells()
     var invitation = Invitation()
+    /// The last join of a proxy, until all proxies have answered its ENDTRANS.
+    var join: UnfinishedJoin?
+    var succession: Succession?
     /// How members went, as the proxies' engines said it, until it is reported.
     var departures: [UInt32: Departure] = [:]
     /// Whether members or the state of proxies may differ from what was reported.
@@ -37,7 +40,9 @@ struct LegacySide: EngineSide {
     var wasOperational = false
     private var lastQuorum: CmanQuorum?
     /// `config_version` as an administrator of the cluster set it last: members refuse a joiner with another one.
-    private var configVersion: UInt32
+    var configVersion: UInt32
+    /// The last message of each native member that was about a barrier: it may come more than once.
+    var barrierSequences: [UInt32: UInt16] = [:]
     /// Other clusters that were heard; each is told once.
     var foreignClusters: Set<UInt16> = []
     var reports: [SideReport] = []
@@ -65,7 +70,7 @@ struct LegacySide: EngineSide {
     /// The proxy whose word counts: the lowest member, of the leading cluster where they are in different ones.
     var authority: Int? {
         if let leader = deadEnds.leader, let index = proxies.firstIndex(where: { $0.id == leader && $0.isMember }) { return index }
-        return proxies.firstIndex { $0.isMember }
+        return proxies.firstIndex { $0.isMember && !$0.isHeir }
     }
 
     func index(of node: UInt32) -> Int? { proxies.firstIndex { $0.id == node } }
@@ -86,6 +91,7 @@ struct LegacySide: EngineSide {
             if !proxies.contains(where: { $0.addresses.contains(source) }) {
                 inspect(datagram, from: source, interface: interface, at: now, into: &effects)
             }
+            if succession != nil { appointHeirs(datagram, from: source, at: now, into: &effects) }
             let isMisleading = leadsIntoDeadEnd(datagram, at: now)
             if isMisleading { invitation = Invitation() }
             for index in proxies.indices where !proxies[index].addresses.contains(source) {
@@ -149,9 +155,11 @@ struct LegacySide: EngineSide {
         }
         switch packet.body {
         case .kill: noteKill(packet.header, by: sender)
-        case .barrier(let message): noteBarrier(message, of: sender)
+        case .barrier(let message): noteBarrier(message, packet.header, at: now, into: &effects)
         case .reconfig(let message):
-            if natives[sender] != nil, message.parameter == CmanParameter.configVersion.rawValue { configVersion = message.value }
+            guard natives[sender] != nil, message.parameter == CmanParameter.configVersion.rawValue else { return }
+            configVersion = message.value
+            reports.append(.configurationVersion(message.value, by: sender))
         case .serviceManager(let message) where message.kind == .joinRequest:
             // The proxies' engines answer NEG.
             if natives[sender] != nil { reports.append(.refused(.serviceGroup, node: sender)) }
@@ -182,14 +190,6 @@ struct LegacySide: EngineSide {
         guard now - lastAgreement > longestDisagreement else { return }
         self.lastAgreement = nil
         abandon(Array(proxies.indices), at: now, into: &effects)
-    }
-
-    /// A barrier of programs never completes here: the members behind proxies cannot take part.
-    private mutating func noteBarrier(_ message: CmanBarrierMessage, of sender: UInt32) {
-        guard natives[sender] != nil, message.phase == CmanBarrierPhase.wait.rawValue,
-            !message.name.starts(with: "TRANSITION.".utf8)
-        else { return }
-        reports.append(.refused(.barrier, node: sender))
     }
 
     /// An administrator's KILL is acknowledged traffic outside a transition. Members also send KILL to whom they have not heard of for too
@@ -227,6 +227,7 @@ struct LegacySide: EngineSide {
         var earliest = observer.nextDeadline
         if let farewell = farewellDeadline { earliest = earliest.map { min($0, farewell) } ?? farewell }
         if let deadEnd = deadEndDeadline { earliest = earliest.map { min($0, deadEnd) } ?? deadEnd }
+        if let succession, succession.isWaiting { earliest = earliest.map { min($0, succession.deadline) } ?? succession.deadline }
         if authority != nil, let probe = prober.nextDeadline { earliest = earliest.map { min($0, probe) } ?? probe }
         for index in proxies.indices {
             guard let deadline = proxies[index].nextDeadline else { continue }
@@ -237,7 +238,16 @@ struct LegacySide: EngineSide {
 
     /// A new proxy asks to join.
     mutating func admit(_ identity: ProxyIdentity, at now: Instant, into effects: inout BridgeEffects) {
-        guard index(of: identity.id) == nil, let node = configuration.nodes.first(where: { $0.id == identity.id }) else { return }
+        guard let position = add(identity, at: now) else { return }
+        prober.add(identity.openPorts)
+        reports.append(.proxy(identity.id, .joining))
+        run(position, at: now, into: &effects) { $0.join(at: now, into: &$1) }
+        invitation.isOpen = true
+    }
+
+    /// Makes a proxy that does nothing yet; nil when the node has one, or is not configured.
+    mutating func add(_ identity: ProxyIdentity, at now: Instant) -> Int? {
+        guard index(of: identity.id) == nil, let node = configuration.nodes.first(where: { $0.id == identity.id }) else { return nil }
         var engineConfiguration = CmanConfiguration(
             clusterName: configuration.clusterName,
             nodeName: identity.name,
@@ -269,11 +279,8 @@ struct LegacySide: EngineSide {
         let position = proxies.firstIndex { $0.id > identity.id } ?? proxies.endIndex
         isStale = true
         proxies.insert(LegacyProxy(identity: identity, addresses: node.legacyAddresses, node: engine), at: position)
-        prober.add(identity.openPorts)
-        reports.append(.proxy(identity.id, .joining))
         shareLink()
-        run(position, at: now, into: &effects) { $0.join(at: now, into: &$1) }
-        invitation.isOpen = true
+        return position
     }
 
     /// Tells every proxy who the others are.
@@ -302,7 +309,7 @@ struct LegacySide: EngineSide {
     mutating func removeEndedProxies(at now: Instant) {
         guard proxies.contains(where: { $0.end != nil }) else { return }
         lingerWhereLeft(at: now)
-        for proxy in proxies where !proxy.isLingering(at: now) {
+        for proxy in proxies where !proxy.isLingering(at: now) && !proxy.isHeir {
             guard let reason = proxy.end else { continue }
             if reason == .killed, let killer = proxy.killer { reports.append(.killed(proxy: proxy.id, by: killer)) }
             let loss: ProxyLoss =

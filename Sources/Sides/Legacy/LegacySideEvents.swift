@@ -12,6 +12,10 @@ extension LegacySide {
         case .joined:
             isStale = true
             proxies[index].isMember = true
+            if proxies[index].isHeir {
+                proxies[index].farewell = (.down, now)
+                return
+            }
             reports.append(.proxy(proxy, .member))
             if authority == index { prober.hurry(at: now) }
         case .left(let reason):
@@ -34,6 +38,11 @@ extension LegacySide {
                 return
             }
             let isMapped = configuration.ports.entry(for: port) != nil
+            // Who speaks on a port mostly listens there: known before the first program across speaks to it, nothing of that one is missed.
+            if isMapped, !prober.ports.contains(port) {
+                prober.add([port])
+                prober.hurry(at: now)
+            }
             reports.append(isMapped ? .unheard(node: source) : .refused(.unmappedPort, node: source))
         case .sent(let tag):
             guard let bridgeTag = proxies[index].sent.take(tag) else { return }
@@ -59,7 +68,10 @@ extension LegacySide {
             // Clusters share subnet and port: that is no fault, and goes on for ever.
             if case .foreignCluster(let number, _) = refusal, !foreignClusters.insert(number).inserted { return }
             effects.report(.refusedPacket(side: .legacy, proxy: proxy, reason: "\(refusal)"))
-        case .state, .memberUp, .transitionBegan:
+        case .state(let state):
+            isStale = true
+            noteJoin(state, of: index, at: now, into: &effects)
+        case .memberUp, .transitionBegan:
             isStale = true
         case .heard, .barrier:
             break

@@ -44,6 +44,14 @@ extension LegacySide {
         case .setExpectedVotes(let votes, let proxy):
             guard let index = index(of: proxy) else { return }
             reconfigure(.expectedVotes, votes, index, at: now, into: &effects)
+        case .setConfigurationVersion(let version, let proxy):
+            configVersion = version
+            guard let index = index(of: proxy) else { return }
+            reconfigure(.configVersion, version, index, at: now, into: &effects)
+        case .barrier(.waiting, let name, let proxy):
+            guard let index = index(of: proxy) else { return }
+            enterBarrier(name, index, at: now, into: &effects)
+        case .barrier(.complete, let name, _): passBarrier(name, at: now, into: &effects)
         }
         finishInput(at: now, into: &effects)
     }

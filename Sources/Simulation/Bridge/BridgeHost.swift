@@ -159,6 +159,7 @@ package final class BridgeHost: SimulatedHost {
             network.release(endpoint(node, side), of: number)
         case .storeRingSequence(let proxy, let sequence): configuration.totem.storedRingSequences[proxy] = sequence
         case .storeReliableSequence(let sender, let sequence): configuration.reliableSequences[sender] = sequence
+        case .storeJoin(let join): configuration.unfinishedJoin = join
         case .alarm, .note, .stopped, .refusedPacket, .reloadOrdered: break
         }
     }

@@ -4,6 +4,7 @@ import CmanNode
 import EngineKit
 import Sides
 import TotemNode
+import TotemWire
 import VirtualNetworking
 import WireFormat
 
@@ -58,10 +59,17 @@ package final class BridgedCluster {
     private var random: RandomSource
     private var tasks: [Task] = []
     private var sent: [ProcessID: Int] = [:]
-    private var parts: (legacy: LegacyPart, totem: TotemPart)?
+    private(set) var parts: (legacy: LegacyPart, totem: TotemPart)?
     private var bridgeHost: BridgeHost?
 
-    init(legacy: Int, totem: Int, transport kind: RingTransport.Kind, profile: CmanConfiguration.Profile, seed: UInt64) {
+    init(
+        legacy: Int,
+        totem: Int,
+        transport kind: RingTransport.Kind,
+        generation: TotemGeneration,
+        profile: CmanConfiguration.Profile,
+        seed: UInt64
+    ) {
         var random = RandomSource(seed: seed)
         network = VirtualNetwork(seed: random.next())
         self.random = random
@@ -73,14 +81,14 @@ package final class BridgedCluster {
         history = LegacyHistory(nodeIDs: nodeIDs)
         ringHistory = RingHistory(nodeIDs: nodeIDs)
         let transport = RingTransport(kind: kind, nodeIDs: ids)
-        let parts = (legacy: LegacyPart(cluster: self), totem: TotemPart(cluster: self, transport: transport))
+        let parts = (legacy: LegacyPart(cluster: self), totem: TotemPart(cluster: self, transport: transport, generation: generation))
         self.parts = parts
         legacyHosts = (0..<count).map { EngineHost(environment: parts.legacy, network: network, number: $0) }
         totemHosts = (0..<count).map { EngineHost(environment: parts.totem, network: network, number: count + $0) }
-        attach(transport)
+        attach(transport, generation)
     }
 
-    private func attach(_ transport: RingTransport) {
+    private func attach(_ transport: RingTransport, _ generation: TotemGeneration) {
         for host in legacyHosts {
             network.join(Self.legacyGroup, host: network.attach(host))
             network.takeDown(host.number)
@@ -90,7 +98,7 @@ package final class BridgedCluster {
             if transport.kind == .udp { network.join(RingTransport.group, host: number) }
             network.takeDown(number)
         }
-        let configuration = BridgeEngineConfiguration(
+        var configuration = BridgeEngineConfiguration(
             clusterName: Self.name,
             nodes: transport.nodeIDs.map {
                 .init(
@@ -101,6 +109,10 @@ package final class BridgedCluster {
                 )
             }
         )
+        configuration.totem = BridgeEngineConfiguration.Totem(nodes: count, generation: generation)
+        if let program = parts?.totem.program, program.hasCman {
+            configuration.totem.cman = BridgeEngineConfiguration.Cman(file: program.file)
+        }
         let bridge = BridgeHost(on: network, configuration: configuration, transport: transport)
         bridge.answer = { [unowned self] node, side, delay in schedule(.finishProbing(node, side), at: network.now + delay) }
         bridge.observer = { [unowned self] event in
@@ -128,6 +140,12 @@ package final class BridgedCluster {
     /// Starts machine `machine` at `time` unless it runs then.
     func scheduleStart(of machine: Int, at time: Instant) {
         schedule(.script(.fault(.restart(host: machine))), at: time)
+    }
+
+    /// The daemon of machine `machine` ends by itself, and the machine starts again.
+    func restart(_ machine: Int) {
+        schedule(.script(.fault(.crash(host: machine))), at: network.now)
+        scheduleStart(of: machine, at: network.now + Self.reboot)
     }
 
     private func schedule(_ task: Task, at time: Instant) {

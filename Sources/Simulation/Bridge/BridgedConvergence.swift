@@ -9,7 +9,7 @@ import VirtualNetworking
 /// The end of a run: the operator's part, and what a healthy bridged cluster looks like.
 extension BridgedCluster {
     /// How long a restarted node stays away: longer than it takes the others to notice.
-    private static let reboot = Interval.seconds(45)
+    static let reboot = Interval.seconds(45)
 
     /// Ends every fault: the network is whole, paused machines go on, and machines that crashed start again.
     func repair() {
@@ -32,6 +32,8 @@ extension BridgedCluster {
             crash(machine)
             scheduleStart(of: machine, at: network.now + Self.reboot)
         }
+        // cman of RHEL 5 does not merge either: who sees a disallowed node goes on only when that has started again.
+        for host in totemHosts where !(host.engine?.cmanDisallowed.isEmpty ?? true) { restart(host.number - count) }
     }
 
     private func rank(_ host: EngineHost<LegacyPart>) -> Int {
@@ -58,13 +60,14 @@ extension BridgedCluster {
         }
         for host in totemHosts {
             guard let engine = host.engine else { continue }
-            guard engine.isSynchronised, engine.members == expected, engine.quorum?.totalVotes == votes, engine.quorum?.isQuorate == true
-            else {
+            guard let program = parts?.totem.program else { continue }
+            let (members, quorum) = (program.members(of: engine), program.quorum(of: engine))
+            guard engine.isSynchronised, members == expected, quorum?.votes == votes, quorum?.isQuorate == true else {
                 violations.append(
                     Violation(
                         "both sides have all members",
-                        "processor \(nodeIDs[host.number]) is \(engine.state) with \(engine.members), "
-                            + "\(engine.quorum.map { "\($0.totalVotes) votes, quorum \($0.quorum)" } ?? "no quorum")"
+                        "processor \(nodeIDs[host.number - count]) is \(engine.state) with \(members), "
+                            + "\(quorum.map { "\($0.votes) votes, quorate: \($0.isQuorate)" } ?? "no quorum")"
                     )
                 )
                 continue

@@ -1,5 +1,6 @@
 import CmanNode
 import EngineKit
+import TotemWire
 
 /// Families of runs of clusters half way through their upgrade.
 public enum BridgedFamilies {
@@ -10,7 +11,42 @@ public enum BridgedFamilies {
     }
 
     /// Every family.
-    public static let all: [BridgedScenario] = [
+    public static let all: [BridgedScenario] = withCorosync3 + withOthers
+
+    /// Each of the other rings that the bridge joins to a legacy cluster, first with nodes that move, then with everything that can go wrong. The
+    /// first cman does not take a node back that was away for a moment.
+    private static let withOthers: [BridgedScenario] =
+        [TotemGeneration.corosync2, .corosync1, .openais080, .totem2005].map { generation in
+            BridgedScenario(
+                name: "bridge-\(generation.name)-moves",
+                legacy: 3,
+                totem: 1,
+                transport: .udp,
+                mix: faults(0),
+                moves: 3,
+                generation: generation
+            )
+        }
+        + [TotemGeneration.corosync2, .corosync1, .openais080].map { generation in
+            BridgedScenario(
+                name: "bridge-\(generation.name)-everything",
+                legacy: 2,
+                totem: 2,
+                transport: .udp,
+                mix: faults(4) {
+                    $0.crashes = true
+                    $0.pauses = true
+                    $0.partitions = true
+                    $0.loss = 0.1
+                    $0.jitter = .milliseconds(5)
+                },
+                disturbsBridge: true,
+                moves: 1,
+                generation: generation
+            )
+        }
+
+    private static let withCorosync3: [BridgedScenario] = [
         BridgedScenario(name: "bridge-quiet", legacy: 2, totem: 2, mix: faults(0)),
         BridgedScenario(name: "bridge-kernel", legacy: 2, totem: 2, profile: .kernel, mix: faults(0), moves: 2),
         BridgedScenario(name: "bridge-moves", legacy: 3, totem: 1, transport: .udp, mix: faults(0), moves: 4),

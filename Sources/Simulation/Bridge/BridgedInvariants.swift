@@ -9,8 +9,12 @@ extension BridgedCluster {
         "one total order", "nothing is delivered twice", "messages of a sender keep their order", "only what was sent is delivered",
         "a configuration's id is unique", "ring sequences grow", "configurations alternate", "a process is in its own configurations",
         "a transitional configuration is a subset of the one before", "a transitional configuration is a subset of the one behind",
-        "those that move together agree on who does",
+        "those that move together agree on who does", "those that move together deliver the same messages",
+        "a message is delivered in one configuration",
     ]
+
+    /// The state of a ring's member from which on newcomers know what its programs listen to.
+    static let synchronised = "synchronised"
 
     /// Broken promises about messages.
     /// - Parameter expectsDelivery: whether everything that could arrive must have.
@@ -24,15 +28,22 @@ extension BridgedCluster {
     }
 
     /// Messages between processes that have been members together, without a break, since before it was sent, and have not arrived.
+    /// On the ring that time begins when the services are synchronised.
     private func lossViolations() -> [Violation] {
         let living = history.processes.filter { $0.host < 2 * count && history.ends[$0] == nil }
         var togetherSince: [ProcessID: [UInt32: Instant]] = [:]
         var delivered: [ProcessID: Set<MessageLabel>] = [:]
         for process in living {
             var since: [UInt32: Instant] = [:]
+            var newcomers: Set<UInt32> = []
             for record in history.records[process] ?? [] {
                 switch record.fact {
-                case .member(let node, isUp: true): since[node] = record.time
+                case .member(let node, isUp: true):
+                    since[node] = record.time
+                    newcomers.insert(node)
+                case .state(Self.synchronised):
+                    for node in newcomers { since[node]? = record.time }
+                    newcomers.removeAll()
                 case .member(let node, isUp: false): since[node] = nil
                 case .delivered(let label, _, _): delivered[process, default: []].insert(label)
                 default: break

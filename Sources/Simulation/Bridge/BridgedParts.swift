@@ -116,50 +116,36 @@ final class LegacyPart: EngineEnvironment {
 final class TotemPart: EngineEnvironment {
     typealias Engine = ClusterProcessor
 
-    private static let group = "cman.\(BridgedCluster.port)"
-    private static let pid: UInt32 = 100
-
-    /// Bytes of the header of cman on Totem (docs/protocol/cman-on-totem.md#header).
-    private static let headerSize = 16
-
     unowned let cluster: BridgedCluster
     let transport: RingTransport
+    let program: RingProgram
     private var storedRingSequences: [UInt32: UInt64] = [:]
 
-    init(cluster: BridgedCluster, transport: RingTransport) {
+    init(cluster: BridgedCluster, transport: RingTransport, generation: TotemGeneration) {
         self.cluster = cluster
         self.transport = transport
+        program = RingProgram(generation, port: BridgedCluster.port, of: BridgedCluster.name, over: transport)
     }
 
     func engine(of node: UInt32, seed: UInt64) -> ClusterProcessor {
-        var configuration = ProcessorConfiguration(nodeID: node, nodes: transport.nodeIDs)
+        var configuration = program.configuration(of: node, at: cluster.network.now)
         configuration.totem.storedRingSequence = storedRingSequences[node] ?? 0
-        return ClusterProcessor(configuration: configuration, seed: seed)
+        return ClusterProcessor(of: program.generation, configuration: configuration, seed: seed)
     }
 
     func start(_ host: EngineHost<TotemPart>) {
-        host.command { engine, now, effects in
-            engine.start(at: now, into: &effects)
-            engine.join(group: Self.group, pid: Self.pid, at: now, into: &effects)
-        }
+        host.command { engine, now, effects in program.start(&engine, at: now, into: &effects) }
     }
 
     func send(_ payload: [UInt8], label: MessageLabel, to target: UInt32, from host: EngineHost<TotemPart>) -> Bool {
-        var message = [BridgedCluster.port, BridgedCluster.port, 0, 0, 0, 0, 0, 0]
-        for number in [cluster.nodeIDs[host.number], target] {
-            message += (0..<4).map { UInt8(truncatingIfNeeded: number >> (8 * UInt32($0))) }
-        }
-        message += payload
-        return host.command { engine, now, effects in
-            message.withUnsafeBytes { bytes in
-                let members = engine.members
-                do throws(TotemSendError) {
-                    try engine.send(bytes, group: Self.group, from: Self.pid, at: now, into: &effects)
-                    cluster.note(.sent(label, port: BridgedCluster.port, target: target, members: members), of: host.process)
-                    return true
-                } catch {
-                    return false
-                }
+        host.command { engine, now, effects in
+            let members = program.members(of: engine)
+            do throws(TotemSendError) {
+                try program.send(payload, from: cluster.nodeIDs[host.number], to: target, by: &engine, at: now, into: &effects)
+                cluster.note(.sent(label, port: BridgedCluster.port, target: target, members: members), of: host.process)
+                return true
+            } catch {
+                return false
             }
         } ?? false
     }
@@ -171,7 +157,12 @@ final class TotemPart: EngineEnvironment {
         on host: EngineHost<TotemPart>
     ) {
         let node = cluster.nodeIDs[host.number]
-        transport.transmit(datagram, to: destination, from: node, members: engine.members, host: host.number, on: cluster.network)
+        var (target, members) = (destination, engine.members)
+        if program.generation == .totem2005 {
+            members = members.map(program.node(onRing:))
+            if case .node(let ringID) = destination { target = .node(program.node(onRing: ringID)) }
+        }
+        transport.transmit(datagram, to: target, from: node, members: members, host: host.number, on: cluster.network)
     }
 
     func observe(
@@ -183,34 +174,48 @@ final class TotemPart: EngineEnvironment {
         let process = host.process
         switch event {
         case .membership(let membership):
-            cluster.ringHistory.add(.configuration(membership), of: process, at: cluster.network.now)
-            for node in membership.left { cluster.note(.member(node, isUp: false), of: process) }
-            for node in membership.joined { cluster.note(.member(node, isUp: true), of: process) }
+            cluster.ringHistory.add(.configuration(program.named(membership)), of: process, at: cluster.network.now)
+            if !program.hasCman {
+                for node in membership.left { cluster.note(.member(node, isUp: false), of: process) }
+                for node in membership.joined { cluster.note(.member(node, isUp: true), of: process) }
+            }
             cluster.note(
                 .state("\(membership.isTransitional ? "transitional" : "regular") \(membership.ring) \(membership.members)"),
                 of: process
             )
-        case .message(_, let sender, let payload):
-            effects.withBytes(payload) { bytes in receive(bytes, from: sender, process, host) }
+        case .cman(.memberUp(let node)): cluster.note(.member(node, isUp: true), of: process)
+        case .cman(.memberDown(let node, _)): cluster.note(.member(node, isUp: false), of: process)
+        case .message(_, let sender, _): receive(program.message(event, in: effects), from: sender.node, effects, process, host)
+        case .cman(.data(let sender, _, _, _, _)): receive(program.message(event, in: effects), from: sender, effects, process, host)
         case .storeRingSequence(let sequence): storedRingSequences[cluster.nodeIDs[host.number]] = sequence
+        case .killed where program.hasCman, .seesDisallowed where program.hasCman:
+            cluster.note(.state("\(event)"), of: process)
+            cluster.restart(host.number - cluster.count)
         case .killed, .outdatedConfiguration, .seesDisallowed, .duplicateIdentity, .ring, .refused:
             cluster.note(.state("\(event)"), of: process)
-        case .synchronised, .quorum, .group, .unheard, .configuration, .storeExpectedVotes, .cman: break
+        case .synchronised: cluster.note(.state(BridgedCluster.synchronised), of: process)
+        case .quorum, .group, .unheard, .configuration, .storeExpectedVotes, .cman: break
         }
     }
 
     /// What a client of the workload does with a message: it takes those that are for its node.
-    private func receive(_ bytes: UnsafeRawBufferPointer, from sender: CPGProcess, _ process: ProcessID, _ host: EngineHost<TotemPart>) {
-        guard bytes.count >= Self.headerSize else { return cluster.note(.deliveredDamaged(from: sender.node), of: process) }
-        let source = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: 8, as: UInt32.self))
-        let target = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: 12, as: UInt32.self))
-        guard source == sender.node, let label = MessageLabel(payload: UnsafeRawBufferPointer(rebasing: bytes[Self.headerSize...])) else {
-            return cluster.note(.deliveredDamaged(from: sender.node), of: process)
+    private func receive(
+        _ message: RingProgram.Message?,
+        from sender: UInt32,
+        _ effects: borrowing Effects<TotemDestination, ProcessorEvent>,
+        _ process: ProcessID,
+        _ host: EngineHost<TotemPart>
+    ) {
+        guard let message, let label = effects.withBytes(message.payload, { MessageLabel(payload: $0) }) else {
+            return cluster.note(.deliveredDamaged(from: sender), of: process)
         }
-        cluster.ringHistory.add(.delivered(label), of: process, at: cluster.network.now)
+        // What cman carries to one node only others never see: they cannot tell its place in the order.
+        if !program.hasCman || message.target == 0 {
+            cluster.ringHistory.add(.delivered(label), of: process, at: cluster.network.now)
+        }
         // A legacy member does not hear its own broadcast; here it does.
-        guard label.process != process, target == 0 || target == cluster.nodeIDs[host.number] else { return }
-        cluster.note(.delivered(label, port: BridgedCluster.port, isUnicast: target != 0), of: process)
+        guard label.process != process, message.target == 0 || message.target == cluster.nodeIDs[host.number] else { return }
+        cluster.note(.delivered(label, port: BridgedCluster.port, isUnicast: message.target != 0), of: process)
     }
 
     func arrival(at destination: Endpoint, viaGroup: Bool, host: EngineHost<TotemPart>) -> Arrival {

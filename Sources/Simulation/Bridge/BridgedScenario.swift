@@ -3,6 +3,7 @@ import CmanNode
 import EngineKit
 import Sides
 import TotemNode
+import TotemWire
 import VirtualNetworking
 
 /// Clusters half way through an upgrade, judged by the bridge's promises (docs/bridge.md#messages).
@@ -14,6 +15,8 @@ public struct BridgedScenario: Scenario {
     public var totem: Int
     /// Transport of the ring.
     public var transport: RingTransport.Kind
+    /// Whose protocol the ring speaks.
+    public var generation: TotemGeneration
     /// Whose behaviour the legacy members show.
     public var profile: CmanConfiguration.Profile
     /// What goes wrong. Faults of machine `legacy + totem` hit the bridge.
@@ -44,12 +47,14 @@ public struct BridgedScenario: Scenario {
         mix: FaultMix,
         disturbsBridge: Bool = false,
         moves: Int = 0,
-        messages: Int = 120
+        messages: Int = 120,
+        generation: TotemGeneration = .corosync3
     ) {
         self.name = name
         self.legacy = legacy
         self.totem = totem
         self.transport = transport
+        self.generation = generation
         self.profile = profile
         self.mix = mix
         self.disturbsBridge = disturbsBridge
@@ -84,7 +89,14 @@ public struct BridgedScenario: Scenario {
     }
 
     public func run(seed: UInt64, script: Script<BridgedCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
-        let cluster = BridgedCluster(legacy: legacy, totem: totem, transport: transport, profile: profile, seed: seed)
+        let cluster = BridgedCluster(
+            legacy: legacy,
+            totem: totem,
+            transport: transport,
+            generation: generation,
+            profile: profile,
+            seed: seed
+        )
         cluster.network.tap = tap
         cluster.schedule(script)
         cluster.network.run(until: script.steps.last?.time ?? cluster.network.now, perform: cluster.perform)

@@ -13,12 +13,15 @@ public enum RelayedCommand: Sendable, Hashable, CustomStringConvertible {
     case change(host: Int, isUpgraded: Bool, pause: Interval)
     /// The relay of a host dies, and a new one takes its place at once.
     case replaceRelay(host: Int)
+    /// A host loses its connection to one of two networks, until they are healed.
+    case unplug(host: Int, network: Int)
 
     public var description: String {
         switch self {
         case .send(let host, let length): "host \(host) sends \(length) bytes"
         case .change(let host, let isUpgraded, let pause): "host \(host) is \(isUpgraded ? "upgraded" : "taken back") within \(pause)"
         case .replaceRelay(let host): "host \(host) gets a new relay"
+        case .unplug(let host, let network): "host \(host) is unplugged from network \(network)"
         }
     }
 }
@@ -33,8 +36,7 @@ final class RelayedCluster: EngineEnvironment {
     private(set) var history: RingHistory
     private var hosts: [EngineHost<RelayedCluster>] = []
     private var random: RandomSource
-    private let nodes: [UInt32]
-    private let addresses: [UInt32: IPAddress]
+    private let networks: RelayedNetworks
     private var isUpgraded: [Bool]
     private var actions: [Action] = []
     private var storedRingSequences: [UInt64]
@@ -45,28 +47,25 @@ final class RelayedCluster: EngineEnvironment {
         case start(host: Int)
     }
 
-    /// - Parameter reversesAddresses: whether the node with the lowest id has the highest address, so that old and upgraded nodes elect
-    ///   different representatives.
-    init(hosts count: Int, reversesAddresses: Bool, seed: UInt64) {
+    /// Hosts with every node of `networks`; `upgraded` tells which of them are upgraded already.
+    init(_ networks: RelayedNetworks, upgraded: [Bool], seed: UInt64) {
         var random = RandomSource(seed: seed)
         network = VirtualNetwork(seed: random.next())
-        nodes = (1...count).map { UInt32($0) }
-        var addresses: [UInt32: IPAddress] = [:]
-        for node in nodes { addresses[node] = IPAddress(ipv4: 0x0A02_0000 + (reversesAddresses ? UInt32(count) + 1 - node : node)) }
-        self.addresses = addresses
-        let byAddress = reversesAddresses ? Array(nodes.reversed()) : nodes
-        history = RingHistory(nodeIDs: nodes, ringOrders: [nodes, byAddress])
-        isUpgraded = Array(repeating: false, count: count)
+        self.networks = networks
+        let count = networks.nodes.count
+        history = RingHistory(nodeIDs: networks.nodes, ringOrders: [networks.nodes, networks.byAddress])
+        isUpgraded = upgraded
         storedRingSequences = Array(repeating: 0, count: count)
         sent = Array(repeating: 0, count: count)
         self.random = random
-        for number in 0..<count {
+        for (number, node) in networks.nodes.enumerated() {
             let host = EngineHost(environment: self, network: network, number: number)
             hosts.append(host)
             _ = network.attach(host)
-            guard let address = addresses[nodes[number]] else { continue }
-            for port in [RelayedNode.ports.old, RelayedNode.ports.new, RelayedNode.ports.relay] {
-                network.bind(Endpoint(address, port), to: number)
+            for place in 0..<networks.count {
+                for port in [RelayedNetworks.Port.old, .new, .relay] {
+                    network.bind(networks.endpoint(of: node, port, on: place), to: number, network: place)
+                }
             }
         }
     }
@@ -85,7 +84,7 @@ final class RelayedCluster: EngineEnvironment {
 
     // MARK: Running
 
-    /// Starts every host as an old one and runs to the end of `script`.
+    /// Starts every host and runs to the end of `script`.
     func run(_ script: Script<RelayedCommand>) {
         for host in hosts { start(host) }
         for step in script.steps { schedule(.script(step.action), at: step.time) }
@@ -115,6 +114,7 @@ final class RelayedCluster: EngineEnvironment {
         case .script(.command(.send(let host, let length))): send(length, from: hosts[host])
         case .script(.command(.replaceRelay(let host))):
             hosts[host].command { engine, now, effects in engine.replaceRelay(at: now, into: &effects) }
+        case .script(.command(.unplug(let host, let network))): self.network.disconnect([host], from: network)
         case .script(.command(.change(let host, let isUpgraded, let pause))):
             self.isUpgraded[host] = isUpgraded
             hosts[host].command { engine, now, effects in engine.leave(at: now, into: &effects) }
@@ -124,19 +124,21 @@ final class RelayedCluster: EngineEnvironment {
     }
 
     private func start(_ host: EngineHost<RelayedCluster>) {
-        let node = nodes[host.number]
+        let node = networks.nodes[host.number]
         let isUpgraded = isUpgraded[host.number]
-        var configuration = TotemConfiguration(nodeID: node, nodes: nodes, generation: isUpgraded ? .corosync3 : .corosync2)
+        var configuration = TotemConfiguration(nodeID: node, nodes: networks.nodes, generation: isUpgraded ? .corosync3 : .corosync2)
         // Both must lose a token after the same time.
         configuration.timers = TotemTimers(token: .milliseconds(1000))
-        for (id, address) in addresses { configuration.addresses[id] = [address] }
+        for id in networks.nodes { configuration.addresses[id] = networks.addresses(of: id) }
         configuration.storedRingSequence = storedRingSequences[host.number]
         let seed = random.next()
         let processor: any TotemProcessor =
             isUpgraded
             ? TotemNode<Corosync3>(configuration: configuration, seed: seed)
             : TotemNode<Corosync2>(configuration: configuration, seed: seed)
-        host.start(RelayedNode(processor, isUpgraded: isUpgraded, node: node, addresses: addresses))
+        host.start(
+            RelayedNode(RelayedProcessor(processor), isUpgraded: isUpgraded, node: node, timers: configuration.timers, networks: networks)
+        )
         sent[host.number] = 0
         history.add(.state(isUpgraded ? "started as corosync 3" : "started as corosync 2"), of: process(host), at: network.now)
         host.command { engine, now, effects in engine.start(at: now, into: &effects) }
@@ -169,7 +171,7 @@ final class RelayedCluster: EngineEnvironment {
         by engine: borrowing RelayedNode,
         on host: EngineHost<RelayedCluster>
     ) {
-        guard let address = addresses[nodes[host.number]] else { return }
+        let address = networks.address(of: networks.nodes[host.number], on: destination.network)
         network.transmit(datagram, from: Endpoint(address, destination.port), host: host.number, to: destination.target)
     }
 
@@ -181,6 +183,7 @@ final class RelayedCluster: EngineEnvironment {
     ) {
         switch event {
         case .relay(let event): history.add(.state("relay: \(event)"), of: process(host), at: network.now)
+        case .network(let event): history.add(.state("\(event)"), of: process(host), at: network.now)
         case .processor(.state(let state), _): history.add(.state(state.rawValue), of: process(host), at: network.now)
         case .processor(.membership(var configuration), _):
             // Only old nodes name it by an address.
@@ -196,7 +199,8 @@ final class RelayedCluster: EngineEnvironment {
     }
 
     func arrival(at destination: Endpoint, viaGroup: Bool, host: EngineHost<RelayedCluster>) -> Arrival {
-        Arrival(interface: Int(destination.port))
+        let port = RelayedNetworks.Port(rawValue: destination.port) ?? .old
+        return Arrival(interface: RelayedNetworks.Entrance(port, on: network.number(ofNetworkWith: destination)).number)
     }
 
     // MARK: Judging
@@ -204,6 +208,7 @@ final class RelayedCluster: EngineEnvironment {
     /// What keeps the cluster from being one ring of all hosts.
     func convergenceViolations() -> [Violation] {
         if let host = network.stalledHost { return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")] }
+        let (nodes, rings) = (networks.nodes, rings)
         return hosts.compactMap { host in
             guard let processor = host.engine?.processor else { return Violation("one ring of all", "host \(host.number) is down") }
             if processor.state == .operational, processor.members.sorted() == nodes, rings[host.number] == rings[0] { return nil }
@@ -211,6 +216,15 @@ final class RelayedCluster: EngineEnvironment {
                 "one ring of all",
                 "host \(host.number) is \(processor.state) in \(processor.ring) \(processor.members) of \(nodes)"
             )
+        }
+    }
+
+    /// Networks that old nodes do not use, though nothing is wrong with them.
+    func faultyNetworks() -> [Violation] {
+        hosts.flatMap { host in
+            (0..<networks.count).filter { host.engine?.ring.isFaulty($0) ?? false }.map {
+                Violation("every network is used", "host \(host.number) takes network \($0) for faulty")
+            }
         }
     }
 }

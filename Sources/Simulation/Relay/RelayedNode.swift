@@ -1,82 +1,98 @@
 import EngineKit
+import KnetNode
 import RingRelay
 import TotemNode
 import TotemWire
 import WireFormat
 
 /// A host in the middle of an upgrade: an old Totem processor, or one of corosync 3 behind a relay.
-struct RelayedNode: NodeEngine {
+package struct RelayedNode: NodeEngine {
     /// A datagram on its way to another host.
-    struct Destination: Sendable, Hashable {
-        /// The port that it leaves from.
-        var port: UInt16
-        var target: Endpoint
+    package struct Destination: Sendable, Hashable {
+        /// Where it leaves from: port and number of the network.
+        package var port: UInt16
+        package var network: Int
+        package var target: Endpoint
     }
 
     /// What the processor reports, with what the store held of it.
-    enum Event: Sendable {
+    package enum Event: Sendable {
         case processor(TotemEvent, label: MessageLabel?)
         case relay(RelayEvent)
+        /// An old node has found a network faulty, or uses it again.
+        case network(RedundantRingEvent)
     }
 
-    /// The ports of old processors, of those of corosync 3, and of relays.
-    static let ports = (old: UInt16(5405), new: UInt16(5407), relay: UInt16(5408))
+    package typealias Output = Effects<Destination, Event>
 
-    private(set) var processor: any TotemProcessor
+    package private(set) var processor: RelayedProcessor
+    /// Between an old processor and its networks.
+    private(set) var ring: RedundantRing
     private var relay: RelayEngine?
+    /// nil on old hosts, and where upgraded ones speak over udpu.
+    private var knet: RelayedKnet?
     /// Whether the processor's packets come to the relay.
     private var isIntercepted = true
     private let node: UInt32
-    private let addresses: [UInt32: IPAddress]
+    private let networks: RelayedNetworks
     private var effects = TotemEffects(capacity: 4096)
     private var relayEffects = RelayEffects(capacity: 4096)
+    private var ringEffects = RedundantRing.Output(capacity: 256)
+    private var knetEffects = RelayedKnet.Output(capacity: 4096)
     // The memory of what is being carried out.
     private var spareEffects = TotemEffects(capacity: 4096)
     private var spareRelayEffects = RelayEffects(capacity: 4096)
+    private var spareKnetEffects = RelayedKnet.Output(capacity: 4096)
 
-    /// A host with `processor`, and with a relay if it is upgraded.
-    init(_ processor: any TotemProcessor, isUpgraded: Bool, node: UInt32, addresses: [UInt32: IPAddress]) {
+    /// The host of `node` with `processor`, and with a relay if it is upgraded. Its timers are `timers`.
+    package init(_ processor: RelayedProcessor, isUpgraded: Bool, node: UInt32, timers: TotemTimers, networks: RelayedNetworks) {
         self.processor = processor
         self.node = node
-        self.addresses = addresses
-        if isUpgraded { relay = Self.relay(beside: node, addresses) }
+        self.networks = networks
+        ring = RedundantRing(
+            configuration: RedundantRingConfiguration(
+                nodeID: node,
+                mode: networks.mode,
+                generation: .corosync2,
+                tokenRetransmit: timers.tokenRetransmit
+            )
+        )
+        guard isUpgraded else { return }
+        relay = Self.relay(beside: node, networks)
+        knet = RelayedKnet(beside: node, networks, token: timers.token)
     }
 
-    private static func relay(beside node: UInt32, _ addresses: [UInt32: IPAddress]) -> RelayEngine {
-        let nodes = addresses.map { RelayNode(id: $0.key, address: $0.value) }.sorted { $0.id < $1.id }
-        return RelayEngine(RelayConfiguration(node: node, nodes: nodes, relayPort: ports.relay))
+    private static func relay(beside node: UInt32, _ networks: RelayedNetworks) -> RelayEngine {
+        let nodes = networks.nodes.map { RelayNode(id: $0, addresses: networks.addresses(of: $0)) }
+        return RelayEngine(RelayConfiguration(node: node, nodes: nodes, relayPort: RelayedNetworks.Port.relay.rawValue))
     }
 
-    var isUpgraded: Bool { relay != nil }
+    package var isUpgraded: Bool { relay != nil }
 
     // MARK: Commands
 
-    mutating func start(at now: Instant, into output: inout Effects<Destination, Event>) {
+    package mutating func start(at now: Instant, into output: inout Output) {
         relay?.start(at: now, into: &relayEffects)
         processor.start(at: now, into: &effects)
         settle(at: now, into: &output)
     }
 
     /// Puts a new relay in the place of the one that has died.
-    mutating func replaceRelay(at now: Instant, into output: inout Effects<Destination, Event>) {
+    package mutating func replaceRelay(at now: Instant, into output: inout Output) {
         guard relay != nil else { return }
-        relay = Self.relay(beside: node, addresses)
+        relay = Self.relay(beside: node, networks)
+        knet?.replaceRelay()
         relay?.start(at: now, into: &relayEffects)
         settle(at: now, into: &output)
     }
 
-    mutating func leave(at now: Instant, into output: inout Effects<Destination, Event>) {
+    package mutating func leave(at now: Instant, into output: inout Output) {
         processor.leave(at: now, into: &effects)
         settle(at: now, into: &output)
     }
 
     /// Sends a message; false when there is no room for it.
-    mutating func send(
-        _ payload: [UInt8],
-        group: StaticString,
-        at now: Instant,
-        into output: inout Effects<Destination, Event>
-    ) -> Bool {
+    package mutating func send(_ payload: [UInt8], group: StaticString, at now: Instant, into output: inout Output) -> Bool {
         let isSent = payload.withUnsafeBytes { bytes in
             do throws(TotemSendError) {
                 try processor.send(bytes, group: group, at: now, into: &effects)
@@ -91,51 +107,64 @@ struct RelayedNode: NodeEngine {
 
     // MARK: NodeEngine
 
-    var nextDeadline: Instant? {
-        mutating get { [processor.nextDeadline, relay?.nextDeadline].compactMap { $0 }.min() }
+    package var nextDeadline: Instant? {
+        mutating get { [processor.nextDeadline, ring.nextDeadline, relay?.nextDeadline, knet?.nextDeadline].compactMap { $0 }.min() }
     }
 
-    mutating func advance(to now: Instant, into output: inout Effects<Destination, Event>) {
+    package mutating func advance(to now: Instant, into output: inout Output) {
+        ring.advance(to: now, into: &ringEffects)
         processor.advance(to: now, into: &effects)
         relay?.advance(to: now, into: &relayEffects)
+        knet?.advance(to: now, into: &knetEffects)
         settle(at: now, into: &output)
     }
 
-    /// The arrival's interface is the port.
-    mutating func receive(
+    /// The arrival's interface is the number of an entrance.
+    package mutating func receive(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
         arrival: Arrival,
         at now: Instant,
-        into output: inout Effects<Destination, Event>
+        into output: inout Output
     ) {
-        switch UInt16(arrival.interface) {
-        case Self.ports.old where relay == nil: processor.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects)
-        case Self.ports.old: relay?.receiveOld(datagram, from: source, at: now, into: &relayEffects)
-        case Self.ports.relay: relay?.receiveFromRelay(datagram, from: source.address, at: now, into: &relayEffects)
+        guard let entrance = RelayedNetworks.Entrance(number: arrival.interface) else { return }
+        switch entrance.port {
+        case .old where relay == nil:
+            let reception = ring.receive(datagram, from: source, over: entrance.network, at: now, into: &ringEffects)
+            if reception.passesUp { processor.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects) }
+            settle(at: now, into: &output)
+            ring.monitor(reception, at: now, into: &ringEffects)
+        case .old: relay?.receiveOld(datagram, from: source, at: now, into: &relayEffects)
+        case .relay: relay?.receiveFromRelay(datagram, from: source.address, at: now, into: &relayEffects)
         // While the relay has its rules, the kernel takes the sender's address for its own host's, and drops what comes from outside.
-        case Self.ports.new where relay != nil && !isIntercepted:
-            processor.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects)
-        default: break
+        case .new where relay != nil && !isIntercepted:
+            if knet == nil {
+                processor.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects)
+            } else {
+                knet?.receive(datagram, from: source, at: now, into: &knetEffects)
+            }
+        case .new: break
         }
         settle(at: now, into: &output)
     }
 
-    // MARK: Between processor and relay
+    // MARK: On this host
 
-    /// Has both carry out what the other wants, until only what leaves the host is left.
-    private mutating func settle(at now: Instant, into output: inout Effects<Destination, Event>) {
+    /// Has everybody carry out what the others want, until only what leaves the host is left.
+    private mutating func settle(at now: Instant, into output: inout Output) {
         while true {
             relay?.finishTurn(at: now, into: &relayEffects)
-            guard !effects.isEmpty || !relayEffects.isEmpty else { return }
+            guard !effects.isEmpty || !relayEffects.isEmpty || !ringEffects.isEmpty || !knetEffects.isEmpty else { return }
             carryOutProcessor(at: now, into: &output)
             // There are no services to synchronise, so that everybody is done where the regular configuration stands in the order.
             if processor.state == .operational { processor.completeSynchronisation() }
+            carryOutRing(at: now, into: &output)
             carryOutRelay(at: now, into: &output)
+            carryOutKnet(at: now, into: &output)
         }
     }
 
-    private mutating func carryOutProcessor(at now: Instant, into output: inout Effects<Destination, Event>) {
+    private mutating func carryOutProcessor(at now: Instant, into output: inout Output) {
         var wanted = TotemEffects(capacity: 0)
         swap(&wanted, &effects)
         swap(&effects, &spareEffects)
@@ -145,10 +174,11 @@ struct RelayedNode: NodeEngine {
         }
         for effect in wanted.effects {
             switch effect {
-            case .transmit(let range, .node(let target)): wanted.withBytes(range) { send($0, to: target, at: now, into: &output) }
-            case .transmit(let range, .members): sendToAll(processor.members, wanted, range, at: now, into: &output)
-            case .transmit(let range, .everyone): sendToAll(addresses.keys.sorted(), wanted, range, at: now, into: &output)
+            case .transmit(let range, let destination): wanted.withBytes(range) { send($0, to: destination, at: now, into: &output) }
             case .event(let event):
+                if case .membership(let configuration) = event, !configuration.isTransitional {
+                    ring.membersChanged(to: configuration.members)
+                }
                 if case .message(_, _, let payload, _) = event {
                     output.report(.processor(event, label: wanted.withBytes(payload) { MessageLabel(payload: $0) }))
                 } else {
@@ -158,31 +188,75 @@ struct RelayedNode: NodeEngine {
         }
     }
 
-    private mutating func sendToAll(
-        _ nodes: [UInt32],
-        _ wanted: TotemEffects,
-        _ range: ByteRange,
-        at now: Instant,
-        into output: inout Effects<Destination, Event>
-    ) {
-        for target in nodes where target != node { wanted.withBytes(range) { send($0, to: target, at: now, into: &output) } }
-    }
-
+    /// Sends a packet of the processor.
     private mutating func send(
         _ datagram: UnsafeRawBufferPointer,
-        to target: UInt32,
+        to destination: TotemDestination,
         at now: Instant,
-        into output: inout Effects<Destination, Event>
+        into output: inout Output
     ) {
-        if relay != nil, isIntercepted {
-            relay?.receiveFromDaemon(datagram, to: target, at: now, into: &relayEffects)
-        } else if let address = addresses[target] {
-            let port = relay == nil ? Self.ports.old : Self.ports.new
-            output.transmit(output.keep(datagram), to: Destination(port: port, target: Endpoint(address, port)))
+        if knet != nil {
+            let target: KnetTarget = if case .node(let id) = destination { .host(UInt16(truncatingIfNeeded: id)) } else { .all }
+            knet?.send(datagram, to: target, at: now, into: &knetEffects)
+        } else if relay != nil {
+            for target in targets(of: destination) { send(datagram, overUDPUTo: target, at: now, into: &output) }
+        } else {
+            let interfaces = ring.interfaces(for: destination, at: now, into: &ringEffects)
+            let packet = output.keep(datagram)
+            for network in 0..<networks.count where interfaces.contains(number: network) {
+                for target in targets(of: destination) { transmit(packet, from: .old, to: target, .old, over: network, into: &output) }
+            }
         }
     }
 
-    private mutating func carryOutRelay(at now: Instant, into output: inout Effects<Destination, Event>) {
+    private func targets(of destination: TotemDestination) -> [UInt32] {
+        switch destination {
+        case .node(let target): [target]
+        case .members: processor.members.filter { $0 != node }
+        case .everyone: networks.nodes.filter { $0 != node }
+        }
+    }
+
+    private mutating func send(_ datagram: UnsafeRawBufferPointer, overUDPUTo target: UInt32, at now: Instant, into output: inout Output) {
+        if isIntercepted {
+            relay?.receiveFromDaemon(datagram, to: target, at: now, into: &relayEffects)
+        } else {
+            transmit(output.keep(datagram), from: .new, to: target, .new, over: 0, into: &output)
+        }
+    }
+
+    /// Sends a packet that lies in the store of `output` to another host.
+    private func transmit(
+        _ packet: ByteRange,
+        from source: RelayedNetworks.Port,
+        to target: UInt32,
+        _ port: RelayedNetworks.Port,
+        over network: Int,
+        into output: inout Output
+    ) {
+        output.transmit(
+            packet,
+            to: Destination(port: source.rawValue, network: network, target: networks.endpoint(of: target, port, on: network))
+        )
+    }
+
+    private mutating func carryOutRing(at now: Instant, into output: inout Output) {
+        guard !ringEffects.isEmpty else { return }
+        var wanted = RedundantRing.Output(capacity: 256)
+        swap(&wanted, &ringEffects)
+        for effect in wanted.effects {
+            switch effect {
+            case .transmit(let range, let destination):
+                let packet = wanted.withBytes(range) { output.keep($0) }
+                transmit(packet, from: .old, to: destination.node, .old, over: destination.interface, into: &output)
+            case .event(.token(let range, let source, _)):
+                wanted.withBytes(range) { processor.receive($0, from: source, arrival: Arrival(), at: now, into: &effects) }
+            case .event(let event): output.report(.network(event))
+            }
+        }
+    }
+
+    private mutating func carryOutRelay(at now: Instant, into output: inout Output) {
         var wanted = RelayEffects(capacity: 0)
         swap(&wanted, &relayEffects)
         swap(&relayEffects, &spareRelayEffects)
@@ -193,23 +267,59 @@ struct RelayedNode: NodeEngine {
         for effect in wanted.effects {
             switch effect {
             case .transmit(let range, .old(let target)):
-                guard let address = addresses[target] else { continue }
-                let destination = Destination(port: Self.ports.relay, target: Endpoint(address, Self.ports.old))
-                output.transmit(wanted.withBytes(range) { output.keep($0) }, to: destination)
+                let packet = wanted.withBytes(range) { output.keep($0) }
+                for network in 0..<networks.count { transmit(packet, from: .relay, to: target, .old, over: network, into: &output) }
             case .transmit(let range, .relay(let target)):
-                guard let address = addresses[target] else { continue }
-                let destination = Destination(port: Self.ports.relay, target: Endpoint(address, Self.ports.relay))
-                output.transmit(wanted.withBytes(range) { output.keep($0) }, to: destination)
-            // There is one network.
-            case .transmit(_, .successor): break
-            case .transmit(let range, .daemon(let source)):
-                guard let address = addresses[source] else { continue }
-                wanted.withBytes(range) {
-                    processor.receive($0, from: Endpoint(address, Self.ports.new), arrival: Arrival(), at: now, into: &effects)
-                }
+                let packet = wanted.withBytes(range) { output.keep($0) }
+                for network in 0..<networks.count { transmit(packet, from: .relay, to: target, .relay, over: network, into: &output) }
+            case .transmit(let range, .successor(let target, let isOld, let network)):
+                let packet = wanted.withBytes(range) { output.keep($0) }
+                transmit(packet, from: .relay, to: target, isOld ? .old : .relay, over: network, into: &output)
+            case .transmit(let range, .daemon(let source)): wanted.withBytes(range) { deliver($0, inNameOf: source, at: now) }
             case .event(let event):
-                if case .intercepts(let intercepts) = event { isIntercepted = intercepts }
+                if case .intercepts(let intercepts) = event { setIntercepted(intercepts, at: now) }
                 output.report(.relay(event))
+            }
+        }
+    }
+
+    /// Gives the processor a packet of the relay.
+    private mutating func deliver(_ packet: UnsafeRawBufferPointer, inNameOf source: UInt32, at now: Instant) {
+        if knet == nil {
+            let source = networks.endpoint(of: source, .new, on: 0)
+            processor.receive(packet, from: source, arrival: Arrival(), at: now, into: &effects)
+        } else {
+            knet?.deliver(packet, inNameOf: source, at: now, into: &knetEffects)
+        }
+    }
+
+    private mutating func setIntercepted(_ intercepts: Bool, at now: Instant) {
+        isIntercepted = intercepts
+        // The relay says goodbye before its rules go, and speaks again before they come.
+        knet?.setSilent(!intercepts, at: now, into: &knetEffects)
+        knet?.isIntercepted = intercepts
+    }
+
+    private mutating func carryOutKnet(at now: Instant, into output: inout Output) {
+        guard !knetEffects.isEmpty else { return }
+        var wanted = RelayedKnet.Output(capacity: 0)
+        swap(&wanted, &knetEffects)
+        swap(&knetEffects, &spareKnetEffects)
+        defer {
+            wanted.removeAll()
+            swap(&wanted, &spareKnetEffects)
+        }
+        for effect in wanted.effects {
+            switch effect {
+            case .transmit(let range, let destination):
+                let port = RelayedNetworks.Port.new.rawValue
+                let target = Destination(port: port, network: Int(destination.link), target: destination.endpoint)
+                output.transmit(wanted.withBytes(range) { output.keep($0) }, to: target)
+            case .event(.received(let range, let source)):
+                let source = networks.endpoint(of: source, .new, on: 0)
+                wanted.withBytes(range) { processor.receive($0, from: source, arrival: Arrival(), at: now, into: &effects) }
+            case .event(.intercepted(let range, let target)):
+                wanted.withBytes(range) { relay?.receiveFromDaemon($0, to: target, at: now, into: &relayEffects) }
             }
         }
     }

@@ -1,15 +1,22 @@
 import EngineKit
+import TotemNode
 import VirtualNetworking
 
 /// Clusters whose nodes are upgraded one after the other while they send, judged by extended virtual synchrony as rings of one kind are.
 public struct RelayedScenario: Scenario {
-    public let name: String
+    public private(set) var name: String
     /// Number of hosts.
     public var hosts: Int
     /// What goes wrong.
     public var mix: FaultMix
     /// Whether the order of addresses is against that of node ids.
     public var reversesAddresses = false
+    /// How old nodes use their networks: with one that is not `none` there are two, which fail in turns.
+    public var mode = RedundantRingMode.none
+    /// Links of knet between upgraded nodes; 0 when they speak over udpu.
+    public var links = 0
+    /// Whether every other node was upgraded before, and only two more are.
+    public var isHalfway = false
     /// Whether nodes also go back, and relays die.
     public var isRestless = false
     /// Most messages of a run.
@@ -30,10 +37,11 @@ public struct RelayedScenario: Scenario {
         var faults = random.fork()
         var script = Script<RelayedCommand>()
         let start = Instant(nanoseconds: 1_000_000_000)
-        let span = Self.step * Int64(hosts + 1)
+        let order = (0..<hosts).filter { !startsUpgraded($0) }.shuffled(using: &random)
+        let most = isHalfway ? 2 : hosts
+        let span = Self.step * Int64(most + 1)
         // Some runs end halfway.
-        let order = Array(0..<hosts).shuffled(using: &random)
-        let moves = random.chance(0.5) ? hosts : 1 + random.below(hosts)
+        let moves = random.chance(0.5) ? most : 1 + random.below(most)
         for (index, host) in order.prefix(moves).enumerated() {
             let time = start + Self.step * Int64(index) + .seconds(2) + random.interval(upTo: .seconds(2))
             script.add(.change(host: host, isUpgraded: true, pause: random.interval(upTo: .seconds(2))), at: time)
@@ -47,8 +55,40 @@ public struct RelayedScenario: Scenario {
             script.add(.send(host: random.below(hosts), length: length(&random)), at: start + random.interval(upTo: span))
         }
         script.add(mix.schedule(hosts: 0..<hosts, from: start + RingScenario.quietStart, random: &faults))
+        if mode != .none { addFailuresOfNetworks(to: &script, from: start + RingScenario.quietStart, span, &faults) }
         return script.sorted()
     }
+
+    /// One network fails after the other, everywhere or for one host.
+    private func addFailuresOfNetworks(
+        to script: inout Script<RelayedCommand>,
+        from start: Instant,
+        _ span: Interval,
+        _ random: inout RandomSource
+    ) {
+        var time = start
+        var network = random.below(2)
+        while time < start + span {
+            time = time + random.interval(upTo: .seconds(6))
+            if random.chance(0.5) {
+                script.add(.cut(network: network), at: time)
+            } else {
+                script.add(.unplug(host: random.below(hosts), network: network), at: time)
+            }
+            time = time + random.interval(upTo: .seconds(8))
+            script.add(.heal, at: time)
+            network = 1 - network
+        }
+    }
+
+    /// The same with the order of addresses against that of node ids.
+    fileprivate var reversed: RelayedScenario {
+        var result = self
+        (result.name, result.reversesAddresses) = (name + "-reversed", true)
+        return result
+    }
+
+    private func startsUpgraded(_ host: Int) -> Bool { isHalfway && host % 2 == 1 }
 
     private func length(_ random: inout RandomSource) -> Int {
         switch random.below(20) {
@@ -59,12 +99,16 @@ public struct RelayedScenario: Scenario {
     }
 
     public func run(seed: UInt64, script: Script<RelayedCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
-        let cluster = RelayedCluster(hosts: hosts, reversesAddresses: reversesAddresses, seed: seed)
+        let cluster = RelayedCluster(
+            RelayedNetworks(hosts: hosts, mode: mode, links: links, reversesAddresses: reversesAddresses),
+            upgraded: (0..<hosts).map(startsUpgraded),
+            seed: seed
+        )
         cluster.network.tap = tap
         cluster.run(script)
         cluster.repair()
         cluster.network.run(until: cluster.network.now + RingScenario.convergenceLimit, perform: cluster.perform)
-        var violations = cluster.convergenceViolations()
+        var violations = cluster.convergenceViolations() + cluster.faultyNetworks()
         let rings = cluster.rings
         cluster.network.run(until: cluster.network.now + RingScenario.stability, perform: cluster.perform)
         if violations.isEmpty, cluster.rings != rings {
@@ -82,8 +126,10 @@ public struct RelayedScenario: Scenario {
 
 /// Families of upgrades from corosync 2 to corosync 3.
 public enum RelayedFamilies {
-    /// Every family, with ids in the order of addresses and against it.
-    public static let all: [RelayedScenario] = [
+    /// Every family, all but the largest with ids in the order of addresses and against it.
+    public static let all: [RelayedScenario] = small.flatMap { scenario in [scenario, scenario.reversed] } + [large]
+
+    private static let small: [RelayedScenario] = [
         family("relay-quiet", hosts: 3) { _ in },
         family("relay-two", hosts: 2) { $0.mix.crashes = true },
         family("relay-loss", hosts: 4) {
@@ -93,18 +139,28 @@ public enum RelayedFamilies {
         family("relay-crashes", hosts: 4) { $0.mix.crashes = true },
         family("relay-partitions", hosts: 5) { $0.mix.partitions = true },
         family("relay-restless", hosts: 4) { $0.isRestless = true },
-        family("relay-everything", hosts: 5) {
-            $0.mix.crashes = true
-            $0.mix.pauses = true
-            $0.mix.partitions = true
-            $0.mix.loss = 0.3
-            $0.mix.jitter = .milliseconds(20)
-            $0.isRestless = true
-        },
-    ].flatMap { scenario in
-        var reversed = RelayedScenario(name: scenario.name + "-reversed", hosts: scenario.hosts, mix: scenario.mix)
-        (reversed.reversesAddresses, reversed.isRestless) = (true, scenario.isRestless)
-        return [scenario, reversed]
+        family("relay-everything", hosts: 5, everything),
+        twoNetworks("relay-passive", .passive, hosts: 4, links: 2) { _ in },
+        twoNetworks("relay-passive-loss", .passive, hosts: 3, links: 1) { $0.mix.loss = 0.3 },
+        twoNetworks("relay-passive-everything", .passive, hosts: 5, links: 2, everything),
+        twoNetworks("relay-active", .active, hosts: 4, links: 2) { _ in },
+        twoNetworks("relay-active-loss", .active, hosts: 3, links: 2) { $0.mix.loss = 0.3 },
+        twoNetworks("relay-active-everything", .active, hosts: 5, links: 1, everything),
+    ]
+
+    private static let large = family("relay-large", hosts: 32) {
+        $0.isHalfway = true
+        $0.mix.crashes = true
+        $0.messages = 40
+    }
+
+    private static func everything(_ scenario: inout RelayedScenario) {
+        scenario.mix.crashes = true
+        scenario.mix.pauses = true
+        scenario.mix.partitions = true
+        scenario.mix.loss = 0.3
+        scenario.mix.jitter = .milliseconds(20)
+        scenario.isRestless = true
     }
 
     private static func family(_ name: String, hosts: Int, _ adjust: (inout RelayedScenario) -> Void) -> RelayedScenario {
@@ -115,5 +171,18 @@ public enum RelayedFamilies {
         )
         adjust(&scenario)
         return scenario
+    }
+
+    private static func twoNetworks(
+        _ name: String,
+        _ mode: RedundantRingMode,
+        hosts: Int,
+        links: Int,
+        _ adjust: (inout RelayedScenario) -> Void
+    ) -> RelayedScenario {
+        family(name, hosts: hosts) {
+            ($0.mode, $0.links) = (mode, links)
+            adjust(&$0)
+        }
     }
 }

@@ -24,6 +24,8 @@ struct TokenPassing: Sendable {
     var target: UInt32 = 0
     /// The token as it was passed on last (orf_token_retransmit).
     var copy: [UInt8] = []
+    /// When the last token was accepted.
+    var lastVisit = Instant.zero
 
     mutating func beginRecovery(at start: UInt32) {
         tokenSequence = .max
@@ -44,7 +46,6 @@ extension TotemNode {
         var forward = decideHold()
         if rules.packsForEveryToken { flushPacker() }
         guard state == .operational || state == .recovery || state == .gather && rules.passesTokensWhileGathering else { return }
-        if state == .operational { releaseMessages(upTo: token.allReceivedUpTo) }
         guard token.ring == ringID, isSane else {
             counters.tokensDiscarded += 1
             expectHeartbeat(isForwarding: forward, at: now)
@@ -56,6 +57,12 @@ extension TotemNode {
             return
         }
         counters.tokens += 1
+        // The first one of a ring has not gone round, nor has that of a processor alone.
+        if passing.tokenSequence != .max, passing.target != nodeID { rotations.add(now - passing.lastVisit) }
+        passing.lastVisit = now
+        // The daemons do it for copies as well, whose `aru` then counts for two visits: what somebody lacks is gone
+        // (docs/known-defects.md#daemons-beside-ringbridge).
+        if state == .operational { releaseMessages(upTo: token.allReceivedUpTo) }
         flushPacker()
         let previousAllReceivedUpTo = passing.lastAllReceivedUpTo
         passing.lastAllReceivedUpTo = token.allReceivedUpTo

@@ -7,6 +7,7 @@ public enum EndianDetector {
 
     /// The byte order of a sender that wrote the value at `offset` of `datagram`; nil when it is not there.
     @inlinable
+    @inline(__always)
     public static func byteOrder(of datagram: UnsafeRawBufferPointer, at offset: Int = 2) -> ByteOrder? {
         guard datagram.count >= offset + 2 else { return nil }
         switch (datagram[offset], datagram[offset + 1]) {

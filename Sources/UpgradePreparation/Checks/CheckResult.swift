@@ -33,6 +33,21 @@ public struct CheckResult: Sendable, Hashable {
         CheckResult(verdict: .fail, subject: "", place: place, finding: finding, remedy: remedy)
     }
 
+    /// `subject` is as it should be.
+    package static func ok(_ finding: String, about subject: String) -> CheckResult {
+        CheckResult(verdict: .ok, subject: subject, place: nil, finding: finding, remedy: nil)
+    }
+
+    /// Something about `subject` that is to be looked at.
+    package static func warn(_ finding: String, remedy: String, about subject: String) -> CheckResult {
+        CheckResult(verdict: .warn, subject: subject, place: nil, finding: finding, remedy: remedy)
+    }
+
+    /// Something about `subject` that would stop the upgrade.
+    package static func fail(_ finding: String, remedy: String, about subject: String) -> CheckResult {
+        CheckResult(verdict: .fail, subject: subject, place: nil, finding: finding, remedy: remedy)
+    }
+
     /// What a reader of configurations refuses.
     static func fail(_ error: ConfigurationError) -> CheckResult { fail(error.place, error.problem, remedy: error.remedy) }
 }

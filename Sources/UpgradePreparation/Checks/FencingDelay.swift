@@ -14,6 +14,13 @@ enum FencingDelay {
                     "see that the device that fences \(last.label) has pcmk_delay_base=5s, and the other one none: the old node must win."
             )
         }
+        guard killer.id != other.id || cib.hasDelaysOfNodes else {
+            return .warn(
+                killer.place,
+                "\(killer.id) fences both nodes, and Pacemaker \(cib.version ?? "") knows one delay for each device",
+                remedy: "make a device of its own for each node, with pcmk_delay_base=5s on that of \(lastName): the old node must win"
+            )
+        }
         let wait = seconds(killer, against: lastName)
         if wait > seconds(other, against: firstName) { return .ok("\(killer.id) waits \(wait) s, so that \(lastName) wins") }
         return .warn(
@@ -49,6 +56,12 @@ enum FencingDelay {
 }
 
 extension PacemakerCIB {
+    /// Whether `pcmk_delay_base` may differ by node, which it may since Pacemaker 2.1.2.
+    fileprivate var hasDelaysOfNodes: Bool {
+        guard let running = version.flatMap({ PacemakerVersion($0) }), let first = PacemakerVersion("2.1.2") else { return true }
+        return running >= first
+    }
+
     /// The device that fences `node`; nil where no device says so.
     fileprivate func device(against node: String) -> FencingDevice? {
         workingFencingDevices.first { device in

@@ -6,7 +6,7 @@ struct UpgradeCheck: Sendable {
     let run: @Sendable (UpgradePlan) -> [CheckResult]
 
     /// Every check, in the order of telling.
-    static let all: [UpgradeCheck] = ringChecks + hostChecks + relayChecks + pacemakerChecks + twoNodeChecks
+    static let all: [UpgradeCheck] = ringChecks + hostChecks + relayChecks + pacemakerChecks + companionChecks + twoNodeChecks
 }
 
 extension UpgradePlan {

@@ -22,6 +22,8 @@ public struct UpgradePlan: Sendable {
     var old: Side
     /// The nodes when they are upgraded.
     var new: Side
+    /// What the relay takes from the two files; nil when it does not start with them.
+    public private(set) var relay: RelaySettings?
     /// Why the relay does not start with the two files; nil when it does.
     var relayRefusal: ConfigurationError?
     /// Pacemaker's configuration; nil where there is none that may be read.
@@ -34,10 +36,15 @@ public struct UpgradePlan: Sendable {
     /// Reads the two files, the key files that they name, and which Pacemaker is installed here. `first` is the node that is to be upgraded
     /// first, by default the one with the highest id. Throws when corosync itself does not take one of the files.
     public init(old: String, new: String, pacemaker: PacemakerCIB?, first: String? = nil) throws(ConfigurationError) {
+        try self.init(old: old, new: new, pacemaker: pacemaker, first: first, isRehearsal: false)
+    }
+
+    /// The same; with `isRehearsal` no key is read and no resolver asked.
+    package init(old: String, new: String, pacemaker: PacemakerCIB?, first: String?, isRehearsal: Bool) throws(ConfigurationError) {
         self.old = try Side(path: old, generation: .corosync2, cib: pacemaker)
         self.new = try Side(path: new, generation: .corosync3, cib: nil)
         do throws(ConfigurationError) {
-            _ = try RelaySettings(old: old, new: new)
+            relay = try RelaySettings(old: old, new: new, isRehearsal: isRehearsal)
         } catch {
             relayRefusal = error
         }

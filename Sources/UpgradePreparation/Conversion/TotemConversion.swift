@@ -89,7 +89,7 @@ extension ConversionEditor {
             .toDo,
             isProtected
                 ? "copy the key \(path) of the old nodes to each upgraded one, readable by root only: it stays the same"
-                : "make a key once with `corosync-keygen -k \(path)`, and copy it to all nodes, readable by root only"
+                : "unless there is one, make a key once with `corosync-keygen -k \(path)`, and copy it to all nodes, readable by root only"
         )
     }
 

@@ -16,7 +16,7 @@ struct FixturesAddCommand: ParsableCommand {
 
     @OptionGroup var options: LibraryOptions
 
-    @Argument(help: ArgumentHelp("Capture files of one recording, one for each network.", valueName: "capture"))
+    @Argument(help: ArgumentHelp("Capture files of one recording, one for each network.", valueName: "capture"), completion: .file())
     var captures: [String]
 
     @Option(help: "Name of the fixture, below the dialect's folder.")
@@ -34,16 +34,16 @@ struct FixturesAddCommand: ParsableCommand {
     @Option(help: "What ran, with versions.")
     var versions: String?
 
-    @Option(help: ArgumentHelp("A page below the library's folder that tells more.", valueName: "file"))
+    @Option(help: ArgumentHelp("A page below the library's folder that tells more.", valueName: "file"), completion: .file())
     var page: String?
 
     @Flag(help: "The bytes were put together by hand from a description, and are no evidence.")
     var constructed = false
 
-    @Option(help: ArgumentHelp("A report of the daemons (.status.txt, .truth.txt).", valueName: "file"))
+    @Option(help: ArgumentHelp("A report of the daemons (.status.txt, .truth.txt).", valueName: "file"), completion: .file())
     var report: [String] = []
 
-    @Option(help: ArgumentHelp("A key file.", valueName: "file"))
+    @Option(help: ArgumentHelp("A key file.", valueName: "file"), completion: .file())
     var key: [String] = []
 
     @Option(help: ArgumentHelp("The name of a cluster whose default key opens it.", valueName: "name"))

@@ -18,7 +18,7 @@ struct FixturesCommand: ParsableCommand {
 
 /// Where the library is.
 struct LibraryOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("The folder that holds captures/ and fixtures/.", valueName: "folder"))
+    @Option(help: ArgumentHelp("The folder that holds captures/ and fixtures/.", valueName: "folder"), completion: .directory)
     var library = "."
 
     var catalogue: FixtureCatalogue { FixtureCatalogue(folder: library) }

@@ -7,8 +7,8 @@ struct FixturesVerifyCommand: ParsableCommand {
         commandName: "verify",
         abstract: "Check that captures mean what their fixtures say.",
         discussion: """
-            One line a fixture: PASS, FAIL with the first difference, or SKIP with the reason. Exit code 1 when a check failed, 2 when the \
-            library cannot be read.
+            One line a fixture: PASS, FAIL with the first difference, or SKIP with the reason. Exit status: 0 none failed, 1 a check failed, \
+            2 the library cannot be read.
             """
     )
 
@@ -20,7 +20,7 @@ struct FixturesVerifyCommand: ParsableCommand {
     @Option(help: ArgumentHelp("Only fixtures with this in their name; as an argument, for scripts.", valueName: "pattern"))
     var only: [String] = []
 
-    @Option(help: ArgumentHelp("Write the results as JUnit XML.", valueName: "file"))
+    @Option(help: ArgumentHelp("Write the results as JUnit XML.", valueName: "file"), completion: .file())
     var junit: String?
 
     @Option(help: "How many fixtures are checked at a time.")

@@ -20,7 +20,7 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
     // How membership goes on
     case forgetsDeadNodes, sendsQueuedBeforeDeaths, actsOnNodeDown, resolvesStuckTransitions, checkLosesElection, abandonsBarrier
     case keepsHellos, excusesStaleHellos, excusesOwnPauses, joinsPersistently, leaveUnderWay, countsWholeSeconds
-    case endTransSettlesJoiners, remembersOtherJoiners, guardsDecrease
+    case endTransSettlesJoiners, remembersOtherJoiners, guardsDecrease, completesFirst
 
     /// Makes the rule that of `daemon`.
     package func withhold(from rules: inout CmanProfileRules, as daemon: CmanProfileRules) {
@@ -71,6 +71,7 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
         case .endTransSettlesJoiners: rules.endTransSettlesJoiners = daemon.endTransSettlesJoiners
         case .remembersOtherJoiners: rules.remembersOtherJoiners = daemon.remembersOtherJoiners
         case .guardsDecrease: rules.guardsDecrease = daemon.guardsDecrease
+        case .completesFirst: rules.completesFirst = daemon.completesFirst
         }
     }
 

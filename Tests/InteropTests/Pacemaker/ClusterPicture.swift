@@ -12,18 +12,20 @@ struct ClusterPicture: Sendable, Equatable, CustomStringConvertible {
     ///       * Node node1: online:
     ///         * Resources:
     ///           * web (ocf:pacemaker:Dummy):   Started
+    ///
+    /// Pacemaker 1.1 leaves out the stars, writes `ocf::pacemaker:Dummy`, and calls promoted instances masters.
     init(_ text: String) {
         var node = ""
         for line in text.split(separator: "\n") {
-            let words = line.split { $0 == " " || $0 == "\t" }
-            guard words.count > 2, words[0] == "*" else { continue }
-            if words[1] == "Node" {
-                node = String(words[2].prefix { $0 != ":" })
-                if words.count > 3, words[3].hasPrefix("online") { online.insert(node) }
-            } else if words[2].hasPrefix("(ocf:") || words[2].hasPrefix("(stonith:") {
+            let words = line.split { " \t*".contains($0) }
+            guard words.count > 1 else { continue }
+            if words[0] == "Node" {
+                node = String(words[1].prefix { $0 != ":" })
+                if words.count > 2, words[2].hasPrefix("online") { online.insert(node) }
+            } else if words[1].hasPrefix("(ocf:") || words[1].hasPrefix("(stonith:") {
                 switch words.last {
-                case "Started", "Promoted": places[String(words[1])] = node
-                case "Unpromoted": unpromoted.insert(node)
+                case "Started", "Promoted", "Master": places[String(words[0])] = node
+                case "Unpromoted", "Slave": unpromoted.insert(node)
                 default: break
                 }
             }

@@ -8,6 +8,8 @@ final class PacemakerCluster {
 
     private let laboratory: Laboratory
     private let shared: String
+    private let voters: Int
+    private let quorumServer: QuorumServer?
 
     /// Starts the old cluster and waits until its resources run.
     init(_ configuration: PacemakerConfiguration) throws {
@@ -17,6 +19,8 @@ final class PacemakerCluster {
         let client = try CPGClient.compile(into: laboratory.folder)
         try FileManager.default.copyItem(atPath: client, toPath: shared + "/cpg-client")
         try configuration.resources.write(toFile: shared + "/resources.xml", atomically: true, encoding: .utf8)
+        voters = configuration.voters
+        quorumServer = configuration.hasQuorumDevice ? try QuorumServer(of: configuration, in: laboratory, shared: shared) : nil
         nodes = try (1...configuration.nodes).map { [laboratory, shared] in
             try PacemakerNode($0, of: configuration, in: laboratory, shared: shared)
         }
@@ -56,7 +60,8 @@ final class PacemakerCluster {
                 surprises.insert("\(resource) left \(place) while \(node.name) moved: \(picture)")
             }
         }
-        for daemon in ["pacemakerd", "corosync"] {
+        // Names of processes have 15 characters.
+        for daemon in ["pacemakerd"] + (quorumServer == nil ? [] : ["corosync-qdevic"]) + ["corosync"] {
             if daemon == "corosync" { node.leave() }
             try node.stop(daemon)
             try wait("the end of \(daemon) on \(node.name)", for: [node]) {
@@ -89,11 +94,11 @@ final class PacemakerCluster {
         throw CommandError(description: "waited in vain for \(what)\n" + views.joined(separator: "\n"))
     }
 
-    /// Whether every corosync has all nodes as members, and quorum.
+    /// Whether every corosync has all nodes as members, the vote of their quorum device, and quorum.
     private func isWhole() throws -> Bool {
         try nodes.allSatisfy { node in
             let quorum = try node.quorum()
-            return quorum.isQuorate && quorum.votes.count == nodes.count
+            return quorum.isQuorate && quorum.votes.count == voters && quorum.totalVotes == voters
         }
     }
 

@@ -4,11 +4,19 @@ struct PacemakerConfiguration: Sendable {
     var nodes: Int
     /// The timeout of corosync's token, in milliseconds.
     var token = 3000
+    /// Whether a server beside the nodes has a vote, too, for one half if they are split.
+    var hasQuorumDevice = false
 
     var names: [String] { (1...nodes).map { "node\($0)" } }
 
     /// The address of node number `node`.
     func address(_ node: Int) -> String { "10.77.3.\(node)" }
+
+    /// The address of the quorum device's server.
+    var quorumServer: String { address(nodes + 1) }
+
+    /// How many there are who have a vote.
+    var voters: Int { nodes + (hasQuorumDevice ? 1 : 0) }
 
     /// corosync.conf before the upgrade: over udpu, as corosync 2 has it too.
     var old: String { corosync(["transport: udpu", "crypto_cipher: none", "crypto_hash: none"]) }
@@ -35,22 +43,34 @@ struct PacemakerConfiguration: Sendable {
         }
         quorum {
             provider: corosync_votequorum
-            two_node: \(nodes == 2 ? 1 : 0)
+            \(quorum.joined(separator: "\n    "))
         }
         logging {
             to_stderr: no
             to_syslog: no
             to_logfile: yes
             logfile: /var/log/corosync/corosync.log
-            timestamp: hires
+            timestamp: on
         }
 
         """
     }
 
-    /// The cluster information base with which Pacemaker 2.1.5 starts. A new cluster waits for nodes that may come: not for long here.
+    private var quorum: [String] {
+        guard hasQuorumDevice else { return ["two_node: \(nodes == 2 ? 1 : 0)"] }
+        return [
+            "device {", "    model: net", "    votes: 1", "    net {", "        host: \(quorumServer)", "        algorithm: ffsplit",
+            "        tls: off", "    }", "}",
+        ]
+    }
+
+    /// Whether nodes have Pacemaker 1.1 at first, to which a clone with a promoted instance is something else.
+    private static let isOld = DebianSystem.way.old == .pacemaker1
+    private static let format = isOld ? (features: "3.0.14", schema: "2.10") : (features: "3.16.1", schema: "3.9")
+
+    /// The cluster information base with which the old Pacemaker starts. A new cluster waits for nodes that may come: not for long here.
     let firstBase = """
-        <cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" admin_epoch="0" epoch="1" num_updates="0">
+        <cib crm_feature_set="\(format.features)" validate-with="pacemaker-\(format.schema)" admin_epoch="0" epoch="1" num_updates="0">
           <configuration>
             <crm_config><cluster_property_set id="options">
               <nvpair id="deadtime" name="dc-deadtime" value="2s"/>
@@ -70,6 +90,20 @@ struct PacemakerConfiguration: Sendable {
             </primitive>
             """
         }
+        let database = { (promoted: String, unpromoted: String) in
+            """
+            <primitive id="database" class="ocf" provider="pacemaker" type="Stateful"><operations>
+              <op id="database-promoted" name="monitor" role="\(promoted)" interval="4s" timeout="20s"/>
+              <op id="database-unpromoted" name="monitor" role="\(unpromoted)" interval="5s" timeout="20s"/>
+            </operations></primitive>
+            """
+        }
+        let clone = """
+            <clone id="databases">
+              <meta_attributes id="databases-meta"><nvpair id="databases-promotable" name="promotable" value="true"/></meta_attributes>
+              \(database("Promoted", "Unpromoted"))
+            </clone>
+            """
         return """
             <resources>
               <primitive id="fencing" class="stonith" type="fence_line">
@@ -80,13 +114,7 @@ struct PacemakerConfiguration: Sendable {
               </primitive>
               \(service("web"))
               \(service("mail"))
-              <clone id="databases">
-                <meta_attributes id="databases-meta"><nvpair id="databases-promotable" name="promotable" value="true"/></meta_attributes>
-                <primitive id="database" class="ocf" provider="pacemaker" type="Stateful"><operations>
-                  <op id="database-promoted" name="monitor" role="Promoted" interval="4s" timeout="20s"/>
-                  <op id="database-unpromoted" name="monitor" role="Unpromoted" interval="5s" timeout="20s"/>
-                </operations></primitive>
-              </clone>
+              \(Self.isOld ? "<master id=\"databases\">\(database("Master", "Slave"))</master>" : clone)
             </resources>
             """
     }

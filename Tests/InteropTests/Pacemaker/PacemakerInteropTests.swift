@@ -44,6 +44,15 @@ struct PacemakerInteropTests {
         #expect(cluster.fencing == ["\(old.name) fences \(upgraded.name)"])
         #expect(try old.quorum().isQuorate)
     }
+
+    /// The device's vote counts in both versions, and quorum never depends on the node that moves.
+    @Test func quorumDeviceComesAlong() throws {
+        let cluster = try PacemakerCluster(PacemakerConfiguration(nodes: 2, hasQuorumDevice: true))
+        for node in cluster.nodes.reversed() { try cluster.upgrade(node) }
+        #expect(cluster.fencing.isEmpty)
+        #expect(cluster.surprises.isEmpty)
+        #expect(try cluster.nodes.allSatisfy { try !$0.hasLostQuorum() })
+    }
 }
 
 @Test func pacemakerIsNotSkippedInCI() {

@@ -1,6 +1,6 @@
 import Foundation
 
-/// A node with corosync and Pacemaker, which is upgraded from Debian 12 and udpu to Debian 13 and knet behind a relay.
+/// A node with corosync and Pacemaker, which is upgraded to another system, and from udpu to knet behind a relay.
 final class PacemakerNode {
     /// Its number, which is its node id.
     let number: Int
@@ -23,7 +23,7 @@ final class PacemakerNode {
     /// The guard of the relay.
     private(set) var `guard`: ChildProcess?
 
-    /// Boots the node with Debian 12.
+    /// Boots the node with the old system.
     init(_ number: Int, of configuration: PacemakerConfiguration, in laboratory: Laboratory, shared: String) throws {
         self.number = number
         self.configuration = configuration
@@ -37,12 +37,20 @@ final class PacemakerNode {
         }
         try configuration.old.write(toFile: files + "/corosync/corosync.conf", atomically: true, encoding: .utf8)
         try configuration.firstBase.write(toFile: files + "/pacemaker/cib/cib.xml", atomically: true, encoding: .utf8)
-        system = try DebianHost(.bookworm, name: name, in: laboratory, on: host, files: files, shared: shared)
+        system = try DebianHost(DebianSystem.way.old, name: name, in: laboratory, on: host, files: files, shared: shared)
     }
 
     // MARK: The way of an upgrade
 
-    func startCorosync() throws { daemons.append(try system.start("corosync of \(name)", ["corosync", "-f"])) }
+    func startCorosync() throws {
+        daemons.append(try system.start("corosync of \(name)", ["corosync", "-f"]))
+        guard configuration.hasQuorumDevice else { return }
+        // It does not wait for corosync.
+        guard try waitUntil(within: 10, { try !quorum().votes.isEmpty }) else {
+            throw CommandError(description: "corosync of \(name) does not start")
+        }
+        daemons.append(try system.start("quorum device of \(name)", ["corosync-qdevice", "-f"]))
+    }
 
     func startPacemaker() throws { daemons.append(try system.start("Pacemaker of \(name)", ["pacemakerd"])) }
 
@@ -66,7 +74,7 @@ final class PacemakerNode {
         try configuration.new(keyFile: key).write(toFile: new, atomically: true, encoding: .utf8)
         try Data((0..<128).map { UInt8($0) }).write(to: URL(fileURLWithPath: key))
         try FileManager.default.setAttributes([.posixPermissions: 0o400], ofItemAtPath: key)
-        system = try DebianHost(.trixie, name: name, in: laboratory, on: host, files: files, shared: shared)
+        system = try DebianHost(DebianSystem.way.new, name: name, in: laboratory, on: host, files: files, shared: shared)
         let ringbridge = { [laboratory, host, files, name] (command: String) in
             let environment = ["env", "RUNTIME_DIRECTORY=\(files)/run", Ringbridge.program]
             return try laboratory.start("\(command) of \(name)", on: host, environment + [command, "--old", old, "--new", new])

@@ -46,7 +46,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         /// Two networks with everything on both.
         case active
         /// The daemons compress what they send over knet.
-        case zlib
+        case zlib, zstd
         /// Two links of knet that take turns; its passive ones do not.
         case roundRobin = "rr"
 
@@ -60,7 +60,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             case .openais080: [.none, .sober, .passive, .active] + cman
             case .corosync1: [.none, .sober, .nss, .passive, .active] + cman
             case .corosync2: [.none, .aes256, .aes128, .passive, .active]
-            case .corosync3: [.none, .knetAES256, .zlib, .passive, .active, .roundRobin]
+            case .corosync3: [.none, .knetAES256, .zlib, .zstd, .passive, .active, .roundRobin]
             }
         }
 
@@ -69,7 +69,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             switch self {
             case .none: true
             case .cman: network == .udp
-            case .knetAES256, .zlib, .roundRobin: network == .knet
+            case .knetAES256, .zlib, .zstd, .roundRobin: network == .knet
             case .passive, .active: dialect == .corosync3 ? network == .knet : !network.isIPv6
             case .sober, .nss, .aes256, .aes128: !network.isIPv6
             }
@@ -84,7 +84,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             case .aes256, .aes128, .knetAES256:
                 let words = rawValue.split(separator: "/")
                 return ["crypto_cipher: \(words[0])", "crypto_hash: \(words[1])", key]
-            case .zlib: return ["knet_compression_model: zlib"]
+            case .zlib, .zstd: return ["knet_compression_model: \(rawValue)"]
             // Its own file says everything.
             case .cman: return []
             case .none, .passive, .active, .roundRobin:
@@ -103,6 +103,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         case change(Int, to: Kind)
         /// The relay of an upgraded node dies, and another one takes its place at once.
         case replaceRelay(Int)
+        /// Somebody removes the rules of an upgraded node that lead to its relay.
+        case loseRules(Int)
         /// The relay of an upgraded node dies for good.
         case loseRelay(Int)
         /// A node leaves in order.
@@ -134,7 +136,9 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             switch self {
             case .freeze: true
             case .lose(let percent): percent > 5
-            case .start, .change, .replaceRelay, .loseRelay, .leave, .kill, .part, .heal, .fail, .mend, .burst, .expect, .quorum: false
+            case .start, .change, .replaceRelay, .loseRules, .loseRelay, .leave, .kill, .part, .heal, .fail, .mend, .burst, .expect,
+                .quorum:
+                false
             }
         }
     }
@@ -219,7 +223,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             switch step {
             case .start(let node):
                 if touched.insert(node).inserted { late.insert(node) }
-            case .change(let node, _), .replaceRelay(let node), .loseRelay(let node), .leave(let node), .kill(let node),
+            case .change(let node, _), .replaceRelay(let node), .loseRules(let node), .loseRelay(let node), .leave(let node),
+                .kill(let node),
                 .freeze(let node, _):
                 touched.insert(node)
             case .part, .heal, .fail, .mend, .lose, .burst, .expect, .quorum: break
@@ -314,7 +319,9 @@ extension RingScenario {
         RingScenario(.networkFailures, "oooo", from: .udpu, .passive, to: .knet, .passive),
         RingScenario(.upgradeFromFirst, "ooo", from: .udpu, .active, to: .udpu),
         RingScenario(.upgrade, "ooo", from: .udpu6, to: .knet6),
+        RingScenario(.half, "oooonnnn", to: .knet),
         RingScenario(.kill, "crc", .knet),
+        RingScenario(.form, "rcc", .knet, .zstd),
         RingScenario(.burst, "rcc", .knet, .knetAES256),
         RingScenario(.networkFailure, "ccr", .knet, .active),
     ]
@@ -348,7 +355,9 @@ extension RingScenario {
             ? []
             : ways.flatMap { old, new in
                 UpgradeProcedure.allCases.filter { $0 != .networkFailures || old.extra.isRedundant }.flatMap { procedure in
-                    ["ooo", "oooo", "ooooo"].map { RingScenario(procedure, $0, from: old.network, old.extra, to: new.network, new.extra) }
+                    (procedure == .half ? ["oooonnnn"] : ["ooo", "oooo", "ooooo"]).map {
+                        RingScenario(procedure, $0, from: old.network, old.extra, to: new.network, new.extra)
+                    }
                 }
             }
         return rings + upgrades + rules.flatMap { rule in rule.rings.map { RingScenario(rule, $0, .udpu) } }

@@ -64,6 +64,7 @@ final class RingUnderTest {
             try settle(after: step) { try perform(step) }
         }
         checkRelays()
+        try checkSecrets()
         end()
         // The kernel hands packets to the recorder once a second.
         usleep(1_200_000)
@@ -81,6 +82,7 @@ final class RingUnderTest {
             kinds[node - 1] = kind
             try start(node)
         case .replaceRelay(let node): try (members[node] as? UpgradedMember)?.replaceRelay()
+        case .loseRules(let node): try (members[node] as? UpgradedMember)?.loseRules()
         case .loseRelay(let node): retire(node) { ($0 as? UpgradedMember)?.loseRelay() }
         case .leave(let node): retire(node) { $0.leave() }
         case .kill(let node): retire(node) { $0.kill() }
@@ -305,6 +307,22 @@ final class RingUnderTest {
                 return status.contains(wanted)
             }
             if !isRight { fail("the relay of \(node) says\n\(status)where \(wanted)") }
+        }
+    }
+
+    /// The ring's key stands in no file but its own, and in nothing that relays have said, as it is or in digits.
+    private func checkSecrets() throws {
+        let key = try Data(contentsOf: URL(fileURLWithPath: configuration.keyFile)).prefix(24)
+        let files = try FileManager.default.subpathsOfDirectory(atPath: laboratory.folder).map { "\(laboratory.folder)/\($0)" }
+        for file in files where file != configuration.keyFile {
+            if let content = FileManager.default.contents(atPath: file), content.range(of: key) != nil { fail("the key stands in \(file)") }
+        }
+        let digits = key.map { String(UInt16($0) + 0x100, radix: 16).dropFirst() }.joined()
+        for member in members.values {
+            let said = (member as? UpgradedMember)?.said.joined(separator: "\n") ?? ""
+            if said.lowercased().contains(digits) || said.contains(key.base64EncodedString()) {
+                fail("the relay of \(member.node) tells the key")
+            }
         }
     }
 

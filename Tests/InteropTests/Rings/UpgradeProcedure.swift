@@ -12,8 +12,10 @@ enum UpgradeProcedure: String, Sendable, CaseIterable {
     case wayBack = "way back"
     /// An old and an upgraded node die and come back, while half are upgraded.
     case kill = "upgrade with kills"
-    /// Half of them; then relays die, and are there again at once, or not at all.
+    /// Half of them; then relays die, and are there again at once, or not at all; and somebody removes their rules.
     case relays = "upgrade with failing relays"
+    /// One more, where half of them were upgraded before.
+    case half = "half upgraded"
     /// The network falls into old and upgraded nodes, and into parts with both.
     case partition = "upgrade with partitions"
     /// Half of them; then one of two networks fails, and then the other one.
@@ -32,7 +34,8 @@ enum UpgradeProcedure: String, Sendable, CaseIterable {
         case .kill: return upgrade(later) + [.kill(nodes), .start(nodes), .kill(1), .start(1)]
         case .networkFailures:
             return upgrade(later) + [.fail(network: 0), .mend, .fail(network: 1), .mend] + upgrade(all.filter { !later.contains($0) })
-        case .relays: return upgrade(later) + later.map { .replaceRelay($0) } + [.loseRelay(nodes), .start(nodes)]
+        case .relays: return upgrade(later) + later.flatMap { [.replaceRelay($0), .loseRules($0)] } + [.loseRelay(nodes), .start(nodes)]
+        case .half: return upgrade([nodes / 2])
         case .partition:
             return upgrade(later) + [
                 .part([all.filter { !later.contains($0) }, later]), .heal,

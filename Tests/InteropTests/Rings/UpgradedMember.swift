@@ -4,6 +4,7 @@ import Foundation
 final class UpgradedMember: RingMember {
     private let daemon: CorosyncMember
     private let watcher: ChildProcess
+    private let host: Laboratory.Host
     private let startRelay: () throws -> ChildProcess
     private var relays: [ChildProcess] = []
     /// What went wrong beyond what the programs say.
@@ -20,22 +21,23 @@ final class UpgradedMember: RingMember {
         new: RingConfiguration,
         client program: String
     ) throws {
+        self.host = host
         let files = ["old", "new"].map { laboratory.folder + "/relay\(node)-\($0).conf" }
         for (file, configuration) in zip(files, [old, new]) {
             try configuration.text(Int(node)).write(toFile: file, atomically: true, encoding: .utf8)
         }
         // Hosts of the laboratory share their files.
-        let start = { (command: String) in
+        let start = { (command: String, unit: ServiceUnit) in
             try laboratory.start(
                 "\(command)\(node)",
                 on: host,
                 // As their units have it: real-time daemons of many hosts would keep them from starting in time.
-                ["chrt", "--rr", "99", "env", "RUNTIME_DIRECTORY=\(laboratory.folder)/relay\(node)", Ringbridge.program, command]
-                    + ["--old", files[0], "--new", files[1]]
+                ["chrt", "--rr", "99", "env", "RUNTIME_DIRECTORY=\(laboratory.folder)/relay\(node)"]
+                    + unit.command(writing: laboratory.folder) + [Ringbridge.program, command, "--old", files[0], "--new", files[1]]
             )
         }
-        watcher = try start("guard")
-        startRelay = { try start("relay") }
+        watcher = try start("guard", .guardian)
+        startRelay = { try start("relay", .relay) }
         relays = [try startRelay()]
         guard waitUntil(within: 20, { [relays] in relays[0].errorLines.contains { $0.contains(Self.ready) } }) else {
             throw CommandError(description: "the relay of \(node) does not start: \(relays[0].errorLines.suffix(5))")
@@ -61,6 +63,12 @@ final class UpgradedMember: RingMember {
     /// What the relay says of the upgrade, as lines for people.
     func status() throws -> String { try InteropTests.run([Ringbridge.program, "status", "--socket", socket], mayFail: true) }
 
+    /// All that relay and guard have written, and what the relay answers to programs.
+    var said: [String] {
+        let answer = try? InteropTests.run([Ringbridge.program, "status", "--json", "--socket", socket], mayFail: true)
+        return relays.flatMap(\.errorLines) + watcher.errorLines + [answer ?? ""]
+    }
+
     func leave() {
         daemon.leave()
         relays.last?.stop()
@@ -80,6 +88,18 @@ final class UpgradedMember: RingMember {
         relays.append(try startRelay())
     }
 
+    /// Somebody removes the rules that lead the daemon's packets to the relay: it puts them back.
+    func loseRules() throws {
+        let before = relays.last?.errorLines.count ?? 0
+        try InteropTests.run(["ip", "netns", "exec", host.namespace, "ip", "rule", "del", "priority", "5400"])
+        let isMended = waitUntil(within: 5) { [relays] in
+            relays.last?.errorLines.dropFirst(before).contains { $0.contains(Self.mended) } ?? false
+        }
+        if !isMended { failures.append("the relay did not put its rules back") }
+    }
+
+    private static let mended = "were gone, and are there again"
+
     /// Its relay dies for good: the guard has to end the daemon before the others lose the token.
     func loseRelay() {
         relays.last?.killAndWait()
@@ -92,7 +112,10 @@ final class UpgradedMember: RingMember {
     func thaw() { daemon.thaw() }
 
     var complaints: [String] {
-        failures + daemon.complaints + relays.flatMap(\.errorLines).filter { $0.contains(" warning ") || $0.contains(" error ") }
+        failures + daemon.complaints
+            + relays.flatMap(\.errorLines).filter {
+                ($0.contains(" warning ") || $0.contains(" error ")) && !$0.contains(Self.mended)
+            }
     }
 
     var clientComplaints: [String] { daemon.clientComplaints }

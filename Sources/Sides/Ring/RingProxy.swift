@@ -5,8 +5,8 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// One Totem proxy.
-struct TotemProxy: Sendable {
+/// One proxy on a ring.
+struct RingProxy: Sendable {
     var identity: ProxyIdentity
     var address: IPAddress
     private(set) var processor: ClusterProcessor
@@ -19,8 +19,10 @@ struct TotemProxy: Sendable {
     var isLeaving = false
     /// Set when it is to be forgotten.
     var end: ProxyLoss?
-    /// Ports whose groups its process has joined.
-    var joinedPorts: Set<UInt8> = []
+    /// Ports on which programs of its node listen, or from which they have sent.
+    var openPorts: Set<UInt8> = []
+    /// Votes of a quorum disk that it counts.
+    var quorumDiskVotes: UInt32 = 0
     /// What it was given and the processor had no room for yet.
     var pending: [(message: SideMessage, tag: SendTag)] = []
     /// What the processor was given and has not delivered to itself yet, in order.
@@ -29,7 +31,7 @@ struct TotemProxy: Sendable {
     struct Outstanding: Sendable {
         var tag: SendTag
         var port: UInt8
-        /// Bytes as they travel in the group.
+        /// Bytes as they travel on the ring.
         var count: Int
     }
 
@@ -47,6 +49,9 @@ struct TotemProxy: Sendable {
         nextDeadline = processor.nextDeadline
     }
 
+    /// The oldest thing that its processor has seen of cman, besides what it reports.
+    mutating func takeSighting() -> CmanSighting? { processor.takeSighting() }
+
     /// Whether its ring is formed and its services are synchronised.
-    var isReady: Bool { processor.state == .operational && processor.isSynchronised }
+    var isSynchronised: Bool { processor.state == .operational && processor.isSynchronised }
 }

@@ -1,0 +1,133 @@
+import Dissection
+import Pages
+import TotemWire
+import WireFormat
+
+/// The report as one page for a browser, which loads nothing from anywhere: findings and tables as text, and beside them numbers that the
+/// page's script draws.
+struct AnalysisPage {
+    let analysis: CaptureAnalysis
+    let report: AnalysisReport
+
+    /// How much there is in a page at most, so that a browser opens it whatever the recording was like.
+    private static let findingLimit = 200
+    private static let lineLimit = 1000
+    private static let packetLimit = 2000
+    private static let columnLimit = 64
+
+    private static let style = Page.style(String(decoding: PackageResources.page_css, as: UTF8.self))
+    private static let script = String(decoding: PackageResources.page_js, as: UTF8.self)
+
+    func append(to text: inout TextBuffer) {
+        // Nothing but the page's own script runs, whatever a recording holds, and nothing is loaded.
+        let policy = "default-src 'none'; style-src 'unsafe-inline'; script-src \(Page.source(of: Self.script))"
+        let title = report.findings.first?.summary ?? "Nothing is wrong as far as these packets tell"
+        text.append(Page.head(title: title, style: Self.style, policy: policy))
+        text.append(
+            """
+            <header>
+            <h1>What happened to the cluster</h1>
+            <p>\(PageText.html(origin))</p>
+            </header>
+            <main>
+
+            """
+        )
+        appendFindings(to: &text)
+        text.append(Self.pictures)
+        appendTables(to: &text)
+        text.append("</main>\n<script type=\"application/json\" id=\"data\">")
+        text.append(PageData(analysis: analysis, report: report, packets: Self.packetLimit, columns: Self.columnLimit).json)
+        text.append("</script>\n<script>\(Self.script)</script>\n</body>\n</html>\n")
+    }
+
+    private var origin: String {
+        let files = report.files.prefix(8).map { Wording.text(Array($0.utf8)) }.joined(separator: ", ")
+        let more = report.files.count > 8 ? " and \(report.files.count - 8) more files" : ""
+        let dialects = report.dialects.isEmpty ? "" : " · " + report.dialects.joined(separator: ", ")
+        let duration = Wording.decimal(report.duration, digits: 3)
+        return "\(files)\(more) · \(report.packets) packets in \(duration) s from \(report.start)\(dialects)"
+    }
+
+    // MARK: Findings
+
+    private func appendFindings(to text: inout TextBuffer) {
+        text.append("<section id=\"findings\" class=\"findings\">\n<h2>Findings</h2>\n")
+        if report.findings.isEmpty { text.append("<p class=\"fine\">Nothing is wrong as far as these packets tell.</p>\n") }
+        text.append("<ol>\n")
+        for (index, finding) in report.findings.prefix(Self.findingLimit).enumerated() {
+            // Severities differ by word and sign, not by colour alone.
+            let sign = finding.severity == "critical" ? "■" : finding.severity == "warning" ? "▲" : "○"
+            text.append("<li class=\"\(finding.severity)\" id=\"finding-\(index + 1)\">\n")
+            text.append("<h3><span class=\"severity\">\(index + 1) \(sign) \(finding.severity)</span> ")
+            text.append("\(PageText.html(finding.summary))</h3>\n")
+            if finding.advice != "nothing" {
+                text.append("<p class=\"advice\"><b>What to do:</b> \(PageText.html(finding.advice))</p>\n")
+            }
+            // Milliseconds are enough to find the place in a log.
+            let time = finding.time.replacing("T", with: " ").prefix(23)
+            text.append("<ul>\n<li>at \(Wording.decimal(finding.at, digits: 3)) s, \(time) UTC")
+            if !finding.frames.isEmpty {
+                let links = finding.frames.map { "<a href=\"#packets\" data-frame=\"\($0)\">\($0)</a>" }
+                text.append("; frames \(links.joined(separator: " "))")
+            }
+            text.append("</li>\n")
+            for detail in finding.details { text.append("<li>\(PageText.html(detail))</li>\n") }
+            text.append("</ul>\n</li>\n")
+        }
+        text.append("</ol>\n")
+        if report.findings.count > Self.findingLimit {
+            text.append("<p>and \(report.findings.count - Self.findingLimit) more, which <code>ringbridge analyze</code> lists</p>\n")
+        }
+        text.append("</section>\n")
+    }
+
+    // MARK: Pictures
+
+    /// Where the script draws.
+    private static let pictures = """
+        <noscript><p>The pictures need JavaScript. Findings and tables are complete without it.</p></noscript>
+        <div id="pictures" hidden>
+        <div id="time" role="toolbar" aria-label="Time shown"></div>
+        <section><h2>Members</h2><div class="chart" id="members"></div><p class="legend" id="members-legend"></p></section>
+        <section><h2>Token</h2><div class="chart" id="token"></div><p class="legend" id="token-legend"></p></section>
+        <section><h2>Messages</h2><div class="chart" id="messages"></div><p class="legend" id="messages-legend"></p></section>
+        <section id="packets"><h2>Packets between the nodes</h2><div id="diagram-tools"></div><p class="legend" id="diagram-legend"></p>
+        <div id="diagram" tabindex="0" role="group" aria-label="Packets"></div><output id="packet"></output></section>
+        </div>
+
+        """
+
+    // MARK: Tables
+
+    private func appendTables(to text: inout TextBuffer) {
+        let tables = report.tables.compactMap { $0 }
+        guard !tables.isEmpty else { return }
+        text.append("<section id=\"tables\">\n<h2>Tables</h2>\n")
+        for titled in tables {
+            text.append("<details>\n<summary>\(PageText.html(titled.title))</summary>\n<div class=\"wide\"><table>\n")
+            for (index, row) in titled.table.rows.prefix(Self.lineLimit + 1).enumerated() {
+                let cell = index == 0 ? "th" : "td"
+                text.append("<tr>")
+                for (column, value) in row.enumerated() {
+                    text.append(titled.table.numbers.contains(column) ? "<\(cell) class=\"number\">" : "<\(cell)>")
+                    text.append("\(PageText.html(value))</\(cell)>")
+                }
+                text.append("</tr>\n")
+            }
+            text.append("</table></div>\n")
+            let omitted = titled.table.rows.count - 1 - Self.lineLimit
+            if omitted > 0 { text.append("<p>and \(omitted) more lines, which <code>ringbridge analyze</code> writes</p>\n") }
+            if let remark = titled.remark { text.append("<p>\(PageText.html(remark))</p>\n") }
+            text.append("</details>\n")
+        }
+        text.append("</section>\n")
+    }
+}
+
+extension CaptureAnalysis {
+    /// The report with pictures, as a page for a browser. The analysis has to be one that `keepsPackets`.
+    public func appendPage(to text: inout TextBuffer) {
+        AnalysisPage(analysis: self, report: report()).append(to: &text)
+    }
+}

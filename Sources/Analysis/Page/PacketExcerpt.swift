@@ -1,0 +1,106 @@
+import Captures
+import Dissection
+import WireFormat
+
+/// The packets that a sequence diagram shows: of a short recording all, of a long one those around what happened.
+struct PacketExcerpt {
+    struct Entry {
+        var moment: Moment
+        var source: IPAddress?
+        var destination: IPAddress?
+        var message: StaticString
+        /// Whether it shows that something happens.
+        var isRemarkable: Bool
+        /// Whether it was sent before.
+        var isRepeated: Bool
+        /// Which of all packets it is.
+        fileprivate(set) var number: Int
+        /// Where what it says stands in `text`.
+        fileprivate var detail: Range<Int>
+    }
+
+    private(set) var entries: [Entry] = []
+    /// Packets that there were.
+    private(set) var count = 0
+    /// What the packets say, one behind the other.
+    private var text: [UInt8] = []
+
+    private static let memoryLimit = 65_536
+    private static let detailLimit = 120
+    /// How many packets before and after a remarkable one are kept.
+    private static let surroundings = 24
+
+    mutating func take(_ packet: Dissection, isRemarkable: Bool) {
+        count += 1
+        if entries.count >= Self.memoryLimit { thin() }
+        let begin = text.count
+        packet.detail.withBytes { detail in
+            // A character is not cut in two.
+            var end = min(detail.count, Self.detailLimit)
+            while end < detail.count, end > 0, detail[end] & 0xC0 == 0x80 { end -= 1 }
+            text.append(contentsOf: detail[..<end])
+        }
+        entries.append(
+            Entry(
+                moment: Moment(packet),
+                source: packet.content.source,
+                destination: packet.content.destination,
+                message: packet.message,
+                isRemarkable: isRemarkable,
+                isRepeated: packet.facts.repetition != nil,
+                number: count,
+                detail: begin..<text.count
+            )
+        )
+    }
+
+    func detail(of entry: Entry) -> String { String(decoding: text[entry.detail], as: UTF8.self) }
+
+    /// At most `limit` packets: all, or those around `frames`, of which the first ones count most.
+    func selection(around frames: [Int], limit: Int) -> [Entry] {
+        guard entries.count > limit else { return entries }
+        var chosen = Set<Int>()
+        for distance in [Self.surroundings, 4 * Self.surroundings] {
+            for frame in frames {
+                let place = place(of: frame)
+                for index in max(0, place - distance)..<min(entries.count, place + distance) where chosen.count < limit {
+                    chosen.insert(index)
+                }
+            }
+        }
+        for index in entries.indices where chosen.count < limit && entries[index].isRemarkable { chosen.insert(index) }
+        for index in entries.indices where chosen.count < limit { chosen.insert(index) }
+        return chosen.sorted().map { entries[$0] }
+    }
+
+    /// The first entry from `frame` on.
+    private func place(of frame: Int) -> Int {
+        var (low, high) = (0, entries.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if entries[middle].moment.frame < frame { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+
+    /// Makes room: what is far from everything remarkable goes, and when that is not enough, the middle of what remains.
+    private mutating func thin() {
+        var isKept = [Bool](repeating: false, count: entries.count)
+        for index in entries.indices where entries[index].isRemarkable {
+            for near in max(0, index - Self.surroundings)..<min(entries.count, index + Self.surroundings) { isKept[near] = true }
+        }
+        var kept = entries.indices.filter { isKept[$0] }
+        let half = Self.memoryLimit / 2
+        if kept.count > half { kept.removeSubrange(half / 2..<kept.count - half / 2) }
+        var (shorter, details) = ([Entry](), [UInt8]())
+        shorter.reserveCapacity(Self.memoryLimit)
+        for index in kept {
+            var entry = entries[index]
+            let begin = details.count
+            details.append(contentsOf: text[entry.detail])
+            entry.detail = begin..<details.count
+            shorter.append(entry)
+        }
+        (entries, text) = (shorter, details)
+    }
+}

@@ -1,0 +1,131 @@
+import Dissection
+import Pages
+import TotemWire
+import WireFormat
+
+/// The numbers that a page's script draws, as JSON. Times are seconds since the first frame.
+struct PageData {
+    let analysis: CaptureAnalysis
+    let report: AnalysisReport
+    /// How many packets and columns a sequence diagram has at most.
+    let packets: Int
+    let columns: Int
+
+    private var start: Int64 { analysis.recording.first?.time ?? 0 }
+    private var end: Int64 { analysis.recording.last?.time ?? 0 }
+
+    var json: String {
+        let parts = [
+            ("start", "\(Double(start / 1000) / 1e6)"), ("duration", seconds(end)), ("findings", findings), ("stalls", stalls),
+            ("members", members), ("history", history), ("diagram", diagram),
+        ]
+        return Self.object(parts)
+    }
+
+    private static func object(_ parts: [(String, String)]) -> String {
+        "{" + parts.map { "\"\($0)\":\($1)" }.joined(separator: ",") + "}"
+    }
+
+    private static func list(_ parts: [String]) -> String { "[" + parts.joined(separator: ",") + "]" }
+
+    /// A time as seconds since the first frame.
+    private func seconds(_ time: Int64) -> String { Self.seconds(time - start) }
+
+    private static func seconds(_ duration: Int64) -> String {
+        let microseconds = max(0, duration / 1000)
+        guard microseconds > 0 else { return "0" }
+        let rest = String(microseconds % 1_000_000)
+        return "\(microseconds / 1_000_000)." + String(repeating: "0", count: 6 - rest.count) + rest
+    }
+
+    private func name(_ node: UInt32) -> String { PageText.json(analysis.wording.node(node)) }
+
+    private var findings: String {
+        Self.list(
+            report.findings.filter { $0.severity != "notice" }.prefix(20).map {
+                Self.list([PageText.json($0.severity), "\(max(0, $0.at))", Self.list($0.frames.map(\.description))])
+            }
+        )
+    }
+
+    /// Times in which the token did not go on.
+    private var stalls: String { Self.list(analysis.tokens.standstills.map { Self.list([seconds($0.from), seconds($0.to)]) }) }
+
+    // MARK: Members
+
+    private var members: String {
+        let entries = analysis.memberships
+        let lanes = MemberLanes(entries, end: end)
+        let rings = lanes.rings.map { ring in
+            Self.list([PageText.json(ring.name), PageText.json(analysis.wording.set(ring.members)), ring.isPart ? "1" : "0"])
+        }
+        let rows = lanes.lanes.map { node, spans in
+            let list = spans.map { span in
+                Self.list([seconds(span.from), seconds(span.to), "\(span.ring ?? -1 - span.absence.rawValue)", "\(span.count)"])
+            }
+            return Self.list([name(node), Self.list(list)])
+        }
+        return Self.object([
+            ("rings", Self.list(rings)), ("lanes", Self.list(rows)), ("merged", "\(lanes.merged)"),
+            ("omitted", "\(entries.count - lanes.rings.count)"),
+        ])
+    }
+
+    // MARK: Token and messages
+
+    private var history: String {
+        guard let history = analysis.history else { return "null" }
+        func held(_ cells: [ActivityHistory.Cell]) -> String {
+            Self.list(
+                cells.enumerated().filter { $0.element.longestHolding > 0 }.map { index, cell in
+                    Self.list(["\(index)", Self.seconds(cell.longestHolding), "\(cell.frame)"])
+                }
+            )
+        }
+        func sent(_ cells: [ActivityHistory.Cell]) -> String {
+            Self.list(
+                cells.enumerated().filter { $0.element.messages + $0.element.repetitions > 0 }.map { index, cell in
+                    Self.list(["\(index)", "\(cell.messages)", "\(cell.bytes)", "\(cell.repetitions)"])
+                }
+            )
+        }
+        let nodes = history.nodes.sorted { $0.key < $1.key }
+        return Self.object([
+            ("step", Self.seconds(history.width)), ("rotation", held(history.ring)),
+            ("held", Self.list(nodes.map { Self.list([name($0.key), held($0.value)]) })),
+            ("sent", Self.list(nodes.map { Self.list([name($0.key), sent($0.value)]) })), ("omitted", "\(history.omittedNodes.count)"),
+        ])
+    }
+
+    // MARK: Packets
+
+    private var diagram: String {
+        guard let excerpt = analysis.excerpt else { return "null" }
+        let entries = excerpt.selection(around: report.findings.flatMap(\.frames), limit: packets)
+        var columns = SequenceColumns(limit: columns)
+        columns.add(entries.map { ($0.source, $0.destination) }, analysis.nodes)
+        var messages: [String: Int] = [:]
+        var names: [String] = []
+        var last = entries.first.map { $0.number - 1 } ?? 0
+        let rows = entries.map { entry in
+            let marks = (entry.isRemarkable ? 1 : 0) + (entry.isRepeated ? 2 : 0) + (entry.number == last + 1 ? 0 : 4)
+            last = entry.number
+            let message = entry.message.description
+            if messages[message] == nil {
+                messages[message] = names.count
+                names.append(PageText.json(message))
+            }
+            return Self.list([
+                "\(entry.moment.frame)", seconds(entry.moment.time), "\(columns.place(of: entry.source) ?? -1)",
+                "\(columns.place(of: entry.destination) ?? -1)", "\(messages[message] ?? 0)",
+                "\(marks)", PageText.json(excerpt.detail(of: entry)),
+            ])
+        }
+        return Self.object([
+            ("columns", Self.list(columns.titles(analysis.wording).map(PageText.json))), ("messages", Self.list(names)),
+            ("packets", Self.list(rows)), ("total", "\(excerpt.count)"),
+            // Seconds without a packet that are worth a line: legacy cman says something every five.
+            ("pause", analysis.tokens.count > 0 ? "0.5" : "6"),
+        ])
+    }
+}

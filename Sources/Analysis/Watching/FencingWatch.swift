@@ -1,0 +1,102 @@
+import Dissection
+import TotemWire
+import WireFormat
+
+/// Follows what the daemons of Pacemaker, or cman for fenced, tell each other of fencing.
+struct FencingWatch {
+    /// Somebody tried to fence a node.
+    struct Attempt {
+        /// Names of nodes, as Pacemaker has them.
+        var target: [UInt8]
+        var executor: [UInt8]
+        var origin: [UInt8]
+        /// Which program on `origin` asked for it.
+        var client: [UInt8]
+        /// `reboot`, `off` or `on`.
+        var action: [UInt8]
+        var hasSucceeded: Bool
+        /// When it was over.
+        var moment: Moment
+    }
+
+    /// What fenced let cman tell the others: it has fenced a node.
+    struct Report {
+        var target: UInt32
+        var by: UInt32
+        /// The device, as cluster.conf calls it.
+        var device: [UInt8]
+        var moment: Moment
+    }
+
+    private(set) var attempts: [Attempt] = []
+    private(set) var reports: [Report] = []
+    /// Node ids by the names that Pacemaker has for them.
+    private(set) var nodes: [[UInt8]: UInt32] = [:]
+    /// Nodes whose names are known.
+    private var named: Set<UInt32> = []
+    /// Attempts that were told of, by Pacemaker's own names for them.
+    private var known: Set<[UInt8]> = []
+
+    private static let limit = 1024
+    /// What Pacemaker calls an attempt that has succeeded (enum op_state of its fencer).
+    private static let done = Array("2".utf8)
+
+    mutating func take(_ packet: Dissection) {
+        for carried in packet.carries where !carried.contentNodes.isEmpty {
+            switch carried.kind {
+            case .cpgMulticast:
+                packet.tree.withBytes(ofNode: carried.contentNodes.lowerBound) { take($0, of: carried.sender, at: Moment(packet)) }
+            case .cman(.fenceStatus): takeReport(carried, packet)
+            default: break
+            }
+        }
+    }
+
+    private mutating func takeReport(_ carried: CarriedMessage, _ packet: Dissection) {
+        let (tree, nodes) = (packet.tree, carried.contentNodes)
+        // Who has started again is told of its fencing once more, with a zero (docs/protocol/cman-on-totem.md#fencestatus).
+        guard reports.count < Self.limit, tree.number("fenced", in: nodes) == 1, let target = tree.number("nodeid", in: nodes) else {
+            return
+        }
+        reports.append(
+            Report(
+                target: UInt32(truncatingIfNeeded: target),
+                by: carried.sender,
+                device: tree.text("agent", in: nodes) ?? [],
+                moment: Moment(packet)
+            )
+        )
+    }
+
+    private mutating func take(_ message: UnsafeRawBufferPointer, of sender: UInt32, at moment: Moment) {
+        let start = CPGMulticast.prefixCount
+        guard message.count > start else { return }
+        let content = UnsafeRawBufferPointer(rebasing: message[start...])
+        guard let byteOrder = [ByteOrder.little, .big].first(where: { PacemakerMessage.matches(content, $0) }) else { return }
+        learnName(of: sender, from: content, byteOrder)
+        let text = UnsafeRawBufferPointer(rebasing: content[PacemakerMessage.prefixCount...])
+        func value(_ attribute: StaticString) -> [UInt8]? { PacemakerMessage.value(of: attribute, in: text).map { Array($0) } }
+        guard attempts.count < Self.limit, value(" st_op=\"") == Array("st_notify".utf8), let target = value(" st_target=\""),
+            let state = value(" state=\""), let operation = value(" st_remote_op=\""), known.insert(operation).inserted
+        else { return }
+        attempts.append(
+            Attempt(
+                target: target,
+                executor: value(" st_delegate=\"") ?? [],
+                origin: value(" st_origin=\"") ?? [],
+                client: value(" st_clientname=\"") ?? [],
+                action: value(" st_device_action=\"") ?? [],
+                hasSucceeded: state == Self.done,
+                moment: moment
+            )
+        )
+    }
+
+    private mutating func learnName(of sender: UInt32, from content: UnsafeRawBufferPointer, _ byteOrder: ByteOrder) {
+        guard !named.contains(sender), named.count < Self.limit,
+            let name = try? PacemakerMessage(reading: content, byteOrder: byteOrder).sender.name, !name.isEmpty
+        else { return }
+        named.insert(sender)
+        nodes[name] = sender
+    }
+}

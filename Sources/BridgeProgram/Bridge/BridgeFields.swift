@@ -1,0 +1,31 @@
+import Bridging
+import Logging
+
+extension BridgeWords {
+    /// What a line of the log is about, for the journal's fields.
+    static func fields(node: UInt32? = nil, side: SideID? = nil) -> Logger.Metadata {
+        var fields: Logger.Metadata = [:]
+        if let node { fields["node"] = "\(node)" }
+        if let side { fields["side"] = "\(side.name)" }
+        return fields
+    }
+
+    static func fields(of alarm: BridgeAlarm) -> Logger.Metadata {
+        switch alarm {
+        case .doubleIdentity(let node, _): fields(node: node)
+        case .addressRefused(let node, let side, _), .unknownNode(let node, let side), .proxyLost(let node, let side, _),
+            .refused(_, let side, let node, _):
+            fields(node: node, side: side)
+        case .acknowledgedEarly(let side, _): fields(side: side)
+        }
+    }
+
+    static func fields(of note: BridgeNote) -> Logger.Metadata {
+        switch note {
+        case .memberUp(let member, let side): fields(node: member.id, side: side)
+        case .memberDown(let node, _, let side), .proxy(let node, _, let side), .killed(let node, _, let side):
+            fields(node: node, side: side)
+        case .operational(_, let side), .quorum(_, let side): fields(side: side)
+        }
+    }
+}

@@ -1,0 +1,129 @@
+import Glibc
+import WireFormat
+
+/// Writes packets of several interfaces into a pcapng file, which names the interface of each. What was written is in the file at once.
+public final class PcapngWriter {
+    /// The file.
+    public let path: String
+
+    private let descriptor: Int32
+    private var block: [UInt8] = []
+    private var frame = DatagramFrame()
+    /// Interfaces that the file has been told of, and the number of each.
+    private var numbers: [CaptureInterface: UInt32] = [:]
+
+    /// Times are counted in nanoseconds: units of 10⁻⁹ s (if_tsresol, section 4.2).
+    private static let resolution: [UInt8] = [9]
+
+    /// Creates the file `path`, or empties it.
+    public init(path: String) throws(CaptureError) {
+        self.path = path
+        descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
+        guard descriptor >= 0 else { throw CaptureError(path: path, reason: String(cString: strerror(errno))) }
+        try write(PcapngBlockType.sectionHeader, PcapngSectionHeader.size) { block in
+            let header = PcapngSectionHeader(magic: PcapngSectionHeader.magic, majorVersion: 1, sectionLength: -1)
+            block.append(header, PcapngSectionHeader.size)
+        }
+    }
+
+    deinit { close(descriptor) }
+
+    /// Writes a packet that came through `interface`; nil is an interface of which nothing is known.
+    public func write(_ packet: CapturedPacket, from interface: CaptureInterface?) throws(CaptureError) {
+        var interface = interface ?? CaptureInterface(name: "", linkType: packet.linkType)
+        interface.linkType = packet.linkType
+        let number = try number(of: interface)
+        let time = UInt64(clamping: packet.time)
+        try write(PcapngBlockType.enhancedPacket, PcapngEnhancedPacket.size + packet.bytes.count) { block in
+            let header = PcapngEnhancedPacket(
+                interface: number,
+                timeHigh: UInt32(truncatingIfNeeded: time >> 32),
+                timeLow: UInt32(truncatingIfNeeded: time),
+                capturedLength: UInt32(packet.bytes.count),
+                originalLength: UInt32(clamping: packet.originalLength)
+            )
+            block.append(header, PcapngEnhancedPacket.size)
+            block.append(contentsOf: packet.bytes)
+        }
+    }
+
+    /// Writes a UDP datagram as one IP packet, with checksums. `time` is in nanoseconds since 1970-01-01 00:00 UTC.
+    public func write(
+        _ payload: UnsafeRawBufferPointer,
+        from source: Endpoint,
+        to destination: Endpoint,
+        time: Int64
+    ) throws(CaptureError) {
+        if let reason = frame.make(payload, from: source, to: destination, on: .rawIP) { throw CaptureError(path: path, reason: reason) }
+        let result = frame.bytes.withUnsafeBytes { bytes in
+            Result { () throws(CaptureError) in
+                try write(CapturedPacket(frame: 0, time: time, linkType: .rawIP, originalLength: bytes.count, bytes: bytes), from: nil)
+            }
+        }
+        try result.get()
+    }
+
+    private func number(of interface: CaptureInterface) throws(CaptureError) -> UInt32 {
+        if let number = numbers[interface] { return number }
+        let number = UInt32(numbers.count)
+        try write(PcapngBlockType.interface, PcapngInterfaceDescription.size + interface.name.utf8.count) { block in
+            let description = PcapngInterfaceDescription(
+                linkType: UInt16(truncatingIfNeeded: interface.linkType.fileNumber),
+                snapLength: UInt32(clamping: interface.snapLength)
+            )
+            block.append(description, PcapngInterfaceDescription.size)
+            if !interface.name.isEmpty { block.append(option: PcapngInterfaceOption.name, Array(interface.name.utf8.prefix(255))) }
+            block.append(option: PcapngInterfaceOption.timeResolution, Self.resolution)
+            block.append(option: PcapngInterfaceOption.end, [])
+        }
+        numbers[interface] = number
+        return number
+    }
+
+    /// Writes a block of `type` whose body `build` appends.
+    private func write(_ type: UInt32, _ room: Int, _ build: (inout [UInt8]) -> Void) throws(CaptureError) {
+        block.removeAll(keepingCapacity: true)
+        block.reserveCapacity(room + 64)
+        block.append(PcapngBlockHeader(type: type), PcapngBlockHeader.size)
+        build(&block)
+        block.fillWord()
+        let length = UInt32(block.count + CaptureNumber.size)
+        block.append(CaptureNumber(value: length), CaptureNumber.size)
+        // The length also stands in front, where it was not known yet.
+        for index in 0..<CaptureNumber.size { block[CaptureNumber.size + index] = UInt8(truncatingIfNeeded: length >> (8 * index)) }
+        var written = 0
+        while written < block.count {
+            let count = block.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress.map { $0 + written }, $0.count - written) }
+            if count > 0 {
+                written += count
+            } else if errno != EINTR {
+                throw CaptureError(path: path, reason: String(cString: strerror(errno)))
+            }
+        }
+    }
+}
+
+extension [UInt8] {
+    /// Appends a structure of `size` bytes, in the byte order of little-endian files.
+    fileprivate mutating func append(_ structure: some WireStructure, _ size: Int) {
+        var structure = structure
+        let start = count
+        append(contentsOf: repeatElement(0, count: size))
+        withUnsafeMutableBytes { buffer in
+            var writer = WireWriter(buffer, offset: start, byteOrder: .little)
+            // There is room for it.
+            do throws(WireError) { try structure.visit(&writer) } catch {}
+        }
+    }
+
+    fileprivate mutating func append(option code: UInt16, _ value: [UInt8]) {
+        append(PcapngOptionHeader(code: code, length: UInt16(value.count)), PcapngOptionHeader.size)
+        append(contentsOf: value)
+        fillWord()
+    }
+
+    /// Everything in a block begins at a multiple of four bytes.
+    fileprivate mutating func fillWord() {
+        while count % 4 != 0 { append(0) }
+    }
+}

@@ -1,0 +1,80 @@
+import TotemWire
+import WireFormat
+
+/// Reads section `totem` of bridge.yaml: whose ring it is, and the file of its members.
+struct BridgedRingReader {
+    /// A ring that the bridge joins to a legacy cluster.
+    struct Ring {
+        /// corosync.conf, or what cman makes of `clusterConf`.
+        var corosyncConf: CorosyncConf
+        /// Where cman runs above the ring.
+        var clusterConf: ClusterConf?
+    }
+
+    let section: YAMLSection
+    let folder: String
+
+    func read() throws(ConfigurationError) -> Ring {
+        let hasCman = section.has("clusterConf")
+        if hasCman, section.has("corosyncConf") {
+            throw ConfigurationError(
+                section.place(of: "clusterConf"),
+                "totem has both corosyncConf and clusterConf",
+                remedy: "name the file that the members of the ring read: cluster.conf for cman, otherwise corosync.conf"
+            )
+        }
+        let dialect = try readDialect(hasCman: hasCman)
+        let path = ConfigurationPath.resolve(try section.requiredText(hasCman ? "clusterConf" : "corosyncConf"), from: folder)
+        var ring: Ring
+        if hasCman {
+            let clusterConf = try ClusterConf(text: ConfigurationFile.text(of: path), file: path, isOnTotem: true)
+            ring = Ring(corosyncConf: try clusterConf.corosyncConf(of: dialect.generation), clusterConf: clusterConf)
+            if clusterConf.quorumDiskVotes > 0 {
+                ring.corosyncConf.warnings.append(
+                    ConfigurationWarning(
+                        clusterConf.place,
+                        "the bridge does not see the quorum disk: on the totem side it counts its \(clusterConf.quorumDiskVotes) votes while a native member is there"
+                    )
+                )
+            }
+        } else {
+            ring = Ring(corosyncConf: try CorosyncConf(contentsOf: path, generation: dialect.generation))
+            ring.corosyncConf.security.envelope = dialect.envelope
+        }
+        try readAddresses(into: &ring.corosyncConf)
+        return ring
+    }
+
+    /// Whose file it is, which the file itself does not say.
+    private func readDialect(hasCman: Bool) throws(ConfigurationError) -> RingDialect {
+        // Daemons before corosync 2 had cman above them in every cluster that came from a legacy one.
+        let names = RingDialect.names.filter { name in RingDialect(name: name).map { ($0.generation < .corosync2) == hasCman } ?? false }
+        guard let name = try section.text("dialect") ?? (hasCman ? nil : TotemGeneration.corosync3.name.description) else {
+            throw ConfigurationError(
+                section.place(of: "clusterConf"),
+                "cluster.conf does not say on which Totem its cman runs",
+                remedy: "add dialect: openais-0.80 (RHEL 5), corosync-1 (RHEL 6) or totem-2005"
+            )
+        }
+        guard names.contains(name), let dialect = RingDialect(name: name) else {
+            throw ConfigurationError(
+                section.place(of: "dialect"),
+                "totem.dialect: \(name) does not go with \(hasCman ? "clusterConf" : "corosyncConf")",
+                remedy: "write one of \(names.joined(separator: ", ")), or name a \(hasCman ? "corosyncConf" : "clusterConf")"
+            )
+        }
+        return dialect
+    }
+
+    /// Addresses that nodes have on the ring, where the file has only names.
+    private func readAddresses(into conf: inout CorosyncConf) throws(ConfigurationError) {
+        for (network, key) in ["addresses", "secondAddresses"].enumerated() {
+            guard let addresses = try section.section(key) else { continue }
+            try addresses.allowOnly(Set(conf.nodes.filter { network < $0.addresses.count }.map(\.name)))
+            for index in conf.nodes.indices {
+                guard let address = try addresses.address(conf.nodes[index].name) else { continue }
+                conf.nodes[index].addresses[network] = "\(address)"
+            }
+        }
+    }
+}

@@ -1,0 +1,37 @@
+import WireFormat
+
+/// The full names of the nodes of a tree.
+struct TreePaths {
+    /// For every node the innermost node around it that has a name in the full name: protocol, structure or list; -1 for none.
+    private var parents: [Int] = []
+
+    init(_ tree: FieldTree) {
+        var scopes: [(node: Int, isNamed: Bool)] = []
+        var parent = -1
+        for (index, node) in tree.nodes.enumerated() {
+            if case .end = node.kind {
+                scopes.removeLast(scopes.isEmpty ? 0 : 1)
+                parent = scopes.last?.node ?? -1
+            }
+            parents.append(parent)
+            switch node.kind {
+            case .protocol, .begin(.structure), .begin(.list):
+                // A protocol begins a name anew, also where it lies inside another.
+                if case .protocol = node.kind { parents[index] = -1 }
+                parent = index
+                scopes.append((parent, true))
+            case .begin(.element): scopes.append((parent, false))
+            case .field:
+                // An item of a list of plain values has the list's own name.
+                guard parent >= 0, scopes.last?.isNamed == true, case .begin(.list) = tree.nodes[parent].kind else { continue }
+                if tree.nodes[parent].name.isEqual(to: node.name) { parents[index] = parents[parent] }
+            case .end: continue
+            }
+        }
+    }
+
+    /// The full name of the node at `index`, with dots between its parts.
+    func name(ofNode index: Int, in tree: FieldTree) -> String {
+        (parents[index] >= 0 ? name(ofNode: parents[index], in: tree) + "." : "") + tree.nodes[index].name.description
+    }
+}

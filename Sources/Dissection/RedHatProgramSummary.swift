@@ -1,0 +1,40 @@
+import TotemWire
+import WireFormat
+
+// What the programs of Red Hat's cluster suite say, on one line.
+
+extension TextBuffer {
+    /// Whose group has stopped or started, and for what.
+    mutating func append(_ notice: GroupdNotice) {
+        append("groupd: ")
+        if notice.type == GroupdNotice.Kind.globalID.rawValue {
+            append("highest group id of a node that is back: ")
+            return append(hexadecimal: UInt64(notice.groupID))
+        }
+        append(meaningOf: UInt64(notice.level), .labelled(GroupdNotice.levelLabel))
+        append(" ")
+        notice.name.withUnsafeBytes { append(foreign: $0) }
+        append(" ")
+        append(meaningOf: UInt64(notice.type), .labelled(GroupdNotice.Kind.label))
+        append(" for the ")
+        append(meaningOf: UInt64(notice.event), .labelled(GroupdNotice.eventLabel))
+        append(" of node ")
+        append(notice.nodeID)
+    }
+
+    /// What is to be done with which service, and the answer where it is none of success.
+    mutating func append(_ request: RgmanagerRequest) {
+        append("rgmanager: ")
+        append(meaningOf: UInt64(request.action), .labelled(RgmanagerRequest.actionLabel))
+        append(" ")
+        request.name.withUnsafeBytes { append(foreign: $0) }
+        if request.owner != 0 {
+            append(", node ")
+            append(request.owner)
+        }
+        if request.result != 0 {
+            append(", result ")
+            append(request.result)
+        }
+    }
+}

@@ -1,0 +1,59 @@
+import CLinuxNet
+import Glibc
+import Logging
+
+/// The journal of systemd, as it takes records with fields: a datagram each, at a Unix socket.
+struct Journal: Sendable {
+    /// The one that reads this process's standard error; nil where somebody else does.
+    static let ofStandardError =
+        isStream(getenv("JOURNAL_STREAM").map { String(cString: $0) }, STDERR_FILENO) ? Journal(path: "/run/systemd/journal/socket") : nil
+
+    let path: String
+
+    /// Hands over a record without waiting; false when the journal does not take it now.
+    func take(_ record: JournalRecord) -> Bool { linuxnet_unix_notify(path, record.bytes, record.bytes.count, 0) == 0 }
+
+    /// Whether `descriptor` is the stream that `name` tells by device and inode, as JOURNAL_STREAM does for the one that the journal reads
+    /// (systemd.exec(5)).
+    static func isStream(_ name: String?, _ descriptor: Int32) -> Bool {
+        var found = stat()
+        return fstat(descriptor, &found) == 0 && name == "\(found.st_dev):\(found.st_ino)"
+    }
+}
+
+/// What the journal keeps of one event.
+struct JournalRecord {
+    private(set) var bytes: [UInt8] = []
+
+    /// A record of `program`, one of those that Ringbridge consists of.
+    init(_ message: String, level: Logger.Level, program: String) {
+        append("MESSAGE", message)
+        append("PRIORITY", "\(Self.priority(level))")
+        append("SYSLOG_IDENTIFIER", "ringbridge")
+        add("program", program)
+    }
+
+    /// Adds the field `RINGBRIDGE_KEY`.
+    mutating func add(_ key: String, _ value: String) { append("RINGBRIDGE_\(key.uppercased())", value) }
+
+    /// The length stands before the value, so that no value can contain a field.
+    private mutating func append(_ field: String, _ value: String) {
+        bytes += field.utf8
+        bytes.append(UInt8(ascii: "\n"))
+        withUnsafeBytes(of: UInt64(value.utf8.count).littleEndian) { bytes += $0 }
+        bytes += value.utf8
+        bytes.append(UInt8(ascii: "\n"))
+    }
+
+    /// As in syslog(3).
+    static func priority(_ level: Logger.Level) -> Int {
+        switch level {
+        case .trace, .debug: 7
+        case .info: 6
+        case .notice: 5
+        case .warning: 4
+        case .error: 3
+        case .critical: 2
+        }
+    }
+}

@@ -1,0 +1,65 @@
+/// Metrics as Prometheus reads them: its text format, version 0.0.4.
+struct MetricsText {
+    /// What kind of number a metric is.
+    enum Kind: String {
+        /// It goes up and down.
+        case gauge
+        /// It only goes up, and begins anew with the process that counts.
+        case counter
+    }
+
+    /// What tells the lines of a metric apart.
+    typealias Labels = KeyValuePairs<String, String>
+
+    private(set) var text = ""
+
+    /// Adds a metric with a line for each of `samples`.
+    mutating func add<Number: CustomStringConvertible>(_ name: String, _ kind: Kind, _ help: String, _ samples: [(Labels, Number)]) {
+        describe(name, kind.rawValue, help)
+        for (labels, value) in samples { line(name, labels, value) }
+    }
+
+    /// Adds a metric that has one line.
+    mutating func add(_ name: String, _ kind: Kind, _ help: String, value: some CustomStringConvertible) {
+        describe(name, kind.rawValue, help)
+        line(name, [:], value)
+    }
+
+    /// Adds a metric that is either so or not.
+    mutating func add(_ name: String, _ help: String, _ isSo: Bool) { add(name, .gauge, help, value: isSo ? 1 : 0) }
+
+    /// Adds a histogram: `counts` has one step more than `limits`, which has no end.
+    mutating func add(_ name: String, _ help: String, limits: [Double], counts: [UInt64], sum: Double) {
+        describe(name, "histogram", help)
+        var total: UInt64 = 0
+        for (limit, count) in zip(limits.map { "\($0)" } + ["+Inf"], counts) {
+            total &+= count
+            line(name + "_bucket", ["le": limit], total)
+        }
+        line(name + "_sum", [:], sum)
+        line(name + "_count", [:], total)
+    }
+
+    private mutating func describe(_ name: String, _ kind: String, _ help: String) {
+        text += "# HELP \(name) \(help)\n# TYPE \(name) \(kind)\n"
+    }
+
+    private mutating func line(_ name: String, _ labels: Labels, _ value: some CustomStringConvertible) {
+        let pairs = labels.map { "\($0.key)=\"\(Self.escaped($0.value))\"" }.joined(separator: ",")
+        text += "\(name)\(pairs.isEmpty ? "" : "{\(pairs)}") \(value)\n"
+    }
+
+    /// `text` between the quotation marks of a label: names come from files and from the network.
+    private static func escaped(_ text: String) -> String {
+        var result = ""
+        for scalar in text.unicodeScalars {
+            switch scalar {
+            case "\\": result += "\\\\"
+            case "\"": result += "\\\""
+            case "\n": result += "\\n"
+            default: result.unicodeScalars.append(scalar)
+            }
+        }
+        return result
+    }
+}

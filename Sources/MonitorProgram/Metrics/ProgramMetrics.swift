@@ -1,0 +1,79 @@
+import BridgeProgram
+import HostRuntime
+import RelayProgram
+
+/// The metrics of a bridge or relay. They are called as those of ha_cluster_exporter are: the program, a part of it, what it is; and a state has
+/// a line for each value that it can have, of which one is 1.
+enum ProgramMetrics {
+    /// All that `picture` tells.
+    static func text(of picture: StatusWatch.Picture) -> String {
+        var metrics = MetricsText()
+        metrics.add("ringbridge_up", "Whether the bridge or relay answers, and still works.", picture.status?.age.isFresh ?? false)
+        switch picture.status {
+        case .bridge(let status):
+            addCommon(picture.status, "bridge", status.cluster, status.started, to: &metrics)
+            add(status, to: &metrics)
+        case .relay(let status):
+            addCommon(picture.status, "relay", status.cluster, status.started, to: &metrics)
+            add(status, to: &metrics)
+        case nil: break
+        }
+        return metrics.text
+    }
+
+    private static func addCommon(
+        _ status: ProgramStatus?,
+        _ program: String,
+        _ cluster: String,
+        _ started: Double,
+        to metrics: inout MetricsText
+    ) {
+        guard let status else { return }
+        let info: [(MetricsText.Labels, Int)] = [(["program": program, "cluster": cluster], 1)]
+        metrics.add("ringbridge_info", .gauge, "Which program answers, and of which cluster.", info)
+        metrics.add("ringbridge_start_time_seconds", .gauge, "When the program began, in seconds since 1970.", value: started)
+        metrics.add("ringbridge_status_age_seconds", .gauge, "How old the numbers are that follow.", value: max(0, status.age.seconds))
+        metrics.add(
+            "ringbridge_problems",
+            .gauge,
+            "What needs attention; ringbridge status tells it in words.",
+            value: status.problems.count
+        )
+    }
+
+    /// Adds what both programs have of their ring.
+    static func add(_ rotation: StatusHistogram?, to metrics: inout MetricsText) {
+        guard let rotation else { return }
+        metrics.add(
+            "ringbridge_token_rotation_seconds",
+            "How long the token took to come round; an idle ring holds it for a while.",
+            limits: rotation.limits,
+            counts: rotation.counts,
+            sum: rotation.sum
+        )
+    }
+
+    /// Adds the state of each node, `status` of `statuses`.
+    static func add(
+        _ nodes: [(name: String, id: UInt32, status: String)],
+        of statuses: [String],
+        to metrics: inout MetricsText
+    ) {
+        let samples = nodes.flatMap { node in
+            statuses.map { status -> (MetricsText.Labels, Int) in
+                (["node": node.name, "id": "\(node.id)", "status": status], status == node.status ? 1 : 0)
+            }
+        }
+        metrics.add("ringbridge_nodes", .gauge, "Where each node is in the upgrade: 1 for its status, 0 for the others.", samples)
+    }
+
+    /// Adds the votes of each side that are known.
+    static func add(_ votes: [(side: String, total: UInt32, expected: UInt32, needed: UInt32)], to metrics: inout MetricsText) {
+        let samples = votes.flatMap { side, total, expected, needed in
+            [("total_votes", total), ("expected_votes", expected), ("quorum", needed)].map { type, count -> (MetricsText.Labels, UInt32) in
+                (["side": side, "type": type], count)
+            }
+        }
+        metrics.add("ringbridge_quorum_votes", .gauge, "Votes that are there, that are expected, and that quorum needs.", samples)
+    }
+}

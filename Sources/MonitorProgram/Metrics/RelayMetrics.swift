@@ -1,0 +1,52 @@
+import RelayProgram
+
+/// What only a relay has.
+extension ProgramMetrics {
+    static func add(_ status: RelayStatus, to metrics: inout MetricsText) {
+        add(status.nodes.map { ($0.name, $0.id, $0.standing) }, of: ["old", "upgraded", "silent"], to: &metrics)
+        let members = status.nodes.filter { $0.isMember == true }
+        if status.nodes.allSatisfy({ $0.isMember != nil }) {
+            // The relay counts as corosync does that has no further options; whether that is quorate it does not know.
+            let expected = status.nodes.reduce(0) { $0 + $1.votes }
+            add([("ring", members.reduce(0) { $0 + $1.votes }, expected, expected / 2 + 1)], to: &metrics)
+        }
+        add(status.tokenRotation, to: &metrics)
+
+        metrics.add(
+            "ringbridge_relay_progress",
+            .gauge,
+            "How far the upgrade is: 1 for its status, 0 for the others.",
+            ["mixed", "complete", "aside"].map { progress -> (MetricsText.Labels, Int) in
+                (["status": progress], progress == status.progress ? 1 : 0)
+            }
+        )
+        metrics.add("ringbridge_relay_daemon_up", "Whether corosync runs beside the relay.", status.hasDaemon)
+        metrics.add("ringbridge_relay_guard_up", "Whether the guard watches the relay.", status.hasGuard)
+        metrics.add(
+            "ringbridge_relay_ring_members",
+            .gauge,
+            "Whether a node is in the ring.",
+            status.nodes.compactMap { node -> (MetricsText.Labels, Int)? in
+                node.isMember.map { (["node": node.name, "id": "\(node.id)"], $0 ? 1 : 0) }
+            }
+        )
+        let packets = status.packets
+        let ways: [(MetricsText.Labels, UInt64)] = [
+            (["way": "from_old"], packets.upgraded), (["way": "to_old"], packets.downgraded),
+            (["way": "between_upgraded"], packets.passedOn),
+        ]
+        metrics.add("ringbridge_relay_packets_total", .counter, "Packets that went through the relay, by their way.", ways)
+        metrics.add(
+            "ringbridge_relay_packets_refused_total",
+            .counter,
+            "Packets that the relay refused, by reason.",
+            packets.refused.sorted { $0.key < $1.key }.map { reason, count -> (MetricsText.Labels, UInt64) in (["reason": reason], count) }
+        )
+        metrics.add("ringbridge_relay_packets_unsent_total", .counter, "Packets that the system would not send.", value: packets.unsent)
+        guard let latency = status.addedLatency else { return }
+        let lengths: [(MetricsText.Labels, Double)] = [
+            (["type": "mean"], Double(latency.meanMicroseconds) / 1e6), (["type": "longest"], Double(latency.longestMicroseconds) / 1e6),
+        ]
+        metrics.add("ringbridge_relay_added_latency_seconds", .gauge, "How long packets stayed in the relay in the last second.", lengths)
+    }
+}

@@ -1,0 +1,112 @@
+import HostRuntime
+import Pages
+
+/// The admin page. It is complete without its script, which puts in place what has changed.
+struct StatusPage {
+    let picture: StatusWatch.Picture
+
+    /// Events that are shown.
+    private static let eventLimit = 20
+
+    private static let style = Page.style(String(decoding: PackageResources.page_css, as: UTF8.self))
+    private static let script = String(decoding: PackageResources.page_js, as: UTF8.self)
+
+    /// What a browser may do with the page: run its script, and ask this monitor.
+    static let policy = "default-src 'none'; style-src \(Page.source(of: style)); script-src \(Page.source(of: script)); connect-src 'self'"
+
+    var html: String {
+        let upgrade = picture.status.map { UpgradePicture($0) }
+        let cluster = upgrade?.cluster ?? ""
+        return Page.head(title: "\(verdict.title)\(cluster.isEmpty ? "" : ": cluster \(cluster)")", style: Self.style)
+            + """
+            <header>
+            <h1 id="name">\(cluster.isEmpty ? "Upgrade" : "Upgrade of cluster \(PageText.html(cluster))")</h1>
+            <p><span id="source">\(PageText.html(source(upgrade)))</span><span id="live" role="status"></span></p>
+            <noscript><p>Load the page again to see what is new.</p></noscript>
+            </header>
+            <main>
+            <section class="findings" id="next" aria-live="polite">\(findings)</section>
+            <section id="nodes">\(upgrade.map(nodes) ?? "")</section>
+            <section id="events">\(events)</section>
+            </main>
+            <script>\(Self.script)</script>
+            </body>
+            </html>
+
+            """
+    }
+
+    private func source(_ upgrade: UpgradePicture?) -> String {
+        guard let upgrade, let status = picture.status else { return "" }
+        return "\(upgrade.program) · \(Self.clock(Double(WallClock.now()) / 1e9 - status.age.seconds)) UTC"
+    }
+
+    // MARK: What is safe next
+
+    private var verdict: (title: String, kind: String, sign: String) {
+        guard let status = picture.status else { return ("No answer", "critical", "■") }
+        return status.problems.isEmpty ? ("All is well", "notice", "●") : ("Needs attention", "warning", "▲")
+    }
+
+    private var findings: String {
+        let (title, kind, sign) = verdict
+        guard let status = picture.status else { return Self.list([(kind, "\(sign) \(title)", picture.failure)]) }
+        // The first problem is also what the next step names.
+        return Self.list(
+            [(kind, "\(sign) \(title): next step", status.nextStep)] + status.problems.map { (kind, "\(sign) problem", $0) }
+        )
+    }
+
+    private static func list(_ items: [(kind: String, heading: String, text: String)]) -> String {
+        let rows = items.map {
+            "<li class=\"\($0.kind)\"><h3><span class=\"severity\">\($0.heading)</span> \(PageText.html($0.text))</h3></li>"
+        }
+        return "<h2>What is safe next</h2><ol>\(rows.joined())</ol>"
+    }
+
+    // MARK: Nodes
+
+    private func nodes(_ upgrade: UpgradePicture) -> String {
+        var text = "<h2>Nodes</h2><p class=\"legend\">\(upgrade.progress)</p><table class=\"sides\"><thead><tr><th scope=\"col\">Node</th>"
+        for side in upgrade.sides {
+            let votes = side.votes.isWell ? "<small>" : "<small class=\"bad\">▲ "
+            text += "<th scope=\"col\">\(PageText.html(side.name))\(votes)\(side.votes.text)</small></th>"
+        }
+        text += "</tr></thead><tbody>"
+        for (name, places) in upgrade.nodes {
+            text += "<tr><th scope=\"row\">\(PageText.html(name))</th>"
+            for place in places {
+                switch place {
+                case .home(let what): text += "<td><span class=\"home\">\(PageText.html(what))</span></td>"
+                case .standIn(let what): text += "<td><span class=\"stand-in\">\(PageText.html(what))</span></td>"
+                case .gone(let what): text += "<td><span class=\"gone\">✕ \(PageText.html(what))</span></td>"
+                case .nothing: text += "<td></td>"
+                }
+            }
+            text += "</tr>"
+        }
+        return text + "</tbody></table>"
+    }
+
+    // MARK: Events
+
+    private var events: String {
+        let events = picture.status?.events ?? []
+        guard !events.isEmpty else { return "" }
+        let rows = events.suffix(Self.eventLimit).reversed().map { event in
+            let begin = event.kind == StatusEvent.Kind.alarm.rawValue ? "<td class=\"bad\">▲ " : "<td>"
+            return "<tr><td>\(Self.clock(event.time))</td>\(begin)\(PageText.html(event.text))</td></tr>"
+        }
+        return """
+            <h2>Last events</h2><table><thead><tr><th scope="col">UTC</th><th scope="col">What happened</th></tr></thead>\
+            <tbody>\(rows.joined())</tbody></table>
+            """
+    }
+
+    /// The time of day in UTC of `seconds` since 1970.
+    private static func clock(_ seconds: Double) -> String {
+        // It comes from an answer, which may have any number.
+        let second = Int(exactly: seconds.rounded(.down)).map { (($0 % 86_400) + 86_400) % 86_400 } ?? 0
+        return [second / 3600, second / 60 % 60, second % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":")
+    }
+}

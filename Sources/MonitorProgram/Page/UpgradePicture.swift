@@ -1,0 +1,98 @@
+import BridgeProgram
+import RelayProgram
+
+/// An upgrade as a page shows it: a column for each of two sides, a row for each node, which moves from the first column to the second.
+struct UpgradePicture {
+    /// What a node is on a side.
+    enum Place {
+        /// It runs there.
+        case home(String)
+        /// Something stands for it there.
+        case standIn(String)
+        /// It should be there, or somewhere.
+        case gone(String)
+        /// Nothing.
+        case nothing
+    }
+
+    /// One side.
+    struct Side {
+        var name: String
+        /// What is there to say of its votes, and whether that is well.
+        var votes: (text: String, isWell: Bool)
+    }
+
+    var cluster: String
+    /// What is shown, and by whom.
+    var program: String
+    /// How far the upgrade is.
+    var progress: String
+    var sides: [Side]
+    var nodes: [(name: String, places: [Place])]
+
+    /// The picture that `status` gives.
+    init(_ status: ProgramStatus) {
+        switch status {
+        case .bridge(let status): self.init(status)
+        case .relay(let status): self.init(status)
+        }
+    }
+
+    private init(_ status: StatusDocument) {
+        cluster = status.cluster
+        program = "bridge, process \(status.processID)"
+        let sides = [status.legacy, status.totem]
+        let moved = status.nodes.count { node in status.totem.natives.contains { $0.id == node.id } }
+        progress = "\(moved) of \(status.nodes.count) nodes have moved"
+        self.sides = sides.map { side in
+            let isSeen = !side.natives.isEmpty || side.proxies.contains { $0.phase == "member" }
+            guard isSeen else { return Side(name: side.name, votes: ("nobody is seen there", true)) }
+            guard let quorum = side.quorum else { return Side(name: side.name, votes: ("quorum unknown", true)) }
+            let text =
+                "\(quorum.isQuorate ? "quorate" : "not quorate"): \(quorum.votes) of \(quorum.expected) votes, \(quorum.needed) needed"
+            return Side(name: side.name, votes: (text, quorum.isQuorate))
+        }
+        nodes = status.nodes.map { node in
+            let standing = status.standing(of: node)
+            let places = sides.map { side -> Place in
+                if side.natives.contains(where: { $0.id == node.id }) { return .home("member") }
+                if let proxy = side.proxies.first(where: { $0.id == node.id }) {
+                    return .standIn(proxy.phase == "member" ? "proxy" : "proxy: \(proxy.phase)")
+                }
+                guard !["legacy", "totem", "both"].contains(standing) else { return .nothing }
+                return .gone(standing == "unheard" ? "not heard" : standing == "unseen" ? "not seen" : "down")
+            }
+            return (node.name, places)
+        }
+    }
+
+    private init(_ status: RelayStatus) {
+        cluster = status.cluster
+        program = "relay of \(status.nodes.first { $0.id == status.node }?.name ?? "node \(status.node)"), process \(status.processID)"
+        let upgraded = status.nodes.count { $0.standing == "upgraded" }
+        progress =
+            "\(upgraded) of \(status.nodes.count) nodes are upgraded"
+            + (status.progress == "aside" ? ", and the relays are not needed any more" : "")
+        let isKnown = status.nodes.allSatisfy { $0.isMember != nil }
+        if isKnown {
+            let votes = [status.nodes.filter { $0.isMember == true }, status.nodes].map { $0.reduce(0) { $0 &+ $1.votes } }
+            progress += "; \(votes[0]) of \(votes[1]) votes are in the ring"
+        }
+        func side(_ name: String, _ standing: String) -> Side {
+            let present = status.nodes.filter { $0.standing == standing && $0.isMember != false }
+            let votes = present.reduce(0) { $0 &+ $1.votes }
+            return Side(name: name, votes: (isKnown ? "\(votes) of the votes" : "the ring is not known yet", true))
+        }
+        sides = [side("old", "old"), side("upgraded", "upgraded")]
+        nodes = status.nodes.map { node in
+            let place: Place = node.isMember == false ? .gone("not in the ring") : .home("in the ring")
+            let places: [Place] =
+                switch node.standing {
+                case "old": [place, .nothing]
+                case "upgraded": [.nothing, place]
+                default: [.gone("not heard"), .gone("not heard")]
+                }
+            return (node.name, places)
+        }
+    }
+}

@@ -1,0 +1,78 @@
+import NIOCore
+import NIOHTTP1
+
+/// One connection, which has one request.
+final class RequestHandler: ChannelInboundHandler {
+    typealias InboundIn = HTTPServerRequestPart
+    typealias OutboundOut = HTTPServerResponsePart
+
+    private let site: Site
+    private var request: HTTPRequestHead?
+    private var end: Scheduled<Void>?
+    private var stream = EventStream(after: nil)
+
+    /// Within this time a request has to be here and its answer read.
+    static let patience = TimeAmount.seconds(10)
+    /// How often it is looked whether there is something new for a stream.
+    private static let period = TimeAmount.milliseconds(250)
+
+    init(_ site: Site) { self.site = site }
+
+    func channelActive(context: ChannelHandlerContext) {
+        end = context.eventLoop.assumeIsolated().scheduleTask(in: Self.patience) { context.close(promise: nil) }
+        context.fireChannelActive()
+    }
+
+    func channelInactive(context: ChannelHandlerContext) {
+        end?.cancel()
+        context.fireChannelInactive()
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        switch Self.unwrapInboundIn(data) {
+        case .head(let head): request = head
+        case .body: break
+        case .end:
+            guard let request else { return }
+            switch site.answer(request) {
+            case .response(let response): send(response, to: request, context)
+            case .stream(let stream):
+                self.stream = stream
+                begin(request, context)
+            }
+        }
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
+
+    private func send(_ response: Response, to request: HTTPRequestHead, _ context: ChannelHandlerContext) {
+        var headers = response.head
+        headers.add(name: "Content-Length", value: "\(response.body.utf8.count)")
+        let head = HTTPResponseHead(version: request.version, status: response.status, headers: headers)
+        context.write(Self.wrapOutboundOut(.head(head)), promise: nil)
+        if request.method != .HEAD {
+            context.write(Self.wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: response.body)))), promise: nil)
+        }
+        context.writeAndFlush(Self.wrapOutboundOut(.end(nil))).assumeIsolated().whenComplete { _ in context.close(promise: nil) }
+    }
+
+    // MARK: Events
+
+    private func begin(_ request: HTTPRequestHead, _ context: ChannelHandlerContext) {
+        end?.cancel()
+        let response = Response(type: "text/event-stream", body: "")
+        context.writeAndFlush(
+            Self.wrapOutboundOut(.head(HTTPResponseHead(version: request.version, status: .ok, headers: response.head))),
+            promise: nil
+        )
+        continueStream(context)
+    }
+
+    private func continueStream(_ context: ChannelHandlerContext) {
+        // Whoever does not read would have all events kept for him; he may come again and name the last one that he has.
+        guard context.channel.isWritable else { return context.close(promise: nil) }
+        let news = stream.news(of: site.watch.picture)
+        if !news.isEmpty { context.writeAndFlush(Self.wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: news)))), promise: nil) }
+        end = context.eventLoop.assumeIsolated().scheduleTask(in: Self.period) { self.continueStream(context) }
+    }
+}

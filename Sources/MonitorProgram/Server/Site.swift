@@ -1,0 +1,75 @@
+import HostRuntime
+import NIOHTTP1
+import WireFormat
+
+/// What a monitor answers to which request. It changes nothing.
+struct Site: Sendable {
+    let watch: StatusWatch
+
+    /// What is to be sent.
+    enum Answer {
+        case response(Response)
+        /// Events as they happen, for as long as the client stays.
+        case stream(EventStream)
+    }
+
+    func answer(_ request: HTTPRequestHead) -> Answer {
+        guard Self.isForThisHost(request) else {
+            return .response(
+                Response(
+                    status: .misdirectedRequest,
+                    body: "This monitor is called localhost or by a loopback address. Have a reverse proxy send `Host: localhost`.\n"
+                )
+            )
+        }
+        guard request.method == .GET || request.method == .HEAD else {
+            return .response(
+                Response(status: .methodNotAllowed, body: "Nothing can be changed here.\n", headers: [("Allow", "GET, HEAD")])
+            )
+        }
+        let picture = watch.picture
+        switch request.uri.prefix(while: { $0 != "?" }) {
+        case "/":
+            return .response(Response(type: "text/html; charset=utf-8", body: StatusPage(picture: picture).html, policy: StatusPage.policy))
+        case "/events":
+            guard request.method == .GET, request.headers[canonicalForm: "Accept"].contains(where: { $0.hasPrefix("text/event-stream") })
+            else { return .response(Response(type: "application/json", body: EventStream.list(of: picture))) }
+            return .stream(EventStream(after: request.headers.first(name: "Last-Event-ID")))
+        case "/healthz": return .response(Self.health(picture))
+        case "/metrics":
+            return .response(Response(type: "text/plain; version=0.0.4; charset=utf-8", body: ProgramMetrics.text(of: picture)))
+        case "/status":
+            guard let json = try? picture.status?.json else {
+                return .response(Response(status: .serviceUnavailable, body: "no answer: \(picture.failure)\n"))
+            }
+            return .response(Response(type: "application/json", body: json))
+        default:
+            return .response(Response(status: .notFound, body: "There are /, /events, /healthz, /metrics and /status.\n"))
+        }
+    }
+
+    /// A page of another host may have its name lead to this one, and would then read what is answered (DNS rebinding). Browsers always name the
+    /// host that they ask.
+    static func isForThisHost(_ request: HTTPRequestHead) -> Bool {
+        let hosts = request.headers["Host"]
+        guard let host = hosts.first else { return request.version.major == 1 && request.version.minor == 0 }
+        guard hosts.count == 1 else { return false }
+        // Whoever comes through a tunnel or a proxy has a port of his own.
+        let name = host.lowercased()
+        if name == "localhost" || name.hasPrefix("localhost:") && UInt16(name.dropFirst(10)) != nil { return true }
+        let endpoint = Endpoint(name) ?? Endpoint(name + ":80")
+        return endpoint?.address.isLoopback ?? false
+    }
+
+    /// Whether the program lives; that something needs attention is told, and no failure: nodes come and go during an upgrade.
+    private static func health(_ picture: StatusWatch.Picture) -> Response {
+        guard let status = picture.status else {
+            return Response(status: .serviceUnavailable, body: "no answer: \(picture.failure)\n")
+        }
+        guard status.age.isFresh else {
+            return Response(status: .serviceUnavailable, body: "stands still: \(status.problems.first ?? "")\n")
+        }
+        guard !status.problems.isEmpty else { return Response(body: "ok\n") }
+        return Response(body: "needs attention\n" + status.problems.map { "\($0)\n" }.joined())
+    }
+}

@@ -1,0 +1,104 @@
+import Foundation
+
+/// The report as JSON. The names of its fields are stable.
+private struct RehearsalDocument: Encodable {
+    struct Step: Encodable {
+        var step: Int
+        var node: String
+        var id: UInt32
+        var oldAddress: String
+        var newAddress: String
+        var reason: String
+        /// The votes of the others meanwhile.
+        var quorum: [RehearsalPlan.Quorum]
+        /// Others whose loss, too, would cost quorum meanwhile.
+        var indispensable: [String]
+        var instructions: [String]
+    }
+
+    struct Finding: Encodable {
+        var severity: RehearsalFinding.Severity
+        var step: Int?
+        var isOnTheWayBack: Bool
+        var node: String?
+        var summary: String
+        var cause: String
+        var remedy: String
+        var details: [String]
+        /// Shows it again.
+        var command: String?
+    }
+
+    struct Outcome: Encodable {
+        /// From 1; nil before the first one.
+        var step: Int?
+        var isOnTheWayBack: Bool
+        /// nil for the move itself.
+        var fault: NightFault?
+        var count: Int
+        var broken: Int
+    }
+
+    var held: Bool
+    var kind: RehearsalPlan.Kind
+    var cluster: String?
+    var steps: [Step]
+    var findings: [Finding]
+    var outcomes: [Outcome]
+    var seeds: [UInt64]
+    var virtualSeconds: Int
+    var command: String
+}
+
+extension RehearsalReport {
+    /// The same as one JSON object.
+    public func json() throws -> String {
+        let document = RehearsalDocument(
+            held: hasHeld,
+            kind: plan.kind,
+            cluster: plan.cluster,
+            steps: plan.steps.enumerated().map { index, step in
+                let node = plan.nodes[step.node]
+                return RehearsalDocument.Step(
+                    step: index + 1,
+                    node: node.name,
+                    id: node.id,
+                    oldAddress: node.oldAddress,
+                    newAddress: node.newAddress,
+                    reason: step.reason,
+                    quorum: step.quorum,
+                    indispensable: step.indispensable.map { plan.nodes[$0].name },
+                    instructions: step.instructions
+                )
+            },
+            findings: findings.map {
+                RehearsalDocument.Finding(
+                    severity: $0.severity,
+                    step: $0.step,
+                    isOnTheWayBack: $0.isOnTheWayBack,
+                    node: $0.node,
+                    summary: $0.summary,
+                    cause: $0.cause,
+                    remedy: $0.remedy,
+                    details: $0.details,
+                    command: repetition(of: $0)
+                )
+            },
+            outcomes: outcomes.map {
+                RehearsalDocument.Outcome(
+                    step: $0.step.map { $0 + 1 },
+                    isOnTheWayBack: $0.isOnTheWayBack,
+                    fault: $0.fault,
+                    count: $0.count,
+                    broken: $0.broken
+                )
+            },
+            seeds: seeds,
+            virtualSeconds: virtualSeconds,
+            command: command
+        )
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return String(decoding: try encoder.encode(document), as: UTF8.self) + "\n"
+    }
+}

@@ -1,0 +1,181 @@
+import Pages
+
+/// The report as one page for a browser. It loads nothing and needs no script.
+struct RehearsalPage {
+    let report: RehearsalReport
+
+    private static let style = Page.style(String(decoding: PackageResources.rehearsal_css, as: UTF8.self))
+    private static let policy = "default-src 'none'; style-src 'unsafe-inline'"
+
+    private var plan: RehearsalPlan { report.plan }
+
+    var text: String {
+        Page.head(title: report.result, style: Self.style, policy: Self.policy) + """
+            <header>
+            <h1>Rehearsal of an upgrade</h1>
+            <p>\(html(report.title))</p>
+            </header>
+            <main>
+            \(findings)
+            \(plan.steps.isEmpty ? "" : timeline + steps)
+            \(repetition)
+            </main>
+            </body>
+            </html>
+
+            """
+    }
+
+    private func html(_ text: String) -> String { PageText.html(text) }
+
+    /// Text in which commands stand between backticks.
+    private func marked(_ text: String) -> String {
+        text.split(separator: "`", omittingEmptySubsequences: false).enumerated()
+            .map { $0.offset % 2 == 1 ? "<code>\(html(String($0.element)))</code>" : html(String($0.element)) }.joined()
+    }
+
+    // MARK: Findings
+
+    private var findings: String {
+        let items = report.findings.enumerated().map { index, finding in
+            // Severities differ by word and sign, not by colour alone.
+            let sign = finding.severity == .critical ? "■" : "▲"
+            let place = finding.place.map { " · \($0)" } ?? ""
+            let details = finding.details + (report.repetition(of: finding).map { ["again: `\($0)`"] } ?? [])
+            return """
+                <li class="\(finding.severity.rawValue)" id="finding-\(index + 1)">
+                <h3><span class="severity">\(index + 1) \(sign) \(finding.severity.rawValue)\(html(place))</span> \(marked(finding.summary))</h3>
+                <p><b>Cause:</b> \(marked(finding.cause))</p>
+                <p class="advice"><b>What to do:</b> \(marked(finding.remedy))</p>
+                <ul>\(details.map { "<li>\(marked($0))</li>" }.joined())</ul>
+                </li>
+
+                """
+        }
+        return """
+            <section id="findings" class="findings">
+            <h2>Findings</h2>
+            <p class="fine\(report.hasHeld ? "" : " bad")">\(html(report.result))</p>
+            <ol>
+            \(items.joined())</ol>
+            </section>
+            """
+    }
+
+    // MARK: Timeline
+
+    /// Who is on which side at each step: a line for each node, in the order in which they move.
+    private var timeline: String {
+        let columns = plan.steps.indices
+        func row(_ title: String, _ cell: (Int) -> String) -> String {
+            "<tr><th scope=\"row\">\(html(title))</th>\(columns.map { "<td>\(cell($0))</td>" }.joined())</tr>\n"
+        }
+        let lanes = plan.steps.enumerated().map { turn, step in
+            row(plan.nodes[step.node].name) { column in
+                let state = column < turn ? "old" : column == turn ? "away" : "new"
+                return "<span class=\"\(state)\">\(state == "away" ? "moves" : state)</span>"
+            }
+        }
+        func quorum(_ text: @escaping (RehearsalPlan.Quorum) -> String) -> (Int) -> String {
+            { plan.steps[$0].quorum.map(text).joined(separator: "<br>") }
+        }
+        let facts = [
+            row("votes left", quorum { "\($0.votes)" }), row("needed", quorum { "\($0.needed)" }),
+            row("quorum", quorum { $0.isQuorate ? "yes" : "<b class=\"bad\">no</b>" }),
+            row("may fail, too") { html(plan.spareText(plan.steps[$0])) },
+            row("faults") { count($0, isBack: false) }, row("way back") { count($0, isBack: true) },
+        ].joined()
+        return """
+            <section id="timeline">
+            <h2>From one side to the other</h2>
+            <div class="wide" tabindex="0" role="region" aria-label="Timeline"><table class="moves">
+            <thead><tr><th>step</th>\(columns.map { "<th scope=\"col\">\($0 + 1)</th>" }.joined())</tr></thead>
+            <tbody>
+            \(lanes.joined())\(facts)</tbody>
+            </table></div>
+            <p class="legend">Votes: what is left while the node is away. Faults: how many were gone through at the step, and how many of them broke a \
+            promise.</p>
+            </section>
+
+            """
+    }
+
+    private func count(_ step: Int, isBack: Bool) -> String {
+        let outcomes = report.outcomes.filter { $0.step == step && $0.isOnTheWayBack == isBack }
+        guard !outcomes.isEmpty else { return "–" }
+        let broken = outcomes.reduce(0) { $0 + $1.broken }
+        let count = outcomes.reduce(0) { $0 + ($1.fault == nil ? 0 : $1.count) }
+        return broken == 0 ? count == 0 ? "held" : "\(count) held" : "<b class=\"bad\">\(broken) broke</b>"
+    }
+
+    // MARK: Steps
+
+    private var steps: String {
+        let items = plan.steps.enumerated().map { index, step in
+            let node = plan.nodes[step.node]
+            return """
+                <li id="step-\(index + 1)">
+                <h3>\(index + 1). \(html(node.name)) moves</h3>
+                <p>\(html(step.reason)) · id \(node.id) · \(html(addresses(of: node)))</p>
+                \(votes(step))
+                <p>\(step.quorum.allSatisfy(\.isQuorate) ? "" : "<b class=\"bad\">No quorum.</b> ")Votes of the others: \(html(step.quorumText)). \
+                Who may fail, too: \(html(plan.spareText(step))).</p>
+                \(nights(index))
+                <details><summary>What to do on \(html(node.name))</summary>
+                <ol>\(step.instructions.map { "<li>\(marked($0))</li>" }.joined())</ol>
+                </details>
+                </li>
+
+                """
+        }
+        return "<section>\n<h2>Step by step</h2>\n<ol class=\"steps\">\n\(items.joined())</ol>\n</section>\n"
+    }
+
+    private func addresses(of node: RehearsalPlan.Node) -> String {
+        node.oldAddress == node.newAddress ? node.oldAddress : "\(node.oldAddress), then \(node.newAddress)"
+    }
+
+    /// The votes as a bar, with a mark at what is needed. The sentence below says the same.
+    private func votes(_ step: RehearsalPlan.Step) -> String {
+        let all = plan.nodes.reduce(UInt64(0)) { $0 + UInt64($1.votes) }
+        guard let needed = step.quorum.map(\.needed).max(), all > 0 else { return "" }
+        // Whoever is away stands at the end, behind the mark or before it.
+        let order = plan.nodes.indices.filter { $0 != step.node } + [step.node]
+        let bars = order.filter { plan.nodes[$0].votes > 0 }.map { place in
+            let node = plan.nodes[place]
+            return "<span\(place == step.node ? " class=\"away\"" : "") style=\"flex-grow:\(node.votes)\">\(html(node.name))</span>"
+        }
+        let mark = min(100, Double(needed) / Double(all) * 100)
+        return "<div class=\"votes\" aria-hidden=\"true\">\(bars.joined())<i style=\"left:\(mark)%\">needed</i></div>"
+    }
+
+    /// What came of the faults at a step.
+    private func nights(_ step: Int) -> String {
+        let outcomes = report.outcomes.filter { $0.step == step && !$0.isOnTheWayBack }
+        guard !outcomes.isEmpty else { return "" }
+        let items = ([nil] + NightFault.allCases).compactMap { fault -> String? in
+            let these = outcomes.filter { $0.fault == fault }
+            let count = these.reduce(0) { $0 + $1.count }
+            guard count > 0 else { return nil }
+            let broken = these.reduce(0) { $0 + $1.broken }
+            let title = fault.map { $0.title(plan.kind) } ?? "the move itself"
+            return broken == 0
+                ? "<li>✓ \(html(title)), \(count) ×</li>" : "<li class=\"bad\">✗ \(html(title)): \(broken) of \(count) broke</li>"
+        }
+        return "<ul class=\"nights\">\(items.joined())</ul>"
+    }
+
+    private var repetition: String {
+        """
+        <section>
+        <h2>Again</h2>
+        <p><code>\(html(report.command))</code></p>
+        </section>
+        """
+    }
+}
+
+extension RehearsalReport {
+    /// The report as one page for a browser, which loads nothing from anywhere.
+    public var page: String { RehearsalPage(report: self).text }
+}

@@ -1,0 +1,259 @@
+import EngineKit
+import Simulation
+
+/// One run of the whole upgrade, or of the way back, in virtual time: nodes move as planned and say something to all now and then, faults
+/// come between, and what was promised is looked at.
+struct UpgradeRun {
+    let plan: RehearsalPlan
+    let cluster: any RehearsedCluster
+    let passage: Episode.Passage
+    let seed: UInt64
+    /// Whether anything goes wrong.
+    let hasFaults: Bool
+
+    /// What a run leaves behind.
+    struct Record: Sendable {
+        /// What did not hold.
+        var breaches: [Breach] = []
+        /// What was gone through.
+        var episodes: [Episode] = []
+    }
+
+    private(set) var record = Record()
+
+    private var random: RandomSource
+    private var place: Episode
+    /// Nodes that something happened to.
+    private var disturbed: Set<Int> = []
+    /// How many changes of the cluster have been looked at.
+    private var seen = 0
+
+    init(_ plan: RehearsalPlan, _ cluster: any RehearsedCluster, _ passage: Episode.Passage, seed: UInt64, hasFaults: Bool) {
+        self.plan = plan
+        self.cluster = cluster
+        self.passage = passage
+        self.seed = seed
+        self.hasFaults = hasFaults
+        random = RandomSource(seed: seed)
+        place = Episode(passage: passage)
+    }
+
+    /// Which nodes have moved when a run begins.
+    static func moved(_ plan: RehearsalPlan, before passage: Episode.Passage) -> Set<Int> {
+        passage == .upgrade ? [] : Set(plan.steps.dropLast().map(\.node))
+    }
+
+    private var nodes: Range<Int> { plan.nodes.indices }
+    private var running: [Int] { nodes.filter(cluster.isRunning) }
+
+    // MARK: The way
+
+    mutating func perform() {
+        for node in nodes { cluster.start(node) }
+        guard becomesWhole() else { return }
+        // The last old node is the point of no return.
+        let steps = passage == .upgrade ? Array(plan.steps.indices) : plan.steps.indices.dropLast().reversed()
+        for step in steps {
+            guard take(step) else { return }
+        }
+    }
+
+    /// Moves one node; false when the run cannot go on.
+    private mutating func take(_ step: Int) -> Bool {
+        let node = plan.steps[step].node
+        begin(Episode(passage: passage, step: step))
+        disturbed = [node]
+        cluster.leave(node)
+        let hasLeft = pass(atMost: cluster.patience.recovery) { !$0.isRunning(node) && $0.isWhole }
+        guard hasLeft else { return fail(.becomesWhole, running, "the others did not go on without \(plan.nodes[node].name)") }
+        pass(cluster.patience.move)
+        checkQuorum(of: running)
+        checkMembers()
+        if hasFaults, nodes.count > 2 {
+            for fault in [NightFault.freeze, .partition].shuffled(using: &random) {
+                guard suffer(fault, step, isAway: true) else { return false }
+            }
+        }
+        begin(Episode(passage: passage, step: step))
+        cluster.change(node)
+        cluster.start(node)
+        disturbed = [node]
+        guard becomesWhole() else { return false }
+        if hasFaults {
+            // Only a node that has moved has a relay.
+            let isBesideGateway = plan.kind == .bridge || cluster.isMoved(node)
+            for fault in NightFault.allCases.shuffled(using: &random) {
+                guard isBesideGateway || fault != .gatewayDeath && fault != .gatewayRestart else { continue }
+                guard suffer(fault, step, isAway: false) else { return false }
+            }
+        }
+        return delivers()
+    }
+
+    private mutating func begin(_ episode: Episode) {
+        place = episode
+        seen = cluster.changes.count
+        disturbed = []
+        if !record.episodes.contains(episode) { record.episodes.append(episode) }
+    }
+
+    // MARK: Faults
+
+    /// One fault and what comes of it; false when the run cannot go on.
+    private mutating func suffer(_ fault: NightFault, _ step: Int, isAway: Bool) -> Bool {
+        begin(Episode(passage: passage, step: step, fault: fault, isAway: isAway))
+        let node = plan.steps[step].node
+        switch fault {
+        case .loss:
+            cluster.network.apply(.links(LinkProfile(loss: 1)))
+            pass(NightFault.outage.length)
+            cluster.network.apply(.links(LinkProfile(loss: NightFault.aftermathLoss, jitter: .milliseconds(2))))
+            pass(NightFault.outage.aftermath)
+            cluster.network.apply(.heal)
+            pass(cluster.patience.loss)
+        case .freeze:
+            let victim = random.choice(running.filter { $0 != node })
+            lose(victim) { $0.setFrozen(true, victim) }
+            cluster.setFrozen(false, victim)
+        case .crash:
+            lose(node) { $0.crash(node) }
+            cluster.start(node)
+        case .gatewayRestart:
+            if plan.kind == .bridge { disturbed = Set(nodes) }
+            cluster.restartGateway(beside: node)
+            pass(cluster.patience.loss)
+        case .gatewayDeath where plan.kind == .relay:
+            lose(node) { $0.loseGateway(beside: node) }
+            cluster.start(node)
+        case .gatewayDeath:
+            disturbed = Set(nodes)
+            cluster.loseGateway(beside: node)
+            pass(cluster.patience.loss)
+            let sides = [running.filter(cluster.isMoved), running.filter { !cluster.isMoved($0) }]
+            checkParts(sides, connected: sides)
+            cluster.start(node)
+        case .partition: part(node)
+        }
+        cluster.network.apply(.heal)
+        cluster.mend()
+        return becomesWhole()
+    }
+
+    /// Takes a node away, and looks whether the others go on, if that was promised.
+    private mutating func lose(_ node: Int, _ body: (any RehearsedCluster) -> Void) {
+        disturbed.insert(node)
+        body(cluster)
+        pass(cluster.patience.loss)
+        let rest = running.filter { $0 != node }
+        if plan.isQuorate(without: Set(nodes).subtracting(rest)) { checkQuorum(of: rest) }
+    }
+
+    private mutating func part(_ node: Int) {
+        disturbed = Set(nodes)
+        let running = running
+        let moved = running.filter(cluster.isMoved)
+        // Old and upgraded nodes are often in two racks.
+        var part = Set(moved)
+        if part.isEmpty || part.count == running.count || random.chance(0.5) {
+            part = Set(running.shuffled(using: &random).prefix(1 + random.below(running.count - 1)))
+        }
+        cluster.isolate(part)
+        pass(cluster.patience.loss)
+        let parts = [running.filter(part.contains), running.filter { !part.contains($0) }]
+        // The bridge stays with the others.
+        checkParts(parts, connected: plan.kind == .relay ? parts : [parts[1]])
+    }
+
+    /// Of parts that do not hear each other only one may work. It must if it has the votes, and its nodes hear each other (`connected`).
+    private mutating func checkParts(_ parts: [[Int]], connected: [[Int]]) {
+        let quorate = parts.filter { $0.contains(where: cluster.isQuorate) }
+        if quorate.count > 1 {
+            let names = parts.map(names).joined(separator: " and ")
+            breach(.worksOnce, running, "parted into \(names), both had quorum")
+        }
+        for part in connected where plan.isQuorate(without: Set(nodes).subtracting(part)) && plan.nodes.count > 2 { checkQuorum(of: part) }
+    }
+
+    // MARK: Promises
+
+    /// Waits until the running nodes are one cluster that may work, and looks whom they lost on the way; false when they do not become one.
+    private mutating func becomesWhole() -> Bool {
+        let isPromised = !plan.hasQuorumDevice && plan.isQuorate(without: Set(nodes).subtracting(running))
+        let nodes = running
+        let isWhole = pass(atMost: cluster.patience.recovery) { cluster in
+            cluster.isWhole && (!isPromised || nodes.allSatisfy(cluster.isQuorate))
+        }
+        checkMembers()
+        if isWhole {
+            if place.step == nil { checkQuorum(of: nodes) }
+            return true
+        }
+        guard cluster.isWhole else { return fail(.becomesWhole, nodes, "the nodes did not find each other again") }
+        // The run goes on: when the node that moves is back, they may have quorum again.
+        checkQuorum(of: nodes)
+        return true
+    }
+
+    private mutating func checkQuorum(of nodes: [Int]) {
+        let without = nodes.filter { !cluster.isQuorate($0) }
+        guard !without.isEmpty, !plan.hasQuorumDevice else { return }
+        breach(.keepsQuorum, without, "left: \(names(nodes)); without quorum: \(names(without))")
+    }
+
+    /// Nobody loses a node that nothing happened to, nor quorum while the votes are there, be it for a moment.
+    private mutating func checkMembers() {
+        let changes = cluster.changes[seen...]
+        seen = cluster.changes.count
+        let away = disturbed.union(nodes.filter { !cluster.isRunning($0) })
+        let isPromised = !plan.hasQuorumDevice && plan.isQuorate(without: away)
+        for change in changes where !disturbed.contains(change.node) {
+            let name = plan.nodes[change.node].name
+            switch change.kind {
+            case .lost(let node) where !disturbed.contains(node):
+                breach(.keepsMembers, [node], "\(name) lost \(plan.nodes[node].name), to which nothing had happened")
+            case .lostQuorum where isPromised: breach(.keepsQuorum, [change.node], "\(name) lost quorum for a moment")
+            case .lost, .lostQuorum: break
+            }
+        }
+    }
+
+    /// Whether all that was said has arrived as it should.
+    private mutating func delivers() -> Bool {
+        // What a lost token held up is on its way for as long as the loss of a node takes to notice.
+        cluster.run(for: cluster.patience.loss)
+        let violations = cluster.messageViolations(expectsAll: !hasFaults)
+        guard let first = violations.first else { return true }
+        return fail(.delivers(first.invariant), [], first.detail)
+    }
+
+    private mutating func breach(_ promise: Breach.Promise, _ nodes: [Int], _ detail: String) {
+        guard !record.breaches.contains(where: { $0.promise == promise && $0.place == place }) else { return }
+        record.breaches.append(Breach(promise: promise, place: place, nodes: nodes, detail: detail, seed: hasFaults ? seed : nil))
+    }
+
+    private mutating func fail(_ promise: Breach.Promise, _ nodes: [Int], _ detail: String) -> Bool {
+        breach(promise, nodes, detail)
+        return false
+    }
+
+    private func names(_ nodes: [Int]) -> String { nodes.map { plan.nodes[$0].name }.joined(separator: ", ") }
+
+    // MARK: Time
+
+    /// Lets time pass while nodes speak.
+    private mutating func pass(_ interval: Interval) { _ = pass(atMost: interval) { _ in false } }
+
+    /// Lets time pass while nodes speak, until `condition` holds; says whether it did.
+    private mutating func pass(atMost limit: Interval, until condition: (any RehearsedCluster) -> Bool) -> Bool {
+        let end = cluster.network.now + limit
+        while !condition(cluster) {
+            guard cluster.network.now < end else { return false }
+            let speakers = running
+            if !speakers.isEmpty {
+                cluster.send(from: random.choice(speakers), length: MessageLabel.size + random.below(random.chance(0.1) ? 4000 : 200))
+            }
+            cluster.run(for: min(cluster.patience.pace, end - cluster.network.now))
+        }
+        return true
+    }
+}

@@ -1,0 +1,182 @@
+import Bridging
+import ClusterServices
+import CmanNode
+import EngineKit
+import TotemNode
+import TotemWire
+import WireFormat
+
+/// cman above a ring: that of RHEL 5 on openais 0.80, that of RHEL 6 on corosync 1, and the first one of 2005 on Totem alone
+/// (docs/protocol/cman-on-totem.md).
+///
+/// Messages go from port to port as cman carries them, without groups; votes, barriers, kills and the reason of a LEAVE are cman's own. Every
+/// processor is told that it stands in for a node, and so hears what is for any of them.
+struct CmanOnTotemSide: RingSide {
+    var ring: RingProxies
+    /// What members know of cluster.conf; its version is the highest that any of them has told.
+    var file: CmanOnTotemFile
+    /// Who was asked for the ports of a native member, by that member's id.
+    private var askers: [UInt32: UInt32] = [:]
+    /// The time of joining that the last life of a proxy would have told next.
+    var joinTimes: [UInt32: UInt64] = [:]
+    /// Proxies that are to join when those before them have: the first cman takes in one node at a time.
+    var waiting: [ProxyIdentity] = []
+    /// Proxies that wait at a barrier, by its name.
+    var barriers: [String: Set<UInt32>] = [:]
+    /// Barriers of which a member has said that all wait there.
+    var completedBarriers: [String] = []
+    private var lastQuorum: CmanOnTotemQuorum?
+    var reports: [SideReport] = []
+    var refusedPackets: UInt64 = 0
+    var engineEffects = ProcessorEffects()
+
+    init(configuration: BridgeEngineConfiguration, cman: BridgeEngineConfiguration.Cman, seed: UInt64) {
+        ring = RingProxies(configuration: configuration, seed: seed)
+        file = cman.file
+    }
+
+    private var cman: BridgeEngineConfiguration.Cman { ring.configuration.totem.cman ?? BridgeEngineConfiguration.Cman(file: file) }
+
+    var generation: TotemGeneration { ring.configuration.totem.generation }
+
+    var traits: SideTraits {
+        let timers = ring.configuration.totem.timers
+        return SideTraits(
+            proxiesFormAlone: true,
+            // A node that was killed must have left the ring before it comes back (docs/protocol/cman-on-totem.md#disallowed-nodes).
+            readmission: timers.token + timers.consensus + .seconds(1),
+            sendWindow: 64,
+            largestPayload: BridgeEngine.largestPayload,
+            abilities: [.barriers, .configurationVersion]
+        )
+    }
+
+    /// openais has no LEAVE of Totem, and its cman never counts a node that has left and is back before the token was lost.
+    var lingering: Interval? { generation == .openais080 ? traits.readmission : nil }
+
+    mutating func addressLost(_ node: UInt32) {
+        ring.displaced.insert(node)
+        ring.departed[node]? = .zero
+    }
+
+    func configureServices(_ configuration: inout ProcessorConfiguration, of identity: ProxyIdentity, at now: Instant) {
+        configuration.quorum = nil
+        let expectedVotes = file.expectedVotes ?? ring.configuration.expectedVotes
+        guard generation > .totem2005 else {
+            var settings = FirstCmanConfiguration(
+                clusterName: ring.configuration.clusterName,
+                nodeName: identity.name,
+                nodeID: identity.id,
+                votes: identity.votes,
+                expectedVotes: expectedVotes
+            )
+            settings.clusterID = cman.clusterID ?? settings.clusterID
+            settings.twoNode = file.twoNode
+            settings.configVersion = file.version
+            settings.standsIn = true
+            configuration.firstCman = settings
+            return
+        }
+        var settings = CmanOnTotemConfiguration(
+            generation == .openais080 ? .cman2 : .cman3,
+            clusterName: ring.configuration.clusterName,
+            votes: file.votes.merging([identity.id: identity.votes]) { $1 },
+            joinTime: max(cman.timeOrigin + UInt64(max(0, now.nanoseconds) / 1_000_000_000), joinTimes[identity.id] ?? 0)
+        )
+        settings.clusterID = cman.clusterID ?? settings.clusterID
+        settings.expectedVotes = expectedVotes
+        settings.twoNode = file.twoNode
+        settings.configVersion = file.version
+        settings.standsIn = true
+        configuration.cman = settings
+        configuration.bootTime = settings.joinTime &* 1_000_000_000
+    }
+
+    mutating func call(_ index: Int, _ body: (inout ClusterProcessor, inout ProcessorEffects) -> Void) {
+        ring.all[index].call(&engineEffects, body)
+    }
+
+    func members(knownTo proxy: RingProxy) -> [UInt32] { proxy.processor.cmanMembers }
+
+    /// Every member says what it is before the services synchronise, so that then all have let it in.
+    func isReady(_ proxy: RingProxy) -> Bool { proxy.isSynchronised && proxy.processor.cmanMembers.contains(proxy.id) }
+
+    func bootTime(of node: UInt32) -> UInt64? { authority.flatMap { ring.all[$0].processor.bootTime(of: node) } }
+
+    func votes(of node: UInt32) -> UInt32? { lastQuorum?.votes[node] }
+
+    /// What follows every input: proxies join in turn, and say what their nodes' programs listen to.
+    mutating func finishInput(at now: Instant, into effects: inout BridgeEffects) {
+        guard ring.isStale else { return reportChanges(at: now) }
+        for index in ring.all.indices where !ring.all[index].isMember && isReady(ring.all[index]) {
+            ring.all[index].isMember = true
+            reports.append(.proxy(ring.all[index].id, .member))
+            for port in ring.all[index].openPorts.sorted() {
+                run(index, at: now, into: &effects) { $0.open(port: port, at: now, into: &$1) }
+            }
+        }
+        reportChanges(at: now)
+        passBarriers(at: now, into: &effects)
+        if let authority {
+            askForPorts(authority, at: now, into: &effects)
+            countQuorumDisk(authority, at: now, into: &effects)
+        }
+        while let next = waiting.firstIndex(where: { mayJoin($0.id) }) { admit(waiting.remove(at: next), at: now, into: &effects) }
+        let proxies = Set(ring.all.map(\.id))
+        for index in ring.all.indices { call(index) { processor, _ in processor.setCmanProxies(proxies) } }
+    }
+
+    private func mayJoin(_ node: UInt32) -> Bool {
+        generation == .totem2005 ? ring.all.allSatisfy(\.isMember) : lingering == nil || !isInRing(node)
+    }
+
+    /// What a member's programs listen to is told to who asks for it, and from then on to everybody.
+    private mutating func askForPorts(_ authority: Int, at now: Instant, into effects: inout BridgeEffects) {
+        for native in ring.natives.keys.sorted() where ring.all[authority].processor.cmanPorts(of: native) == nil {
+            guard askers.updateValue(ring.all[authority].id, forKey: native) != ring.all[authority].id else { continue }
+            run(authority, at: now, into: &effects) { _ = $0.isListening(native, port: 1, at: now, into: &$1) }
+        }
+    }
+
+    /// Every native member counts the votes of the quorum disk by itself, and tells nobody. A proxy does not see the disk, and takes it that they
+    /// do.
+    private mutating func countQuorumDisk(_ authority: Int, at now: Instant, into effects: inout BridgeEffects) {
+        let votes = ring.natives.isEmpty ? 0 : cman.quorumDiskVotes
+        guard ring.all[authority].quorumDiskVotes != votes else { return }
+        ring.all[authority].quorumDiskVotes = votes
+        run(authority, at: now, into: &effects) { $0.setQuorumDevice(votes: votes, at: now, into: &$1) }
+    }
+
+    // MARK: What is compared after every input
+
+    mutating func reportServices(of authority: Int, isOperational: Bool) {
+        askers = askers.filter { ring.natives[$0.key] != nil }
+        if let quorum = ring.all[authority].processor.cmanQuorum, quorum != lastQuorum {
+            lastQuorum = quorum
+            reports.append(
+                .quorum(
+                    SideQuorum(
+                        quorum: quorum.quorum,
+                        totalVotes: quorum.totalVotes,
+                        expectedVotes: quorum.expectedVotes,
+                        isQuorate: quorum.isQuorate
+                    )
+                )
+            )
+            reportVotes()
+        }
+        if isOperational { reportListeners(of: authority) }
+    }
+
+    private mutating func reportListeners(of authority: Int) {
+        var nodes: [UInt8: Set<UInt32>] = [:]
+        for native in ring.natives.keys {
+            // Until it has told its ports, what was known of it stays.
+            let known = ring.listeners.filter { $0.value.contains(native) }.map(\.key)
+            for port in ring.all[authority].processor.cmanPorts(of: native) ?? known {
+                nodes[port, default: []].insert(native)
+            }
+        }
+        for port in Set(nodes.keys).union(ring.listeners.keys).sorted() { reportListeners(of: port, nodes[port] ?? []) }
+    }
+}

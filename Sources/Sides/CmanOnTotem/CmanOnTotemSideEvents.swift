@@ -1,0 +1,121 @@
+import Bridging
+import ClusterServices
+import CmanNode
+import EngineKit
+import TotemNode
+import TotemWire
+import WireFormat
+
+/// What the proxies' processors report.
+extension CmanOnTotemSide {
+    /// Barriers have no port; in the order of messages they stand where cman's own are.
+    private static let barrierPort: UInt8 = 0
+
+    mutating func take(_ event: ProcessorEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
+        let proxy = ring.all[index].id
+        switch event {
+        case .cman(.data), .refused, .storeRingSequence: break
+        default: ring.isStale = true
+        }
+        switch event {
+        case .ring(let state):
+            if state == .left { ring.all[index].end = ring.all[index].end ?? .withdrawn }
+        case .membership(let membership):
+            ring.all[index].stream.membership(membership)
+            guard !membership.isTransitional else { return }
+            ring.reported.keep(rings: Set(ring.all.map(\.stream.ring)))
+            joinTimes[proxy] = ring.all[index].processor.cmanJoinTime
+        case .cman(let event): take(event, of: index, at: now, into: &effects)
+        case .killed:
+            // Its sighting has told more.
+            ring.all[index].end = ring.all[index].end ?? .killed
+        case .seesDisallowed(let node):
+            ring.all[index].end = .expelled("node \(node) sees disallowed nodes: start those again (`cman_tool nodes` tells which)")
+        case .duplicateIdentity(let source): reports.append(.doubleIdentity(proxy, holder: "\(source)"))
+        case .storeRingSequence(let sequence):
+            ring.ringSequences[proxy] = sequence
+            effects.report(.storeRingSequence(proxy: proxy, sequence))
+        case .refused(let refusal):
+            guard ring.tellsRefusals else { return }
+            refusedPackets += 1
+            effects.report(.refusedPacket(side: .totem, proxy: proxy, reason: "\(refusal)"))
+        case .synchronised, .quorum, .group, .message, .unheard, .outdatedConfiguration, .configuration, .storeExpectedVotes: break
+        }
+    }
+
+    private mutating func take(_ event: CmanOnTotemEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
+        switch event {
+        case .data(let node, let sourcePort, let target, let port, let payload):
+            take(payload, port: port, from: (node, sourcePort), to: target, of: index, at: now)
+        case .leaving(let node, let reason):
+            ring.farewells[node] = Departure(CmanLeaveReason(rawValue: UInt8(reason & 0xF)) ?? .down)
+        case .newerConfiguration(let version, let node):
+            let isNews = version > file.version
+            file.version = max(file.version, version)
+            let file = file
+            call(index) { _ = $0.reread(file, announcing: false, at: now, into: &$1) }
+            guard isNews, ring.natives[node] != nil else { return }
+            reports.append(.configurationVersion(version, by: node))
+            effects.report(.reloadOrdered(by: node))
+        case .unheard(_, port: 0): takeSighting(of: index)
+        case .memberUp, .memberDown, .disallowed, .quorum, .portOpened, .portClosed, .ports, .unheard, .barrier, .left, .fenced: break
+        }
+    }
+
+    private mutating func take(
+        _ payload: ByteRange,
+        port: UInt8,
+        from source: (node: UInt32, port: UInt8),
+        to target: UInt32,
+        of index: Int,
+        at now: Instant
+    ) {
+        let (stretch, number) = ring.all[index].stream.delivered(port)
+        if source.node == ring.all[index].id { return settle(port, payload.count, of: index) }
+        guard ring.reported.take(stretch, number), ring.index(of: source.node) == nil else { return }
+        // A member that this processor knows before it is reported is reported first.
+        if ring.natives[source.node] == nil { reportMembers(at: now) }
+        guard payload.count <= BridgeEngine.largestPayload else {
+            reports.append(.refused(.tooLarge, node: source.node))
+            return
+        }
+        reports.append(
+            .message(
+                SideMessage(
+                    source: source.node,
+                    target: target,
+                    sourcePort: source.port,
+                    targetPort: port,
+                    payload: engineEffects.bytes(payload)
+                )
+            )
+        )
+    }
+
+    /// Takes what the processor has seen besides what it reports.
+    private mutating func takeSighting(of index: Int) {
+        switch ring.all[index].takeSighting() {
+        case .expectedVotes(let votes, let node):
+            if index == authority, ring.natives[node] != nil { reports.append(.expectedVotes(votes, by: node)) }
+        case .barrier(let name, let operation, let node):
+            let (stretch, number) = ring.all[index].stream.delivered(Self.barrierPort)
+            guard ring.reported.take(stretch, number), ring.natives[node] != nil else { return }
+            switch operation {
+            case .wait: reports.append(.barrier(.waiting, name, node: node))
+            case .complete:
+                reports.append(.barrier(.complete, name, node: node))
+                completedBarriers.append(name)
+            case .register, .change: break
+            }
+        case .killed(let reason, let killer):
+            // Members also tell a node to exit that they do not let in: that is about the proxy, and not about its node.
+            guard ring.natives[killer] != nil, reason ?? .cmanTool == .cmanTool, ring.all[index].isMember else {
+                ring.all[index].end = .expelled("node \(killer) would not have it")
+                return
+            }
+            reports.append(.killed(proxy: ring.all[index].id, by: killer))
+            ring.all[index].end = .killed
+        case nil: break
+        }
+    }
+}

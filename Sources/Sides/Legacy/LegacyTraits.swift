@@ -1,0 +1,16 @@
+import Bridging
+import CmanNode
+import EngineKit
+
+/// What the legacy protocol can do.
+extension LegacySide {
+    var traits: SideTraits {
+        SideTraits(
+            proxiesFormAlone: false,
+            readmission: configuration.legacy.timers.duplicateJoin + .seconds(1),
+            sendWindow: 2,
+            largestPayload: BridgeEngine.largestPayload,
+            abilities: [.barriers, .configurationVersion]
+        )
+    }
+}

@@ -1,0 +1,339 @@
+import Bridging
+import ClusterServices
+import EngineKit
+import TotemNode
+import TotemWire
+import WireFormat
+
+/// A side whose members are on a ring of Totem, whichever generation speaks there: one `ClusterProcessor` for each proxy.
+///
+/// - Members are those of the rings that proxies are on. Without a proxy nothing is seen of the side (with `udpu` nothing even
+///   arrives): then its members count as unobserved, and the bridge needs no proxies for them until one is seen again.
+/// - A message of a native member is reported when the first processor delivers it; `OrderedStream` recognises it in the others.
+/// - A message of a proxy is ordered when the proxy's own processor delivers it to itself.
+///
+/// What differs between sides is what runs above the ring: a side says that in the functions below.
+protocol RingSide: EngineSide where Engine == ClusterProcessor {
+    /// The proxies, and what they see.
+    var ring: RingProxies { get set }
+
+    /// Tells a new processor, or one whose configuration has changed, of the services above the ring.
+    func configureServices(_ configuration: inout ProcessorConfiguration, of identity: ProxyIdentity, at now: Instant)
+
+    /// Looks at a datagram of a native member before the processors do.
+    mutating func inspect(_ datagram: UnsafeRawBufferPointer, from source: Endpoint)
+
+    /// Programs of the node behind a proxy listen on `port` from now on, or send from it.
+    mutating func open(_ port: UInt8, _ index: Int, at now: Instant, into effects: inout BridgeEffects)
+
+    /// Gives the processor what it has room for.
+    mutating func sendPending(_ index: Int, at now: Instant, into effects: inout BridgeEffects)
+
+    /// Whom a proxy knows as members, itself included.
+    func members(knownTo proxy: RingProxy) -> [UInt32]
+
+    /// Whether a proxy is a member with everything that its services need.
+    func isReady(_ proxy: RingProxy) -> Bool
+
+    /// The votes of a native member, where they are known.
+    func votes(of node: UInt32) -> UInt32?
+
+    /// How long members may keep a proxy in their ring that has left, where its node must not come back meanwhile; nil elsewhere.
+    var lingering: Interval? { get }
+
+    /// What follows every input.
+    mutating func finishInput(at now: Instant, into effects: inout BridgeEffects)
+
+    /// Compares quorum and listeners with what was reported. `authority` is the proxy whose word counts.
+    mutating func reportServices(of authority: Int, isOperational: Bool)
+}
+
+extension RingSide {
+    var lingering: Interval? { nil }
+
+    /// Whether the last ring of any proxy has `node`.
+    func isInRing(_ node: UInt32) -> Bool { ring.all.contains { $0.processor.members.contains(node) } }
+
+    mutating func inspect(_ datagram: UnsafeRawBufferPointer, from source: Endpoint) {}
+
+    mutating func finishInput(at now: Instant, into effects: inout BridgeEffects) { reportChanges(at: now) }
+
+    /// Members of the ring of proxy `node`; nil while it changes.
+    func ringMembers(of node: UInt32) -> [UInt32]? {
+        guard let index = ring.index(of: node), ring.all[index].processor.state == .operational else { return nil }
+        let members = ring.all[index].processor.members
+        return ring.configuration.totem.generation > .totem2005 ? members : members.map { ring.configuration.node(onRing: $0) }
+    }
+
+    /// How long tokens took to come back to the proxies, each of which counts.
+    var tokenRotations: DurationHistogram { ring.all.reduce(into: ring.formerRotations) { $0.add($1.processor.rotations) } }
+
+    /// The proxy whose word counts: of those that are ready, the lowest on the largest ring.
+    var authority: Int? {
+        var best: Int?
+        for index in ring.all.indices where isReady(ring.all[index]) {
+            if let current = best, ring.all[current].processor.members.count >= ring.all[index].processor.members.count { continue }
+            best = index
+        }
+        return best
+    }
+
+    mutating func receive(
+        _ datagram: UnsafeRawBufferPointer,
+        from source: Endpoint,
+        interface: Int,
+        proxy: UInt32?,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
+        inspect(datagram, from: source)
+        let arrival = Arrival(interface: interface, viaGroup: proxy == nil)
+        for index in ring.all.indices where ring.all[index].address != source.address && (proxy == nil || ring.all[index].id == proxy) {
+            run(index, at: now, into: &effects) { $0.receive(datagram, from: source, arrival: arrival, at: now, into: &$1) }
+            sendPending(index, at: now, into: &effects)
+            ring.tellsRefusals = false
+        }
+        ring.tellsRefusals = true
+        finishInput(at: now, into: &effects)
+    }
+
+    mutating func advance(to now: Instant, into effects: inout BridgeEffects) {
+        for index in ring.all.indices where ring.all[index].nextDeadline.map({ $0 <= now }) ?? false {
+            run(index, at: now, into: &effects) { $0.advance(to: now, into: &$1) }
+            sendPending(index, at: now, into: &effects)
+        }
+        finishInput(at: now, into: &effects)
+    }
+
+    var nextDeadline: Instant? {
+        var earliest = ring.unwitnessed.values.min()
+        if let end = ring.departed.values.min() { earliest = min(end, earliest ?? end) }
+        for index in ring.all.indices {
+            guard let deadline = ring.all[index].nextDeadline else { continue }
+            earliest = earliest.map { min($0, deadline) } ?? deadline
+        }
+        return earliest
+    }
+
+    // MARK: Proxies
+
+    /// A new proxy asks to join.
+    mutating func admit(_ identity: ProxyIdentity, at now: Instant, into effects: inout BridgeEffects) {
+        guard ring.index(of: identity.id) == nil, let node = ring.configuration.nodes.first(where: { $0.id == identity.id }) else { return }
+        let processor = ClusterProcessor(
+            of: ring.configuration.totem.generation,
+            configuration: processorConfiguration(of: identity, at: now),
+            seed: ring.nextSeed(of: identity.id)
+        )
+        let position = ring.all.firstIndex { $0.id > identity.id } ?? ring.all.endIndex
+        ring.isStale = true
+        ring.displaced.remove(identity.id)
+        ring.all.insert(RingProxy(identity: identity, address: node.totemAddress, processor: processor), at: position)
+        reports.append(.proxy(identity.id, .joining))
+        run(position, at: now, into: &effects) { $0.start(at: now, into: &$1) }
+        for port in identity.openPorts.sorted() { open(port, position, at: now, into: &effects) }
+    }
+
+    private func processorConfiguration(of identity: ProxyIdentity, at now: Instant) -> ProcessorConfiguration {
+        let settings = ring.configuration.totem
+        var addresses: [UInt32: IPAddress] = [:]
+        for (node, address) in ring.configuration.totemAddresses { addresses[settings.ringID(of: node, at: address)] = address }
+        let own = ring.configuration.totemAddresses[identity.id].map { settings.ringID(of: identity.id, at: $0) } ?? identity.id
+        var result = ProcessorConfiguration(nodeID: own, nodes: addresses.keys.sorted())
+        result.totem.addresses = addresses.mapValues { [$0] }
+        for (node, address) in settings.secondAddresses { result.totem.addresses[node]?.append(address) }
+        result.totem.timers = settings.timers
+        result.totem.networkMTU = settings.networkMTU
+        result.totem.storedRingSequence = ring.ringSequences[identity.id] ?? 0
+        configureServices(&result, of: identity, at: now)
+        return result
+    }
+
+    mutating func reconfigure(_ settings: BridgeEngineConfiguration.Totem, at now: Instant, into effects: inout BridgeEffects) {
+        reconfigureRing(settings, at: now, into: &effects)
+    }
+
+    /// Tells the processors what `settings` say of the ring.
+    mutating func reconfigureRing(_ settings: BridgeEngineConfiguration.Totem, at now: Instant, into effects: inout BridgeEffects) {
+        ring.configuration.totem = settings
+        for index in ring.all.indices {
+            let new = processorConfiguration(of: ring.all[index].identity, at: now)
+            run(index, at: now, into: &effects) { $0.reconfigure(new, at: now, into: &$1) }
+        }
+        reportChanges(at: now)
+    }
+
+    func destination(_ destination: TotemDestination, of index: Int) -> BridgeDestination {
+        guard case .node(let node) = destination else { return .totem(proxy: ring.all[index].id, to: destination) }
+        return .totem(proxy: ring.all[index].id, to: .node(ring.configuration.node(onRing: node)))
+    }
+
+    /// Lets a proxy leave the ring, for the reason that cman has for it. Totem's LEAVE spares the others the token timeout, however the node
+    /// went.
+    mutating func withdraw(_ node: UInt32, reason: UInt16 = 0, at now: Instant, into effects: inout BridgeEffects) {
+        guard let index = ring.index(of: node) else { return gone(node) }
+        ring.all[index].isLeaving = true
+        run(index, at: now, into: &effects) { $0.leave(reason: reason, at: now, into: &$1) }
+    }
+
+    /// Forgets a proxy at once.
+    mutating func drop(_ node: UInt32, at now: Instant) {
+        guard ring.index(of: node) != nil else { return gone(node) }
+        removeProxies(at: now) { $0.id == node }
+    }
+
+    private mutating func gone(_ node: UInt32) {
+        if ring.departed[node] == nil { reports.append(.proxy(node, .gone(.withdrawn))) }
+    }
+
+    private mutating func reportDeparted(at now: Instant) {
+        for (node, end) in ring.departed.sorted(by: { $0.key < $1.key }) where end <= now {
+            ring.departed[node] = isInRing(node) && !ring.displaced.contains(node) ? now + .seconds(1) : nil
+            gone(node)
+        }
+    }
+
+    private mutating func removeProxies(at now: Instant, where isUnwanted: (RingProxy) -> Bool) {
+        guard ring.all.contains(where: isUnwanted) else { return }
+        let witnessed = witnessed
+        for proxy in ring.all where isUnwanted(proxy) {
+            ring.former.insert(proxy.id)
+            ring.formerRotations.add(proxy.processor.rotations)
+            if let lingering, proxy.isLeaving, !ring.displaced.contains(proxy.id) {
+                ring.departed[proxy.id] = now + lingering
+                continue
+            }
+            reports.append(.proxy(proxy.id, .gone(proxy.isLeaving ? .withdrawn : proxy.end ?? .withdrawn)))
+        }
+        ring.all.removeAll(where: isUnwanted)
+        ring.isStale = true
+        let timers = ring.configuration.totem.timers
+        for id in witnessed.subtracting(self.witnessed) where ring.natives[id] != nil {
+            ring.unwitnessed[id] = now + (timers.token + timers.consensus) * 2
+        }
+        ring.reported.keep(rings: Set(ring.all.map(\.stream.ring)))
+    }
+
+    // MARK: What is compared after every input
+
+    /// Reports what is different now.
+    mutating func reportChanges(at now: Instant) {
+        if !ring.departed.isEmpty { reportDeparted(at: now) }
+        if let end = ring.unwitnessed.values.min(), end <= now { ring.isStale = true }
+        guard ring.isStale else { return }
+        ring.isStale = false
+        removeProxies(at: now) { $0.end != nil }
+        reportMembers(at: now)
+        let isOperational = isOperational
+        if let authority { reportServices(of: authority, isOperational: isOperational) }
+        if isOperational != ring.wasOperational {
+            ring.wasOperational = isOperational
+            reports.append(.operational(isOperational))
+        }
+    }
+
+    /// Members of the rings that proxies were on last, the proxies themselves included. What a proxy knew stays true while it looks
+    /// for a new ring: only a ring without a member says that the member is gone.
+    private var witnessed: Set<UInt32> {
+        ring.all.reduce(into: []) { $0.formUnion(members(knownTo: $1)) }
+    }
+
+    /// All members that stay are ready, and on one ring.
+    private var isOperational: Bool {
+        var common: TotemRingID?
+        for proxy in ring.all where proxy.isMember && !proxy.isLeaving {
+            guard isReady(proxy), common == nil || common == proxy.processor.ring else { return false }
+            common = proxy.processor.ring
+        }
+        return common != nil
+    }
+
+    mutating func reportMembers(at now: Instant) {
+        var present = witnessed
+        ring.former.formIntersection(present)
+        present.subtract(ring.former)
+        for proxy in ring.all { present.remove(proxy.id) }
+        if !ring.unwitnessed.isEmpty {
+            ring.unwitnessed = ring.unwitnessed.filter { ring.natives[$0.key] != nil && !present.contains($0.key) }
+        }
+        for id in ring.natives.keys.sorted() where !present.contains(id) {
+            if !ring.all.isEmpty, let end = ring.unwitnessed[id], now < end {
+                present.insert(id)
+                continue
+            }
+            ring.natives[id] = nil
+            ring.unwitnessed[id] = nil
+            let farewell = ring.farewells.removeValue(forKey: id)
+            for port in ring.listeners.keys { ring.listeners[port]?.remove(id) }
+            reports.append(.memberDown(id, ring.all.isEmpty ? .unobserved : farewell ?? .died))
+        }
+        guard present.count > ring.natives.count else { return }
+        for id in present.sorted() where ring.natives[id] == nil {
+            let member = NativeMember(id: id, votes: votes(of: id))
+            ring.natives[id] = member
+            ring.farewells[id] = nil
+            ring.unwitnessed[id] = nil
+            reports.append(.memberUp(member))
+        }
+    }
+
+    /// Compares the votes of native members with those that were reported.
+    mutating func reportVotes() {
+        for id in ring.natives.keys.sorted() {
+            guard let votes = votes(of: id), votes != ring.natives[id]?.votes else { continue }
+            ring.natives[id]?.votes = votes
+            reports.append(.memberChanged(NativeMember(id: id, votes: votes)))
+        }
+    }
+
+    /// Native programs that listen on `port` are those of `nodes` now.
+    mutating func reportListeners(of port: UInt8, _ nodes: Set<UInt32>) {
+        let known = ring.listeners[port] ?? []
+        for node in known.subtracting(nodes).sorted() { reports.append(.listening(node: node, port: port, false)) }
+        for node in nodes.subtracting(known).sorted() { reports.append(.listening(node: node, port: port, true)) }
+        ring.listeners[port] = nodes
+    }
+
+    // MARK: What is sent
+
+    /// A proxy's own message came back in its place in the order.
+    mutating func settle(_ port: UInt8, _ count: Int, of index: Int) {
+        while !ring.all[index].outstanding.isEmpty {
+            let first = ring.all[index].outstanding.removeFirst()
+            guard first.port == port, first.count == count else {
+                // Its own processor has skipped it, which no processor does.
+                reports.append(.sendFailed(from: ring.all[index].id, first.tag, .proxyLost))
+                continue
+            }
+            reports.append(.ordered(from: ring.all[index].id, first.tag))
+            return
+        }
+    }
+
+    /// Gives the processor the oldest message that waits, `count` bytes on the ring, by `send`; false when it has no room now.
+    mutating func sendNext(
+        _ index: Int,
+        count: Int,
+        at now: Instant,
+        into effects: inout BridgeEffects,
+        _ send: (inout ClusterProcessor, inout ProcessorEffects) throws(TotemSendError) -> Void
+    ) -> Bool {
+        // Before the call: the processor may deliver the message to itself at once.
+        let (message, tag) = ring.all[index].pending.removeFirst()
+        ring.all[index].outstanding.append(.init(tag: tag, port: message.targetPort, count: count))
+        var failure: TotemSendError?
+        run(index, at: now, into: &effects) { processor, engineEffects in
+            do throws(TotemSendError) { try send(&processor, &engineEffects) } catch { failure = error }
+        }
+        guard let failure else { return true }
+        ring.all[index].outstanding.removeAll { $0.tag == tag }
+        switch failure {
+        case .queueFull, .notRunning:
+            ring.all[index].pending.insert((message, tag), at: 0)
+            return false
+        case .tooLarge:
+            reports.append(.sendFailed(from: message.source, tag, .tooLarge))
+            return true
+        }
+    }
+}

@@ -1,0 +1,55 @@
+import Configuration
+
+extension UpgradeCheck {
+    /// What runs beside corosync and depends on it.
+    static let companionChecks = [
+        UpgradeCheck(subject: "quorum device") { plan in
+            guard let model = plan.new.settings["quorum.device.model"], model.value == "net" else { return [] }
+            return [
+                .warn(
+                    model.place,
+                    "each upgraded node needs its corosync-qdevice, or its side counts a vote less",
+                    remedy:
+                        "install it there, copy /etc/corosync/qdevice from the old system, and start corosync-qdevice after corosync and before Pacemaker"
+                )
+            ]
+        },
+        UpgradeCheck(subject: "sbd") { plan in
+            guard let place = plan.pacemaker?.whereSBDIs else { return [] }
+            return [
+                .warn(
+                    place,
+                    "the cluster has SBD, which has to run on upgraded nodes, too",
+                    remedy: "take its configuration along, and enable sbd.service there (docs/relay.md#beside-corosync)"
+                )
+            ]
+        },
+        UpgradeCheck(subject: "not tried") { plan in
+            guard let cib = plan.pacemaker else { return [] }
+            return untried.compactMap { agent, what in
+                cib.agents[agent].map { place in
+                    .warn(
+                        place,
+                        "\(agent): nobody has tried \(what) with nodes of both versions",
+                        remedy: "try it on a copy of the cluster, or stop the cluster for the upgrade"
+                    )
+                }
+            }
+        },
+    ]
+
+    /// Agents whose programs talk to their like on other nodes.
+    private static let untried = [
+        ("ocf:pacemaker:controld", "DLM"),
+        ("ocf:pacemaker:remote", "Pacemaker Remote"),
+        ("ocf:pacemaker:booth-site", "booth"),
+    ]
+}
+
+extension PacemakerCIB {
+    /// Where it says that nodes are watched by SBD: with a shared disk or with a watchdog alone. Nil where it does not.
+    fileprivate var whereSBDIs: ConfigurationPlace? {
+        if let device = fencingDevices.first(where: { ["external/sbd", "fence_sbd"].contains($0.agent) }) { return device.place }
+        return properties["have-watchdog"] == "true" ? place : nil
+    }
+}

@@ -1,0 +1,33 @@
+import Configuration
+
+/// What is done on a node that moves, step by step.
+package enum MoveInstructions {
+    /// From cman to corosync, with a bridge between them (docs/operating.md#the-upgrade-step-by-step).
+    package static func fromCman(_ node: UInt32, legacyAddress: String, totemAddress: String, _ settings: BridgeSettings) -> [String] {
+        func add(_ address: String, to interface: String?) -> String {
+            let name = interface ?? "INTERFACE"
+            return "`ip addr add \(address)/PREFIX dev \(name)`, `arping -U -c 3 -I \(name) \(address)`"
+        }
+        let second = settings.secondAddresses[node].map { ", " + add("\($0)", to: settings.secondInterface) } ?? ""
+        return [
+            "stop what uses the cluster, then `cman_tool leave`",
+            "`ip addr del \(legacyAddress)/PREFIX dev \(settings.legacyInterface ?? "INTERFACE")`; wait until `ringbridge status` shows no proxy of it",
+            "\(add(totemAddress, to: settings.totemInterface))\(second); the same for the next start of the host",
+            settings.totemClusterConf == nil ? "`systemctl start corosync`" : "`service cman start`",
+            "go on when `ringbridge status` says `healthy` on the bridge's host",
+        ]
+    }
+
+    /// From corosync 2 to corosync 3, beside a relay, in a cluster of `count` nodes (docs/sles-15-to-16.md#each-node).
+    package static func besideRelay(_ node: String, address: String, count: Int) -> [String] {
+        [
+            "`crm node standby` or `pcs node standby`, until no resource runs here",
+            "`systemctl stop pacemaker corosync`, `systemctl mask corosync pacemaker`",
+            "upgrade the system; it keeps the name \(node) and the address \(address)",
+            "put both corosync.conf and the key into /etc/corosync, install relay and guard, `systemctl unmask corosync pacemaker`",
+            "`systemctl start ringbridge-relay`, `systemctl start corosync`; `corosync-quorumtool` lists all \(count) nodes",
+            "`ringbridge set-cib-aside`, `systemctl start pacemaker`, then `crm node online` or `pcs node unstandby`",
+            "go on when `crm_mon -1` shows every node online, and `ringbridge status` names the next one",
+        ]
+    }
+}

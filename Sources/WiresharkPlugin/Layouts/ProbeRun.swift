@@ -1,0 +1,148 @@
+import WireFormat
+
+/// One walk over a layout with chosen values: what the layout did with them.
+///
+/// Every value that a layout is given has a number, in the order in which they are asked for. Walks with the same values up to some number
+/// are the same up to there, so that the number tells the field also in other walks.
+final class ProbeRun {
+    /// A value that the layout was given.
+    struct Variable {
+        /// The names that lead to it, from the layout that is walked over.
+        var path: FieldPath
+        var value: UInt64
+        var width: Int
+        var style: FieldStyle
+        /// Whether it is no field, but the answer to whether bytes are left.
+        var isQuestion = false
+    }
+
+    /// The values that are chosen, by number.
+    let chosen: [Int: UInt64]
+    /// What other integers are that the layout itself would leave 0.
+    let fill: UInt64
+    /// Whether steps and variables are written down, or only the numbers that tell walks apart.
+    let isWritten: Bool
+    /// The byte order of the sender.
+    let byteOrder: ByteOrder
+    /// The number of a structure's own layout.
+    let layoutID: (any WireStructure) -> LayoutID
+
+    /// How many values were asked for.
+    var count: Int { offsets.count }
+    /// Where the field of each value would start in a message.
+    private(set) var offsets: [Int] = []
+    /// What the layout was given, where it is written down.
+    private(set) var variables: [Variable] = []
+    /// What it did.
+    private(set) var steps: [LayoutStep] = []
+    /// How many steps there were, also when they are not written down.
+    private(set) var stepCount = 0
+    /// Tells steps apart, whatever their lengths.
+    private(set) var shape = Fingerprint()
+    /// The same with what structures do inside, and with all lengths.
+    private(set) var wholeShape = Fingerprint()
+    /// The lengths of all steps that have one.
+    private(set) var lengths: [Int] = []
+    /// Why the walk ended early.
+    var error: WireError?
+    /// Whether a structure with a layout of its own refused its fields.
+    var isRefusedInside = false
+    /// Where the next field would start.
+    var offset = 0
+    /// The structures around the next field.
+    var path: FieldPath = []
+    /// How many structures with a layout of their own are around.
+    var depth = 0
+    /// Whether a field took everything up to the end.
+    var isAtEnd = false
+    private var lastBytes: StaticString?
+
+    /// More bytes than any message has.
+    static let plenty = 1 << 40
+
+    init(
+        chosen: [Int: UInt64],
+        fill: UInt64 = 0,
+        isWritten: Bool = false,
+        byteOrder: ByteOrder = .little,
+        layoutID: @escaping (any WireStructure) -> LayoutID = { _ in 0 }
+    ) {
+        (self.chosen, self.fill, self.isWritten, self.byteOrder, self.layoutID) = (chosen, fill, isWritten, byteOrder, layoutID)
+    }
+
+    /// Whether the layout took offence at the value `number`.
+    func refuses(_ number: Int) -> Bool {
+        guard let error, offsets.indices.contains(number) else { return false }
+        return error.offset == offsets[number]
+    }
+
+    /// The value of the next field; `initial` is what the layout has there by itself.
+    func value(_ name: StaticString, initial: UInt64, width: Int, _ format: () -> FieldFormat) -> UInt64 {
+        let value = chosen[count] ?? (initial == 0 ? fill : initial)
+        if isWritten {
+            let style = FieldStyle(format(), width: width)
+            variables.append(Variable(path: path + [name.description], value: value, width: width, style: style))
+        }
+        offsets.append(offset)
+        offset += width
+        return value
+    }
+
+    /// How many bytes are left, for a layout that asks.
+    func remaining() -> Int {
+        if isAtEnd { return 0 }
+        defer { offsets.append(offset) }
+        if isWritten {
+            variables.append(Variable(path: path, value: 1, width: 0, style: .decimal, isQuestion: true))
+        }
+        return chosen[count] == 0 ? 0 : Self.plenty
+    }
+
+    /// Notes a step of the layout that is walked over, without the lengths, which follow.
+    func step(_ name: StaticString, _ kind: UInt64, _ lengths: [Int] = [], _ step: () -> LayoutStep) {
+        noteInside(name, kind, lengths)
+        guard depth == 0 else { return }
+        lastBytes = nil
+        append(name, kind, lengths, step)
+    }
+
+    /// Notes a field of bytes. Several of one name, one behind the other, are one step that is repeated.
+    func bytes(_ name: StaticString, _ length: Int, _ step: () -> LayoutStep) {
+        noteInside(name, 2, [length])
+        guard depth == 0 else { return }
+        if let lastBytes, lastBytes.utf8Start == name.utf8Start {
+            lengths[lengths.count - 1] += 1
+        } else {
+            append(name, 2, [length, 1], step)
+            lastBytes = name
+        }
+    }
+
+    private func noteInside(_ name: StaticString, _ kind: UInt64, _ lengths: [Int]) {
+        wholeShape.mix(kind)
+        wholeShape.mix(name)
+        for length in lengths { wholeShape.mix(UInt64(truncatingIfNeeded: length)) }
+    }
+
+    private func append(_ name: StaticString, _ kind: UInt64, _ lengths: [Int], _ step: () -> LayoutStep) {
+        stepCount += 1
+        shape.mix(kind)
+        shape.mix(name)
+        self.lengths += lengths
+        if isWritten { steps.append(step()) }
+    }
+}
+
+/// A number that tells sequences of numbers and names apart.
+struct Fingerprint: Hashable {
+    private(set) var value: UInt64 = 0
+
+    mutating func mix(_ number: UInt64) {
+        value = (value ^ number &+ 1) &* 0x9E37_79B9_7F4A_7C15
+        value ^= value >> 29
+    }
+
+    mutating func mix(_ name: StaticString) {
+        name.withUTF8Buffer { for byte in $0 { mix(UInt64(byte)) } }
+    }
+}

@@ -1,0 +1,120 @@
+import TotemWire
+import WireFormat
+
+/// Every field of the plugin by its full name. Wireshark has one type for a name, whatever dialects differ in.
+struct PluginFields {
+    /// What Wireshark holds a field as.
+    enum Kind: String {
+        case unsigned = "uint32"
+        case wideUnsigned = "uint64"
+        case signed = "int32"
+        case wideSigned = "int64"
+        case address = "ipv4"
+        case text = "string"
+        case bytes = "bytes"
+        /// A structure.
+        case group = "none"
+
+        /// What holds both.
+        func union(_ other: Kind) -> Kind {
+            if self == other { return self }
+            switch (self, other) {
+            case (.group, _): return other
+            case (_, .group): return self
+            case (.unsigned, .wideUnsigned), (.wideUnsigned, .unsigned): return .wideUnsigned
+            case (.unsigned, .signed), (.signed, .unsigned), (.wideSigned, .unsigned), (.unsigned, .wideSigned), (.signed, .wideSigned),
+                (.wideSigned, .signed), (.wideSigned, .wideUnsigned), (.wideUnsigned, .wideSigned), (.signed, .wideUnsigned),
+                (.wideUnsigned, .signed):
+                return .wideSigned
+            // An address that is a node id elsewhere.
+            case (.address, .unsigned), (.unsigned, .address): return .unsigned
+            default: return .text
+            }
+        }
+    }
+
+    struct Field {
+        var name: String
+        var kind: Kind
+        /// How many bytes a number has at most; 0 where nothing tells.
+        var width = 0
+        var isHexadecimal = false
+        /// What its values are called, where that is the same everywhere.
+        var labels: [FieldStyle.Label]?
+        var hasOneMeaning = true
+
+        /// Its type in Wireshark, which shows as many digits as that has.
+        var type: String {
+            switch kind {
+            case .unsigned where width > 0: "uint\(8 * width)"
+            case .signed where width > 0: "int\(8 * width)"
+            default: kind.rawValue
+            }
+        }
+    }
+
+    private(set) var fields: [Field] = []
+    private var numbers: [String: Int] = [:]
+    private let layouts: [LayoutLearner.Layout]
+
+    init(_ messages: PluginMessages) {
+        layouts = messages.learner.layouts
+        for message in messages.messages { add(layouts[message.layout].steps, message.protocolName) }
+        // A recovering ring carries messages of the old one in its own.
+        for message in messages.messages where message.protocolName == "totem" && message.name == TotemMessageKind.mcast.name.description {
+            add(layouts[message.layout].steps, "totem.recovered")
+        }
+        // Bytes behind what a layout knows.
+        for message in messages.messages { add("\(message.protocolName).trailing", .bytes, .decimal) }
+        for (name, kind) in Self.others { add(name, kind, .decimal) }
+    }
+
+    /// Fields that no learned layout has.
+    private static let others: [(String, Kind)] = [
+        ("totem.recovered", .group), ("security.cipher_type", .unsigned), ("security.hash_type", .unsigned),
+        ("security.pad0", .unsigned), ("security.pad1", .unsigned), ("security.data", .bytes), ("security.hmac", .bytes),
+    ]
+
+    private mutating func add(_ steps: [LayoutStep], _ prefix: String) {
+        for step in steps { add(step, prefix) }
+    }
+
+    private mutating func add(_ step: LayoutStep, _ prefix: String) {
+        switch step {
+        case .number(let name, let type, _, let style), .numbers(let name, let type, _, _, let style):
+            let width = (Int(type.dropFirst()) ?? 0) / 8
+            let kind: Kind = type.hasPrefix("i") ? (width == 8 ? .wideSigned : .signed) : width == 8 ? .wideUnsigned : .unsigned
+            add("\(prefix).\(name)", kind, style, width: width)
+        case .bytes(let name, let length, let style):
+            let kind: Kind = style == .text ? .text : style != .address ? .bytes : length == .constant(4) ? .address : .text
+            add("\(prefix).\(name)", kind, style)
+        case .terminated(let name, _): add("\(prefix).\(name)", .text, .text)
+        case .payload(let name): add("\(prefix).\(name)", .bytes, .decimal)
+        case .structure(let name, let layout), .list(let name, let layout, _):
+            add("\(prefix).\(name)", .group, .decimal)
+            add(layouts[layout].steps, "\(prefix).\(name)")
+        case .repeated(let step, _): add(step, prefix)
+        case .choice(_, let cases, let otherwise):
+            for found in cases { add(found.steps, prefix) }
+            add(otherwise, prefix)
+        case .whereMore(let steps, let otherwise):
+            add(steps, prefix)
+            add(otherwise, prefix)
+        case .check: break
+        }
+    }
+
+    private mutating func add(_ name: String, _ kind: Kind, _ style: FieldStyle, width: Int = 0) {
+        var labels: [FieldStyle.Label]?
+        if case .labels(let found) = style { labels = found }
+        guard let number = numbers[name] else {
+            numbers[name] = fields.count
+            fields.append(Field(name: name, kind: kind, width: width, isHexadecimal: style == .hexadecimal, labels: labels))
+            return
+        }
+        fields[number].kind = fields[number].kind.union(kind)
+        fields[number].width = max(fields[number].width, width)
+        fields[number].isHexadecimal = fields[number].isHexadecimal && style == .hexadecimal
+        if kind != .group, fields[number].labels != labels { fields[number].hasOneMeaning = false }
+    }
+}

@@ -1,0 +1,153 @@
+import ArgumentParser
+import Captures
+import Dissection
+import Glibc
+import TotemSecurity
+
+/// `ringbridge extcap`: an interface of Wireshark that has a cluster's packets only.
+///
+/// Wireshark starts every program of its extcap folder with options alone, and reads what it answers (extcap(4)).
+struct ExtcapCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "extcap",
+        abstract: "Give Wireshark interfaces with a cluster's packets only.",
+        discussion: """
+            Wireshark starts this itself, by a link to ringbridge in its folder for extcap programs; `tshark -G folders` names it. See \
+            docs/wireshark.md.
+            """
+    )
+
+    @Flag(name: .customLong("extcap-interfaces"), help: "List the interfaces.")
+    var listsInterfaces = false
+
+    @Flag(name: .customLong("extcap-dlts"), help: "Say what the frames of the interface begin with.")
+    var listsLinkTypes = false
+
+    @Flag(name: .customLong("extcap-config"), help: "List the options of the interface.")
+    var listsOptions = false
+
+    @Flag(name: .customLong("capture"), help: "Capture until SIGINT or SIGTERM comes.")
+    var captures = false
+
+    @Option(name: .customLong("extcap-interface"), help: ArgumentHelp("The interface.", valueName: "interface"))
+    var interface: String?
+
+    @Option(name: .customLong("extcap-version"), help: ArgumentHelp("The version of Wireshark.", valueName: "version"))
+    var wiresharkVersion: String?
+
+    @Option(
+        name: .customLong("extcap-capture-filter"),
+        help: ArgumentHelp("Which packets to take, as in pcap-filter(7). Otherwise cluster traffic.", valueName: "filter")
+    )
+    var filter: String?
+
+    @Option(name: .customLong("fifo"), help: ArgumentHelp("Write the packets here.", valueName: "file"), completion: .file())
+    var output: String?
+
+    @OptionGroup(title: "Keys")
+    var keys: KeyOptions
+
+    /// What the names of interfaces begin with, so that Wireshark tells them from its own.
+    private static let prefix = "ringbridge-"
+
+    /// `arguments` with the name of this command, where Wireshark gave them.
+    static func named(_ arguments: [String]) -> [String] {
+        guard let first = arguments.first, first.hasPrefix("--extcap-") || first == "--capture" else { return arguments }
+        return [configuration.commandName ?? ""] + arguments
+    }
+
+    func run() throws {
+        if listsInterfaces { return try listInterfaces() }
+        guard let interface else { throw ValidationError("--extcap-interface is missing; --extcap-interfaces lists all") }
+        guard interface.hasPrefix(Self.prefix) else {
+            throw ValidationError("there is no interface \(interface); --extcap-interfaces lists all")
+        }
+        let device = String(interface.dropFirst(Self.prefix.count))
+        if listsLinkTypes { return try tellLinkType(of: device) }
+        if listsOptions { return listOptions() }
+        // Wireshark also asks whether a filter is right, by a call without --capture. The capture says it.
+        guard captures else { return }
+        guard let output else { throw ValidationError("--fifo is missing: where to write the packets") }
+        try capture(device, to: output)
+    }
+
+    private func listInterfaces() throws {
+        print("extcap {version=\(Version.number)}{help=https://wiki.wireshark.org/CaptureSetup}")
+        for interface in try LiveCapture.interfaces() where interface.name == "any" || if_nametoindex(interface.name) != 0 {
+            print("interface {value=\(Self.prefix)\(interface.name)}{display=Ringbridge: cluster packets of \(interface.name)}")
+        }
+    }
+
+    private func tellLinkType(of device: String) throws {
+        var options = LiveCapture.Options()
+        options.isPromiscuous = false
+        let capture = try LiveCapture(interface: device, options: options, stop: StopSignals())
+        let (number, name, text) = Self.description(of: capture.interfaces[0].linkType)
+        print("dlt {number=\(number)}{name=\(name)}{display=\(text)}")
+    }
+
+    /// Number and name in libpcap, and what Wireshark shows (pcap-linktype(7)).
+    private static func description(of linkType: LinkType) -> (number: Int32, name: String, text: String) {
+        switch linkType {
+        case .ethernet: (1, "EN10MB", "Ethernet")
+        case .rawIP: (12, "RAW", "Raw IP")
+        case .linuxCooked: (113, "LINUX_SLL", "Linux cooked v1")
+        case .linuxCooked2: (276, "LINUX_SLL2", "Linux cooked v2")
+        case .loopback: (0, "NULL", "BSD loopback")
+        case .openBSDLoopback: (108, "LOOP", "OpenBSD loopback")
+        case .unsupported(let number): (number, "DLT\(number)", "Link type \(number)")
+        }
+    }
+
+    private func listOptions() {
+        print(
+            """
+            arg {number=0}{call=--key}{display=Key file}{tooltip=The authkey of the cluster. What it opens is written decrypted.}\
+            {type=fileselect}{mustexist=true}{group=Keys}
+            arg {number=1}{call=--cluster}{display=Cluster name}{tooltip=Of a cluster with cman that has no key file}{type=string}{group=Keys}
+            """
+        )
+    }
+
+    private func capture(_ device: String, to output: String) throws {
+        let keys = try keys.load()
+        var options = LiveCapture.Options()
+        if let filter, !filter.isEmpty { options.filter = CaptureFilter(filter) }
+        let capture = try LiveCapture(interface: device, options: options, stop: StopSignals())
+        let writer = try CaptureWriter(path: output, linkType: capture.interfaces[0].linkType)
+        var dissector = PacketDissector(source: capture, keys: keys)
+        dissector.interest = keys.isEmpty ? .message : [.message, .fields]
+        let dissection = Dissection()
+        while let packet = try capture.next() {
+            dissector.dissect(packet, into: dissection)
+            // A filter of one's own is taken at its word.
+            if filter?.isEmpty != false, dissection.isOfNoCluster { continue }
+            if try !writer.write(decrypted: dissection) { try writer.write(packet) }
+        }
+    }
+}
+
+extension Dissection {
+    /// Whether it is a whole datagram on a cluster's port that no cluster sent.
+    fileprivate var isOfNoCluster: Bool { content.kind == .datagram && dialect == nil && message.description == "unknown" }
+}
+
+extension CaptureWriter {
+    /// What corosync 2 puts in front of packets that are not encrypted (docs/protocol/totem-security.md#corosync-2).
+    private static let plainHeader: [UInt8] = [0xFE, 0xFE, 0, 0]
+
+    /// Writes what a key has opened, as the datagram that its sender would have sent without one. False where no key has.
+    fileprivate func write(decrypted packet: Dissection) throws(CaptureError) -> Bool {
+        guard let source = packet.content.sourceEndpoint, let destination = packet.content.destinationEndpoint,
+            let run = packet.tree.runs.firstIndex(where: { $0.origin == .decrypted })
+        else { return false }
+        var datagram = packet.dialect == .corosync2 ? Self.plainHeader : []
+        packet.tree.withBytes(ofRun: run) { datagram += $0 }
+        var failure: CaptureError?
+        datagram.withUnsafeBytes { bytes in
+            do throws(CaptureError) { try write(bytes, from: source, to: destination, time: packet.time) } catch { failure = error }
+        }
+        if let failure { throw failure }
+        return true
+    }
+}

@@ -1,0 +1,50 @@
+import ArgumentParser
+import FoundationEssentials
+
+/// What the commands' declarations say of themselves, as `--experimental-dump-help` tells it to other programs.
+struct HelpDescription: Decodable {
+    struct Command: Decodable {
+        var commandName: String
+        var abstract: String?
+        var discussion: String?
+        var shouldDisplay: Bool
+        var arguments: [Argument]?
+        var subcommands: [Command]?
+
+        /// The options and arguments that `--help` lists.
+        var shownArguments: [Argument] { (arguments ?? []).filter(\.shouldDisplay) }
+
+        /// The commands that `--help` lists.
+        var shownSubcommands: [Command] { (subcommands ?? []).filter { $0.shouldDisplay && $0.commandName != "help" } }
+    }
+
+    struct Argument: Decodable {
+        enum Kind: String, Decodable { case positional, option, flag }
+
+        struct Name: Decodable {
+            enum Kind: String, Decodable { case long, short, longWithSingleDash }
+
+            var kind: Kind
+            var name: String
+        }
+
+        var kind: Kind
+        var names: [Name]?
+        var valueName: String?
+        var abstract: String?
+        var discussion: String?
+        var defaultValue: String?
+        var allValues: [String]?
+        var sectionTitle: String?
+        var isOptional: Bool
+        var isRepeating: Bool
+        var shouldDisplay: Bool
+    }
+
+    var command: Command
+
+    /// What `root` and all commands below it declare.
+    init(of root: any ParsableCommand.Type) throws {
+        self = try JSONDecoder().decode(Self.self, from: Data(root._dumpHelp().utf8))
+    }
+}

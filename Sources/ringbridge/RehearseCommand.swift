@@ -1,0 +1,90 @@
+import ArgumentParser
+import Configuration
+import Glibc
+import Rehearsal
+
+/// `ringbridge rehearse`: the whole upgrade in the simulator, with the operator's own files.
+struct RehearseCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rehearse",
+        abstract: "Go through the whole upgrade in a simulator, with your own files.",
+        discussion: """
+            Plans who moves when, then runs every step: without faults, with those of a bad night, and the way back. It needs no root, talks \
+            to nobody and changes nothing. Exit status: 0 all held, 1 something did not, 2 a file or an argument cannot be used. See \
+            docs/preparing.md.
+            """
+    )
+
+    @Option(help: ArgumentHelp("corosync.conf of the old nodes, as `ringbridge relay` takes it.", valueName: "file"))
+    var old: String?
+
+    @Option(help: ArgumentHelp("corosync.conf of the upgraded nodes, from `ringbridge convert`.", valueName: "file"))
+    var new: String?
+
+    @Option(help: ArgumentHelp("In place of both: bridge.yaml, as `ringbridge run` takes it.", valueName: "file"))
+    var config: String?
+
+    @OptionGroup var pacemaker: PacemakerOptions
+
+    @Option(help: ArgumentHelp("Of two nodes the one that moves first; by default the one with the higher id.", valueName: "node"))
+    var first: String?
+
+    @Option(help: ArgumentHelp("How many nights, each with other faults.", valueName: "count"))
+    var seeds = 4
+
+    @Option(help: ArgumentHelp("Repeat this night alone.", valueName: "number"))
+    var seed: UInt64?
+
+    @Flag(help: "One JSON object.")
+    var json = false
+
+    @Option(
+        name: .customLong("html"),
+        help: ArgumentHelp("Write the report with the timeline to this file too, as one page.", valueName: "file")
+    )
+    var page: String?
+
+    func validate() throws {
+        try UpgradeFiles.validate(old: old, new: new, config: config, forRelay: [pacemaker.cib, first])
+        if let page { try PageFile.check(page) }
+        guard (0...10_000).contains(seeds) else { throw ValidationError("--seeds \(seeds): 0 to 10000 are possible") }
+    }
+
+    func run() throws {
+        let rehearsal =
+            if let old, let new {
+                try UpgradeRehearsal(old: old, new: new, pacemaker: try pacemaker.read(), first: first)
+            } else {
+                try UpgradeRehearsal(bridge: try BridgeSettings(contentsOf: config ?? ""))
+            }
+        let report = rehearsal.run(seeds: seed.map { [$0] } ?? (0..<seeds).map { UInt64($0 + 1) }, command: command) { done, count in
+            Self.showProgress(done, of: count)
+        }
+        if let page { try PageFile.write(report.page, to: page) }
+        print(json ? try report.json() : report.text, terminator: "")
+        throw ExitCode(report.hasHeld ? 0 : 1)
+    }
+
+    /// Says on a terminal how far it is.
+    private static func showProgress(_ done: Int, of count: Int) {
+        guard isatty(STDERR_FILENO) == 1 else { return }
+        StandardError.write(done < count ? "\r\(done) of \(count) runs" : "\r\u{1B}[K")
+    }
+
+    /// What the operator typed, without seeds.
+    private var command: String {
+        let options = [("--old", old), ("--new", new), ("--config", config), ("--cib", pacemaker.cib), ("--first", first)]
+        let words = ["ringbridge", "rehearse"] + options.flatMap { option, value in value.map { [option, $0] } ?? [] }
+        return words.map(Self.quoted).joined(separator: " ")
+    }
+
+    /// `word` as a shell takes it for one word.
+    private static func quoted(_ word: String) -> String {
+        let isPlain =
+            !word.isEmpty
+            && word.unicodeScalars.allSatisfy {
+                $0.isASCII && ($0.properties.isAlphabetic || "0123456789-_./:=,+@%".unicodeScalars.contains($0))
+            }
+        return isPlain ? word : "'\(word.replacing("'", with: "'\\''"))'"
+    }
+}

@@ -1,0 +1,41 @@
+import ArgumentParser
+import Captures
+import Dissection
+import Glibc
+import WiresharkPlugin
+
+/// `ringbridge wireshark-plugin`: the dissector for Wireshark and tshark.
+struct WiresharkPluginCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "wireshark-plugin",
+        abstract: "Write a dissector for Wireshark and tshark, in Lua.",
+        discussion: """
+            Put the file into a folder that Wireshark reads plugins from; `tshark -G folders` names
+            them. See docs/wireshark.md.
+            """
+    )
+
+    @Option(name: .short, help: ArgumentHelp("Write here instead of to the standard output.", valueName: "file"), completion: .file())
+    var output: String?
+
+    func run() throws {
+        var text = StandardOutput()
+        text.text.append(WiresharkPlugin.lua())
+        guard let output, output != "-" else {
+            do { try text.flush() } catch is StandardOutput.Closed {}
+            return
+        }
+        try text.text.bytes.withUnsafeBytes { bytes in
+            // A plugin that is half written would be loaded all the same.
+            let partial = "\(output).\(getpid()).part"
+            guard let file = fopen(partial, "w") else { throw CaptureError(path: output, reason: String(cString: strerror(errno))) }
+            let isWritten = fwrite(bytes.baseAddress, 1, bytes.count, file) == bytes.count
+            let isClosed = fclose(file) == 0
+            guard isWritten, isClosed, rename(partial, output) == 0 else {
+                let reason = String(cString: strerror(errno))
+                unlink(partial)
+                throw CaptureError(path: output, reason: reason)
+            }
+        }
+    }
+}

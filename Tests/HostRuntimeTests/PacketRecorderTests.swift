@@ -1,0 +1,91 @@
+import Captures
+import Configuration
+import EngineKit
+import Foundation
+import Logging
+import TestSupport
+import Testing
+import WireFormat
+
+@testable import HostRuntime
+
+/// The file system of a capture file may stand still, as a pipe does that nobody reads.
+@Suite struct PacketRecorderTests {
+    /// A capture file that stands still until `drain` is called.
+    private final class StandingFile {
+        let folder: TemporaryFolder
+        let path: String
+        private let reading: Int32
+
+        init() throws {
+            folder = try TemporaryFolder()
+            path = "\(folder.path)/standing.pcap"
+            try #require(mkfifo(path, 0o600) == 0)
+            reading = open(path, O_RDONLY | O_NONBLOCK)
+            try #require(reading >= 0)
+        }
+
+        deinit { close(reading) }
+
+        /// Every datagram that comes until there is none for a moment.
+        func drain() throws -> [[UInt8]] {
+            var all: [UInt8] = []
+            var buffer = [UInt8](repeating: 0, count: 65_536)
+            var watched = pollfd(fd: reading, events: Int16(POLLIN), revents: 0)
+            while poll(&watched, 1, 500) > 0 {
+                let count = read(reading, &buffer, buffer.count)
+                guard count > 0 else { break }
+                all += buffer[..<count]
+            }
+            let copy = "\(folder.path)/copy.pcap"
+            try Data(all).write(to: URL(fileURLWithPath: copy))
+            return try CaptureFile.datagrams(atPath: copy).map { Array($0.payload) }
+        }
+    }
+
+    private let source = Endpoint(LoopbackDatagrams.loopback(1), 5405)
+    private let target = Endpoint(LoopbackDatagrams.loopback(2), 5405)
+
+    private func payload(_ number: Int) -> [UInt8] { Array("\(number) \(String(repeating: "x", count: 1000))".utf8) }
+
+    /// logrotate renames the file, and the next one begins.
+    @Test func aFileThatIsMovedAwayIsFollowedByAnother() throws {
+        let folder = try TemporaryFolder()
+        let path = "\(folder.path)/alpha.pcap"
+        let recorder = try PacketRecorder(path: path, direction: .all, logger: Logger(label: "test"))
+        func record(_ number: Int) throws {
+            payload(number).withUnsafeBytes { recorder.received($0, from: source, at: target) }
+            let end = MonotonicClock.now() + .seconds(20)
+            while ((try? CaptureFile.datagrams(atPath: path)) ?? []).isEmpty {
+                try #require(MonotonicClock.now() < end, "datagram \(number) is not recorded")
+                usleep(10_000)
+            }
+        }
+        try record(1)
+        try FileManager.default.moveItem(atPath: path, toPath: path + ".1")
+        try record(2)
+        #expect(try CaptureFile.datagrams(atPath: path + ".1").map { Array($0.payload) } == [payload(1)])
+        #expect(try CaptureFile.datagrams(atPath: path).map { Array($0.payload) } == [payload(2)])
+    }
+
+    @Test func aFrozenFileSystemStopsNobody() throws {
+        let file = try StandingFile()
+        let recorder = try PacketRecorder(path: file.path, direction: .all, logger: Logger(label: "test"))
+        let began = MonotonicClock.now()
+        for number in 0..<1000 { payload(number).withUnsafeBytes { recorder.received($0, from: source, at: target) } }
+        #expect(MonotonicClock.now() - began < .seconds(5))
+        #expect(try file.drain() == (0..<1000).map(payload))
+    }
+
+    @Test func whatFindsNoRoomIsLostAndTheRestIsNot() throws {
+        let file = try StandingFile()
+        let queue = try RecordingQueue(limit: 300_000)
+        try queue.begin(CaptureWriter(path: file.path), logger: Logger(label: "test"))
+        for number in 0..<1000 { payload(number).withUnsafeBytes { queue.add($0, from: source, to: target, time: 0) } }
+        let first = try file.drain()
+        #expect(first.count >= 250 && first.count < 1000)
+        #expect(first.prefix(250) == (0..<250).map(payload)[...])
+        payload(1000).withUnsafeBytes { queue.add($0, from: source, to: target, time: 0) }
+        queue.finish()
+    }
+}

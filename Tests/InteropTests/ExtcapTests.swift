@@ -1,0 +1,63 @@
+import Captures
+import Foundation
+import TestSupport
+import Testing
+
+/// `ringbridge` as an extcap program, driven as Wireshark drives it: options alone, packets through a named pipe, SIGTERM at the end.
+@Suite(.enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
+struct ExtcapTests {
+    private let laboratory: Laboratory
+    private let host: Laboratory.Host
+
+    init() throws {
+        laboratory = try Laboratory()
+        host = try laboratory.addHost(1, addresses: ["10.77.2.1"])
+    }
+
+    private func answer(_ arguments: [String]) throws -> [String] {
+        try run(["ip", "netns", "exec", host.namespace, Ringbridge.program] + arguments).split(separator: "\n").map(String.init)
+    }
+
+    @Test func answersQuestions() throws {
+        let interfaces = try answer(["--extcap-interfaces", "--extcap-version=4.0"])
+        #expect(interfaces.first?.hasPrefix("extcap {version=") == true)
+        #expect(interfaces.contains("interface {value=ringbridge-eth0}{display=Ringbridge: cluster packets of eth0}"))
+        let linkTypes = try answer(["--extcap-dlts", "--extcap-interface", "ringbridge-eth0"])
+        #expect(linkTypes == ["dlt {number=1}{name=EN10MB}{display=Ethernet}"])
+        let options = try answer(["--extcap-config", "--extcap-interface", "ringbridge-eth0"])
+        #expect(options.count == 2 && options[0].hasPrefix("arg {number=0}{call=--key}"))
+    }
+
+    /// What a key opens is written decrypted, and what no cluster sent is not written.
+    @Test func capturesDecrypted() throws {
+        let (pipe, file) = ("\(laboratory.folder)/pipe", "\(laboratory.folder)/packets.pcap")
+        try run(["mkfifo", pipe])
+        let reader = try ChildProcess("wireshark", ["sh", "-c", "exec cat '\(pipe)' > '\(file)'"])
+        let capture = try laboratory.start(
+            "extcap",
+            on: host,
+            [
+                Ringbridge.program, "--capture", "--extcap-interface", "ringbridge-lo", "--fifo", pipe, "--key",
+                TestSupport.path(of: "corosync/keys/authkey-256.bin"),
+            ]
+        )
+        func size() -> Int { (try? FileManager.default.attributesOfItem(atPath: file)[.size] as? Int) ?? 0 }
+        // The header of the file is written when the capture has begun.
+        #expect(waitUntil(within: 10) { size() > 0 }, "\(capture.errorLines)")
+        let join = try #require(try TestSupport.datagrams(of: "corosync/needle2.4-udpu-aes256-sha1-form.pcap").first)
+        for payload in [Array("no cluster says this".utf8), join.payload] {
+            let message = "\(laboratory.folder)/message"
+            try Data(payload).write(to: URL(fileURLWithPath: message))
+            // One write makes one datagram.
+            try run(["ip", "netns", "exec", host.namespace, "bash", "-c", "cat '\(message)' > /dev/udp/127.0.0.1/5405"])
+        }
+        func messages() throws -> String {
+            try Ringbridge.run(["decode", file, "-Y", "not icmp", "-T", "fields", "-e", "dialect", "-e", "message"])
+        }
+        // Until then the file may end inside a packet.
+        #expect(waitUntil(within: 10) { (try? messages()) == "corosync-2\tjoin\n" })
+        #expect(capture.stop())
+        #expect(waitUntil(within: 10) { !reader.isRunning })
+        #expect(try messages() == "corosync-2\tjoin\n")
+    }
+}

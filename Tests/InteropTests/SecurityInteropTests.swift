@@ -1,0 +1,188 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// What docs/security.md says of strangers, of other users, and of what programs that root has started still may do.
+@Suite(Lanes(3), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
+struct SecurityInteropTests {
+    private let laboratory: Laboratory
+    private let host: Laboratory.Host
+
+    init() throws {
+        laboratory = try Laboratory()
+        host = try laboratory.addHost(1, addresses: ["10.77.1.1"])
+        try write("cluster.conf", Self.clusterConf)
+        try write("corosync.conf", Self.corosyncConf(port: 5405))
+        try write("new.conf", Self.corosyncConf(port: 5407))
+        try write(
+            "bridge.yaml",
+            """
+            cluster: alpha
+            legacy: { clusterConf: cluster.conf, addresses: { node1: 127.0.1.1, node2: 127.0.1.2 } }
+            totem: { corosyncConf: corosync.conf }
+            state: bridge.state
+            admin: bridge.sock
+
+            """
+        )
+    }
+
+    private func write(_ name: String, _ text: String) throws {
+        try text.write(toFile: "\(laboratory.folder)/\(name)", atomically: true, encoding: .utf8)
+    }
+
+    private static let clusterConf = """
+        <?xml version="1.0"?>
+        <cluster name="alpha" config_version="1">
+          <clusternodes>
+            <clusternode name="node1" votes="1" nodeid="1"/>
+            <clusternode name="node2" votes="1" nodeid="2"/>
+          </clusternodes>
+        </cluster>
+        """
+
+    private static let noSecurity = "crypto_cipher: none\n    crypto_hash: none"
+
+    private static func corosyncConf(port: Int, network: String = "127.0.2", security: String = noSecurity) -> String {
+        """
+        totem {
+            version: 2
+            cluster_name: alpha
+            transport: udpu
+            token: 1000
+            token_coefficient: 0
+            \(security)
+            interface {
+                ringnumber: 0
+                mcastport: \(port)
+            }
+        }
+        nodelist {
+            node {
+                nodeid: 1
+                name: node1
+                ring0_addr: \(network).1
+            }
+            node {
+                nodeid: 2
+                name: node2
+                ring0_addr: \(network).2
+            }
+        }
+        quorum {
+            provider: corosync_votequorum
+        }
+        system {
+            sched_rr: no
+        }
+
+        """
+    }
+
+    /// Starts a command as root, with all that root may do, and waits until it says `sign`.
+    private func start(_ arguments: [String], sign: String) throws -> ChildProcess {
+        let folder = "RUNTIME_DIRECTORY=\(laboratory.folder)"
+        let child = try laboratory.start(arguments[0], on: host, ["env", folder, Ringbridge.program] + arguments)
+        guard waitUntil(within: 20, { child.errorLines.contains { $0.contains(sign) } }) else {
+            throw CommandError(description: "\(arguments[0]) does not say \(sign): \(child.errorLines)")
+        }
+        return child
+    }
+
+    /// The sets of capabilities of all threads, and whether they can get others.
+    private func privileges(of child: ChildProcess) throws -> Set<String> {
+        var found: Set<String> = []
+        for thread in try FileManager.default.contentsOfDirectory(atPath: "/proc/\(child.identifier)/task") {
+            let text = try String(contentsOfFile: "/proc/\(child.identifier)/task/\(thread)/status", encoding: .utf8)
+            for line in text.split(separator: "\n")
+            where ["CapInh", "CapPrm", "CapEff", "CapBnd", "NoNewPrivs"].contains(line.prefix { $0 != ":" }) {
+                found.insert(String(line.replacing("\t", with: " ")))
+            }
+        }
+        return found
+    }
+
+    private func expected(_ capabilities: [Int]) -> Set<String> {
+        let digits = String(capabilities.reduce(1 << 40) { $0 | 1 << $1 }, radix: 16).suffix(10)
+        return [
+            "CapInh: 0000000000000000", "CapPrm: 000000\(digits)", "CapEff: 000000\(digits)", "CapBnd: 000000\(digits)", "NoNewPrivs: 1",
+        ]
+    }
+
+    private var relayFiles: [String] { ["--old", "\(laboratory.folder)/corosync.conf", "--new", "\(laboratory.folder)/new.conf"] }
+
+    @Test func theRelayKeepsWhatItNeeds() throws {
+        let relay = try start(["relay"] + relayFiles + ["--node", "node1"], sign: "ready")
+        #expect(try privileges(of: relay) == expected([1, 10, 12, 13, 14, 23]))
+        let socket = "\(laboratory.folder)/relay.sock"
+        #expect(try run([Ringbridge.program, "status", "--socket", socket], mayFail: true).contains("relay of node1"))
+        try expectClosedToOthers(socket)
+    }
+
+    @Test func theBridgeKeepsWhatItNeeds() throws {
+        let bridge = try start(["run", "--config", "\(laboratory.folder)/bridge.yaml"], sign: "bridge of cluster alpha")
+        #expect(try privileges(of: bridge) == expected([1, 10, 12, 13, 14, 23]))
+        let socket = "\(laboratory.folder)/bridge.sock"
+        #expect(
+            waitUntil(within: 10) {
+                (try? run([Ringbridge.program, "status", "--socket", socket], mayFail: true))?.contains("node2") == true
+            }
+        )
+        try expectClosedToOthers(socket)
+    }
+
+    @Test func whoReadsPacketsKeepsNothingOfTheNetwork() throws {
+        let decoder = try laboratory.start("decode", on: host, [Ringbridge.program, "decode", "-i", "lo"])
+        var last: Set<String> = []
+        #expect(
+            waitUntil(within: 10) {
+                last = (try? privileges(of: decoder)) ?? []
+                return last == expected([1])
+            },
+            "\(last)"
+        )
+    }
+
+    /// The old nodes have a key. Neither who lacks it nor who has an address of his own is listened to.
+    @Test func strangersAreRefused() throws {
+        let key = "\(laboratory.folder)/authkey"
+        _ = FileManager.default.createFile(atPath: key, contents: Data(repeating: 7, count: 128), attributes: [.posixPermissions: 0o400])
+        try write("old.conf", Self.corosyncConf(port: 5405, network: "10.77.1", security: "crypto_cipher: aes256\n    keyfile: \(key)"))
+        try write("new.conf", Self.corosyncConf(port: 5407, network: "10.77.1"))
+        let (old, new) = ("\(laboratory.folder)/old.conf", "\(laboratory.folder)/new.conf")
+        let relay = try start(["relay", "--old", old, "--new", new], sign: "ready")
+        let member = try laboratory.addHost(2, addresses: ["10.77.1.2"])
+        let stranger = try laboratory.addHost(9, addresses: ["10.77.1.9"])
+        func send(to port: Int, from host: Laboratory.Host) throws {
+            try run(["ip", "netns", "exec", host.namespace, "bash", "-c", "printf '%0200d' 0 > /dev/udp/10.77.1.1/\(port)"])
+        }
+        try send(to: 5405, from: member)
+        #expect(waitUntil(within: 10) { relay.errorLines.contains { $0.contains("the key of the old nodes does not confirm") } })
+        try send(to: 5408, from: stranger)
+        #expect(waitUntil(within: 10) { relay.errorLines.contains { $0.contains("refused: a packet: it names 10.77.1.9") } })
+        let status = try run([Ringbridge.program, "status", "--socket", "\(laboratory.folder)/relay.sock"], mayFail: true)
+        #expect(status.contains("relay of node1"))
+
+        // What was refused can be looked at, in the file that status names.
+        for event in ["refused-packet", "request"] {
+            if event == "request" { kill(relay.identifier, SIGUSR1) }
+            var file: Substring?
+            _ = waitUntil(within: 30) {
+                let text = try? run([Ringbridge.program, "status", "--socket", "\(laboratory.folder)/relay.sock"], mayFail: true)
+                file = text?.split(whereSeparator: \.isWhitespace).first { $0.contains("/relay-old-\(event)-") }
+                usleep(200_000)
+                return file != nil
+            }
+            #expect(try run(["tcpdump", "-Z", "root", "-nr", String(try #require(file))]).contains("10.77.1.1.5405: UDP, length 200"))
+        }
+    }
+
+    /// Another user of the host gets no answer.
+    private func expectClosedToOthers(_ socket: String, at location: SourceLocation = #_sourceLocation) throws {
+        let answer = try run(
+            ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", Ringbridge.program, "status", "--socket", socket],
+            mayFail: true
+        )
+        #expect(answer.contains("Permission denied"), "\(answer)", sourceLocation: location)
+    }
+}

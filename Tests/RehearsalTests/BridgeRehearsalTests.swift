@@ -1,0 +1,71 @@
+import Configuration
+import TestSupport
+import Testing
+
+@testable import Rehearsal
+
+/// The way from cman, with the files that `ringbridge run` takes.
+@Suite struct BridgeRehearsalTests {
+    private func rehearsal(votesOfFirst: Int = 1, nodes count: Int = 3, cman: String = "<cman/>") throws -> UpgradeRehearsal {
+        let folder = try TemporaryFolder()
+        let nodes = 1...count
+        let votes = { (node: Int) in node == 1 ? votesOfFirst : 1 }
+        try folder.write(
+            "cluster.conf",
+            """
+            <cluster name="alpha" config_version="1"><clusternodes>
+            \(nodes.map { "<clusternode name=\"node\($0)\" votes=\"\(votes($0))\" nodeid=\"\($0)\"/>" }.joined(separator: "\n"))
+            </clusternodes>\(cman)</cluster>
+            """
+        )
+        try folder.write(
+            "corosync.conf",
+            """
+            totem {
+            version: 2
+            cluster_name: alpha
+            transport: udpu
+            }
+            nodelist {
+            \(nodes.map { "node {\nnodeid: \($0)\nname: node\($0)\nring0_addr: 10.0.1.\($0)\nquorum_votes: \(votes($0))\n}" }.joined(separator: "\n"))
+            }
+            quorum {
+            provider: corosync_votequorum
+            }
+            """
+        )
+        let yaml = try folder.write(
+            "bridge.yaml",
+            """
+            cluster: alpha
+            legacy:
+              clusterConf: cluster.conf
+              addresses: { \(nodes.map { "node\($0): 10.0.0.\($0)" }.joined(separator: ", ")) }
+            totem:
+              corosyncConf: corosync.conf
+            """
+        )
+        return try UpgradeRehearsal(bridge: try BridgeSettings(contentsOf: yaml))
+    }
+
+    @Test func aSoundClusterHolds() throws {
+        let report = try rehearsal().run(seeds: [1], command: "ringbridge rehearse") { _, _ in }
+        #expect(report.hasHeld, "\(report.text)")
+        #expect(report.plan.steps.map(\.node) == [2, 1, 0])
+        #expect(report.plan.steps[0].instructions.contains { $0.contains("ip addr add 10.0.1.3/") })
+        #expect(report.outcomes.contains { $0.fault == .gatewayDeath && $0.isOnTheWayBack })
+    }
+
+    @Test func votesThatLoseQuorumAtAStep() throws {
+        let report = try rehearsal(votesOfFirst: 3).run(seeds: [], command: "ringbridge rehearse") { _, _ in }
+        let finding = try #require(report.findings.first)
+        #expect(finding.severity == .critical && finding.node == "node1" && finding.cause.contains("node1 has 3 of 5"), "\(report.text)")
+    }
+
+    /// Each of two nodes is alone on its side, and goes on when the bridge is gone.
+    @Test func noStepOfTwoNodesIsSafe() throws {
+        let pair = try rehearsal(nodes: 2, cman: "<cman two_node=\"1\" expected_votes=\"1\"/>")
+        let report = pair.run(seeds: [1], command: "ringbridge rehearse") { _, _ in }
+        #expect(report.findings.contains { $0.severity == .critical && $0.remedy.contains("third node") }, "\(report.text)")
+    }
+}

@@ -1,0 +1,98 @@
+import Configuration
+import Testing
+
+@testable import Rehearsal
+
+/// What a rehearsal says of files as people have them.
+@Suite struct RelayRehearsalTests {
+    private static func critical(_ report: RehearsalReport) -> [RehearsalFinding] { report.findings.filter { $0.severity == .critical } }
+
+    @Test func aSoundClusterHolds() throws {
+        let report = try RingFile().report()
+        #expect(report.hasHeld, "\(report.text)")
+        #expect(report.plan.steps.map(\.node) == [2, 1, 0])
+        // Every fault at every step, and on the way back.
+        for step in 0..<3 {
+            for fault in NightFault.allCases {
+                #expect(report.outcomes.contains { $0.step == step && !$0.isOnTheWayBack && $0.fault == fault }, "\(step) \(fault)")
+            }
+        }
+        #expect(report.outcomes.contains { $0.isOnTheWayBack && $0.fault == .partition })
+        #expect(!report.outcomes.contains { $0.isOnTheWayBack && $0.step == 2 })
+    }
+
+    @Test func theSameSeedIsTheSameNight() throws {
+        let pair = RingFile(nodes: RingFile.nodes(2), quorum: "provider: corosync_votequorum\ntwo_node: 1")
+        // Only the folder differs.
+        let reports = try (0..<2).map { _ in try pair.report(seeds: [7]).outcomes }
+        #expect(reports[0] == reports[1])
+    }
+
+    /// One node has more votes than the others together: the step at which it moves takes quorum from them.
+    @Test func votesThatLoseQuorumAtAStep() throws {
+        let file = RingFile(nodes: RingFile.nodes(4, votesOfFirst: 4))
+        let report = try file.report(seeds: [])
+        let finding = try #require(Self.critical(report).first)
+        #expect(finding.step == 4 && finding.node == "node1")
+        #expect(finding.cause.contains("3 of 4 votes needed") && finding.cause.contains("node1 has 4 of 7"))
+        #expect(report.plan.steps[3].quorum.contains { !$0.isQuorate })
+    }
+
+    /// `two_node` that stayed when a third node came.
+    @Test func twoNodeInAClusterOfThree() throws {
+        let report = try RingFile(quorum: "provider: corosync_votequorum\ntwo_node: 1").report()
+        let finding = try #require(Self.critical(report).first)
+        #expect(finding.summary.contains("two parts of the cluster work at once") && finding.cause.contains("two_node is set for 3 nodes"))
+        #expect(finding.cause.contains("old.conf:"))
+    }
+
+    /// Two nodes without `two_node`: none can go on alone.
+    @Test func twoNodesWithoutTwoNode() throws {
+        let report = try RingFile(nodes: RingFile.nodes(2)).report(seeds: [])
+        let finding = try #require(Self.critical(report).first)
+        #expect(finding.step == 1 && finding.node == "node2" && finding.remedy.contains("two_node: 1"))
+    }
+
+    @Test func aPairThatFencesEachOther() throws {
+        let report = try RingFile(nodes: RingFile.nodes(2), quorum: "provider: corosync_votequorum\ntwo_node: 1").report()
+        #expect(report.hasHeld, "\(report.text)")
+        #expect(report.findings.contains { $0.severity == .warning && $0.remedy.contains("pcmk_delay_base") })
+    }
+
+    /// A timeout for a quiet laboratory.
+    @Test func aTokenTimeoutTooShortForTheNetwork() throws {
+        let file = RingFile(totem: "secauth: off\ncluster_name: shop\ntransport: udpu\ntoken: 215\ntoken_coefficient: 0")
+        let report = try file.report()
+        let finding = try #require(Self.critical(report).first)
+        #expect(finding.cause.contains("after 215 ms") && finding.remedy.contains("token: 1000"), "\(report.text)")
+        #expect(finding.repetition == "--seed 1")
+    }
+
+    /// Ids that were copied with the node's section.
+    @Test func idsInConflict() throws {
+        var file = RingFile()
+        file.nodes[2] = file.nodes[2].replacing("nodeid: 3", with: "nodeid: 2")
+        let report = try file.rehearsal(newFrom: RingFile()).run(seeds: [1], command: "") { _, _ in }
+        let finding = try #require(Self.critical(report).first)
+        #expect(finding.cause.contains("node id 2 is there twice"))
+        #expect(report.outcomes.isEmpty && report.result.hasPrefix("Do not begin"))
+    }
+
+    /// `expected_votes` of a larger cluster that there once was.
+    @Test func expectedVotesOfNodesThatAreGone() throws {
+        let report = try RingFile(quorum: "provider: corosync_votequorum\nexpected_votes: 5").report(seeds: [])
+        let finding = try #require(Self.critical(report).first)
+        #expect(finding.step == 1 && finding.cause.contains("expected_votes is 5 and all nodes together have 3"))
+    }
+
+    /// Nobody is asked for their addresses.
+    @Test func hostNamesNeedNoResolver() throws {
+        let nodes = (1...3).map { "ring0_addr: rh7-\($0).invalid\nnodeid: \($0)\nname: rh7-\($0)" }
+        let report = try RingFile(nodes: nodes).report(seeds: [])
+        #expect(report.hasHeld && report.plan.nodes[0].oldAddress == "rh7-1.invalid", "\(report.text)")
+    }
+
+    @Test func aSingleNodeIsRefused() throws {
+        #expect(throws: ConfigurationError.self) { try RingFile(nodes: RingFile.nodes(1)).rehearsal() }
+    }
+}

@@ -1,0 +1,80 @@
+import Captures
+import Dissection
+import Glibc
+import TestSupport
+import Testing
+import WiresharkPlugin
+
+/// Every field of the committed captures as tshark shows it with the plugin, against our own decode.
+///
+/// Both write PDML, and say of a field what it is called, where it stands, which bytes it has and what they mean. Left out are:
+/// - encrypted packets, because Lua has no ciphers, also those that an empty key opens;
+/// - packets inside errors of ICMP, which Wireshark takes apart and our decode tells in a line;
+/// - the kernel DLM over TCP, which Wireshark reads by itself;
+/// - places in datagrams that came in fragments, which tshark counts from the UDP header and we from its end.
+@Suite(.enabled(if: TsharkWithPlugin.isInstalled, "tshark is not installed"))
+struct PluginAgreementTests {
+    @Test(arguments: TestSupport.captureNames(prefix: "cman/") + TestSupport.captureNames(prefix: "constructed/cman"))
+    func cman(_ capture: String) throws { try agree(on: capture) }
+
+    @Test(arguments: TestSupport.captureNames(prefix: "openais/"))
+    func openais(_ capture: String) throws { try agree(on: capture) }
+
+    @Test(arguments: TestSupport.captureNames(prefix: "corosync/"))
+    func corosync(_ capture: String) throws { try agree(on: capture) }
+
+    /// Programs that no recording has.
+    @Test func redHatPrograms() throws { try agree(onFile: "\(TestSupport.folder)/../Tests/Captures/rhel5-programs.pcap") }
+
+    private func agree(on capture: String) throws { try agree(onFile: TestSupport.path(of: capture)) }
+
+    private func agree(onFile path: String) throws {
+        let (theirs, complaints) = try TsharkWithPlugin.packets(of: path)
+        #expect(complaints.isEmpty, "\(complaints.prefix(3))")
+        let ours = try Self.packets(of: path)
+        #expect(ours.count == theirs.count && !ours.isEmpty)
+        var differences: [String] = []
+        for (index, (own, other)) in zip(ours, theirs).enumerated() {
+            guard let own, own != other else { continue }
+            let same = zip(own, other).prefix { $0 == $1 }.count
+            let (first, second) = (own.dropFirst(same).first, other.dropFirst(same).first)
+            differences.append("frame \(index + 1): we have \(first?.description ?? "no more"), tshark \(second?.description ?? "no more")")
+        }
+        #expect(differences.isEmpty, "\(differences.count) of \(ours.count) frames differ, as \(differences[0])")
+    }
+
+    /// Our fields of each packet; nil for packets that are left out.
+    private static func packets(of capture: String) throws -> [[ShownField]?] {
+        let reader = try PacketReader(path: capture)
+        var dissector = PacketDissector(source: reader)
+        let dissection = Dissection()
+        var renderer = PDMLRenderer(captureFile: capture)
+        var parser = PDMLParser()
+        var text = TextBuffer()
+        var packets: [[ShownField]?] = []
+        while let packet = try reader.next() {
+            dissector.dissect(packet, into: dissection)
+            guard dissection.content.kind == .datagram, !dissection.tree.runs.contains(where: { $0.origin == .decrypted }) else {
+                packets.append(nil)
+                continue
+            }
+            text.removeAll()
+            renderer.append(dissection, to: &text)
+            parser.read(text.bytes)
+            var fields = parser.packets.removeLast()
+            if dissection.content.fragments > 1 {
+                for index in fields.indices { fields[index].place = nil }
+            }
+            packets.append(fields)
+        }
+        return packets
+    }
+}
+
+/// The plugin itself.
+@Suite struct PluginTextTests {
+    /// People compare what they have installed with what a new version writes.
+    @Test func sameEveryTime() {
+        #expect(WiresharkPlugin.lua() == TsharkWithPlugin.text)
+    }
+}
