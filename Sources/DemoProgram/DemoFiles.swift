@@ -18,7 +18,8 @@ struct DemoFiles {
     /// Timers of the legacy side: a tenth to a twentieth of the protocol's, so that a minute is enough.
     static let legacyTimers =
         "{ joinWait: 700, newCluster: 700, join: 5 s, joinConf: 2 s, hello: 500, deadNode: 4 s, transition: 5 s, duplicateJoin: 1 s, generationGrace: 1 s }"
-    /// The token timeout of the ring in milliseconds.
+    /// The token timeout of the ring in milliseconds. Also of that of 2005, whose own 200 ms a busy host does not keep, and whose cman never
+    /// takes a node back that it has lost.
     static let token = 1000
 
     /// The folder cannot be used.
@@ -103,7 +104,7 @@ struct DemoFiles {
             <?xml version="1.0"?>
             <cluster name="\(Self.cluster)" config_version="1">
               <cman port="\(site.totemPort)"><multicast addr="239.192.99.1"/></cman>
-              \(ring == .totem2005 ? "" : "<totem token=\"\(Self.token)\" consensus=\"400\" secauth=\"off\"/>")
+              <totem token="\(Self.token)" consensus="\(Self.token * 6 / 5)"\(ring == .totem2005 ? "" : " secauth=\"off\"")/>
               <clusternodes>
             \(nodes.joined(separator: "\n"))
               </clusternodes>

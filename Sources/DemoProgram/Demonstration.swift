@@ -84,9 +84,9 @@ public final class Demonstration {
             votes, with the bridge between them. Then node3 moves from the one side to the other.
 
             network  legacy \(files.legacyAddress(1))-\(files.legacyAddress(6)) port \(site.legacyPort), Totem \(files.totemAddress(1))-\(files.totemAddress(6)) port \(site.totemPort)
-            timers   shortened for the demonstration:
+            timers   set for the demonstration:
                      legacy \(DemoFiles.legacyTimers.dropFirst(2).dropLast(2)) (defaults: 16 s, 16 s, 30 s, 5 s, 5 s, 21 s, 15 s, 10 s, 5 s)
-                     Totem token \(DemoFiles.token) ms (default: 3000 ms, and 650 ms for every node above two)
+                     Totem token \(DemoFiles.token) ms (corosync 3: 3000 ms, and 650 ms for every node above two)
             """
         )
     }

@@ -1,10 +1,11 @@
-import ClusterServices
 import EngineKit
 import TestSupport
 import Testing
 import TotemNode
 import TotemWire
 import WireFormat
+
+@testable import ClusterServices
 
 /// The first cman on Totem, of August 2005.
 @Suite struct FirstCman {
@@ -67,6 +68,21 @@ import WireFormat
         #expect(player.cmanMembers == [1, 2])
         #expect(player.cmanQuorum?.isQuorate == true)
         #expect(player.cmanQuorum?.quorum == 2)
+    }
+
+    /// After a split several nodes wait to be taken in, and every part has a member with the lowest id, which answers.
+    @Test func anIDThatIsGrantedTwiceCountsOnceForWhoAskedForIt() {
+        let configuration = FirstCmanConfiguration(clusterName: "alpha", nodeName: "node1", nodeID: 1, votes: 1, expectedVotes: 5)
+        var cman = FirstCmanService(address: Self.address(1), configuration: configuration)
+        cman.us.state = .member
+        cman.nodes += [2, 3, 4].map { FirstCmanService.Node(address: Self.address($0), id: $0, votes: 1, expectedVotes: 5) }
+        var (outbox, effects) = (Outbox(of: .totem2005), ProcessorEffects())
+        var confirmation = CmanOnTotemJoinConfirmation()
+        confirmation.nodeID = 4
+        for _ in 0..<3 { cman.receive(confirmation, into: &outbox, &effects) }
+        #expect(cman.members == [1, 4])
+        #expect(cman.nodes.map(\.id) == [1, 2, 3, 4])
+        #expect(!cman.isQuorate)
     }
 
     @Test func aLiarIsRefused() throws {

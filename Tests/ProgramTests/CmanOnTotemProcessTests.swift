@@ -17,14 +17,12 @@ import TotemWire
         in folder: TemporaryFolder
     ) throws {
         let elements = (1...nodes).map { "<clusternode name=\"node\($0)\" nodeid=\"\($0)\"/>" }.joined()
-        // 2005 had no other timers than its own.
-        let totem = generation == .totem2005 ? "" : "<totem token=\"2000\" consensus=\"400\"/>"
         _ = try folder.write(
             "cluster.conf",
             """
             <cluster name="alpha" config_version="\(version)">
             <cman port="\(site.totemPort)"><multicast addr="239.192.99.1"/></cman>
-            \(totem)<clusternodes>\(elements)</clusternodes></cluster>
+            <totem token="2000" consensus="1200"/><clusternodes>\(elements)</clusternodes></cluster>
             """
         )
     }

@@ -62,7 +62,7 @@ import WireFormat
             capture: node\(id).pcap
             captureDirection: sent
             \(security)nodes:
-            \(nodes.joined())timers: { token: \(token) }
+            \(nodes.joined())timers: { token: \(token)\(ring.dialect == .totem2005 ? ", consensus: 1200" : "") }
             """
     }
 

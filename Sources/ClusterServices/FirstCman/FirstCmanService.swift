@@ -195,8 +195,10 @@ package struct FirstCmanService: Sendable {
     ) {
         let granted = UInt32(clamping: confirmation.nodeID)
         guard us.state == .joining else {
-            // Somebody else's: the one node that is joining.
-            guard granted != 0, let index = nodes.firstIndex(where: { $0.state == .joining }) else { return }
+            // Somebody else's. After a split each part answers, and the nodes of the other parts count as joining too.
+            let joining = nodes.indices.filter { nodes[$0].state == .joining }
+            guard granted != 0, !members.contains(granted), let index = joining.first(where: { nodes[$0].id == granted }) ?? joining.first
+            else { return }
             nodes[index].id = granted
             nodes[index].state = .member
             effects.report(.cman(.memberUp(granted)))

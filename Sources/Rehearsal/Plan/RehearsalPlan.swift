@@ -113,7 +113,7 @@ public struct RehearsalPlan: Sendable {
     }
 
     private func reason(for node: Int, of waiting: [Int], isSpared: Bool, isChosen: Bool) -> String {
-        if waiting.count == 1 { return kind == .relay ? "the last old node: no way back from here" : "the last one" }
+        if waiting.count == 1 { return kind == .relay ? "the last old node: no older Pacemaker gets in after it" : "the last one" }
         let reason =
             isChosen
             ? "you chose it"

@@ -10,7 +10,7 @@ extension RehearsalReport {
     }
 
     var title: String {
-        let ways = plan.kind == .relay ? "from corosync 2 to corosync 3, with the relay" : "from cman to corosync, with the bridge"
+        let ways = plan.kind == .relay ? "from the old corosync.conf to the new, with the relay" : "from cman to Totem, with the bridge"
         return "\(plan.cluster.map { "\($0): " } ?? "")\(plan.nodes.count) nodes \(ways)"
     }
 

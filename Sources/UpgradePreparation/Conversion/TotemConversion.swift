@@ -50,7 +50,7 @@ extension ConversionEditor {
     /// The time in force stays. Where the number of nodes adds to it, the whole time is written down.
     private mutating func convertToken(_ ring: RingSettings, nodes: Int) {
         let isWhole = settings["totem.token_coefficient"]?.value == "0" || nodes <= 2
-        set("token", "\(ring.token)", because: "the time in force with corosync 2, in ms; corosync 3 would make another of the old file")
+        set("token", "\(ring.token)", because: "the time in force on old nodes, in ms; corosync 2 and 3 have different defaults")
         if !isWhole { set("token_coefficient", "0", because: "token has the whole time already") }
     }
 
@@ -95,7 +95,7 @@ extension ConversionEditor {
 
     /// One link, on a port of its own.
     private mutating func convertInterface(port: UInt16) {
-        let reason = "corosync 2 keeps its port while nodes of both are there"
+        let reason = "old nodes keep their port while nodes of both kinds are there"
         guard let interface = settings.interfaces[0]?.sections.last else {
             addToTotem(["interface {", "    linknumber: 0", "    mcastport: \(port)", "}"])
             return note(.changed, "mcastport: \(port) is new: \(reason)")
