@@ -1,13 +1,34 @@
 import WireFormat
 
 /// A kind of capture file, as `PacketReader` reads it.
-protocol CaptureFormat: AnyObject {
+enum CaptureFormat {
+    case pcap(PcapFormat)
+    case pcapng(PcapngFormat)
+
     /// The interfaces of the packets read so far.
-    var interfaces: [CaptureInterface] { get }
+    var interfaces: [CaptureInterface] {
+        switch self {
+        case .pcap(let format): [format.interface]
+        case .pcapng(let format): format.interfaces
+        }
+    }
+
     /// Whether the next packet is there without waiting for a pipe.
-    var hasNext: Bool { get }
+    func hasNext(in stream: CaptureStream) -> Bool {
+        switch self {
+        case .pcap(let format): format.hasNext(in: stream)
+        case .pcapng(let format): format.hasNext
+        }
+    }
+
     /// The next packet, which is number `frame`; nil at the end of the file.
-    func next(_ frame: Int) throws(CaptureError) -> CapturedPacket?
+    @inline(always)
+    func next(_ frame: Int, from stream: CaptureStream) throws(CaptureError) -> CapturedPacket? {
+        switch self {
+        case .pcap(let format): try format.next(frame, from: stream)
+        case .pcapng(let format): try format.next(frame)
+        }
+    }
 }
 
 extension WireStructure {

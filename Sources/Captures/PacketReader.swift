@@ -11,9 +11,7 @@ public final class PacketReader: PacketSource {
     public let path: String
 
     private let stream: CaptureStream
-    private let format: any CaptureFormat
-    /// The same, where it is pcap: the way from such a file to a packet is known when this is compiled.
-    private let pcap: PcapFormat?
+    private let format: CaptureFormat
     private var frame = 0
     private var hasEnded = false
     private var hasSaidIdle = false
@@ -27,13 +25,12 @@ public final class PacketReader: PacketSource {
         }
         let magic = stream.bytes(CaptureNumber.size)
         if let byteOrder = PcapFormat.byteOrder(of: magic) {
-            format = try PcapFormat(stream, byteOrder: byteOrder)
+            format = .pcap(try PcapFormat(stream, byteOrder: byteOrder))
         } else if CaptureNumber(magic, .little).value == PcapngBlockType.sectionHeader {
-            format = try PcapngFormat(stream)
+            format = .pcapng(try PcapngFormat(stream))
         } else {
             throw CaptureError(path: stream.name, reason: Self.reason(for: magic, path))
         }
-        pcap = format as? PcapFormat
     }
 
     /// Why a file that begins with `magic` is not read, and what to do when another program can inflate it.
@@ -50,11 +47,6 @@ public final class PacketReader: PacketSource {
 
     public var interfaces: [CaptureInterface] { format.interfaces }
 
-    @inline(__always)
-    private func nextPacket() throws(CaptureError) -> CapturedPacket? {
-        if let pcap { try pcap.next(frame + 1) } else { try format.next(frame + 1) }
-    }
-
     public var inputs: [String] { [path] }
 
     /// How far the file has been read, in bytes of the file itself, and how long it is; nil for a pipe.
@@ -62,16 +54,25 @@ public final class PacketReader: PacketSource {
         stream.fileSize.map { (stream.fileOffset, $0) }
     }
 
+    public func receiveHeld(_ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
+        guard case .pcap(let pcap) = format, !hasEnded else { return true }
+        while let packet = pcap.nextHeld(frame + 1, from: stream) {
+            frame += 1
+            guard try body(packet) else { return false }
+        }
+        return true
+    }
+
     @inline(__always)
     public func receive() throws(CaptureError) -> PacketArrival {
         if hasEnded { return .end }
-        if stream.mayWait, !hasSaidIdle, !format.hasNext {
+        if stream.mayWait, !hasSaidIdle, !format.hasNext(in: stream) {
             hasSaidIdle = true
             return .idle
         }
         hasSaidIdle = false
         do throws(CaptureError) {
-            guard let packet = try nextPacket() else {
+            guard let packet = try format.next(frame + 1, from: stream) else {
                 hasEnded = true
                 return .end
             }

@@ -8,6 +8,10 @@ public protocol PacketSource: AnyObject {
 
     /// The next packet, in the order of the source. Its bytes are valid until the next call. After `.end` or an error nothing comes.
     func receive() throws(CaptureError) -> PacketArrival
+
+    /// A quicker way to the next packets, as far as they are at hand: `body` gets one after the other, with bytes that are valid during the call.
+    /// That may be none; `receive` tells what comes then. False when `body` has ended it by returning false.
+    func receiveHeld(_ body: (CapturedPacket) throws -> Bool) rethrows -> Bool
 }
 
 /// What a source answers.
@@ -21,6 +25,8 @@ public enum PacketArrival {
 }
 
 extension PacketSource {
+    public func receiveHeld(_ body: (CapturedPacket) throws -> Bool) rethrows -> Bool { true }
+
     /// The next packet, however long it takes to come; nil at the end.
     public func next() throws(CaptureError) -> CapturedPacket? {
         while true {

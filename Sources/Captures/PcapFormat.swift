@@ -52,10 +52,8 @@ struct PcapPacketHeader: WireStructure {
 ///
 /// libpcap would read it too, at twice the cost: a packet through `pcap_next_ex` takes 70 ns and through this 33 ns, of which the read
 /// system calls are most.
-final class PcapFormat: CaptureFormat {
-    let interfaces: [CaptureInterface]
-
-    private let stream: CaptureStream
+struct PcapFormat {
+    private let snapLength: Int
     private let byteOrder: ByteOrder
     private let nanosecondsPerUnit: Int64
     private let linkType: LinkType
@@ -79,21 +77,35 @@ final class PcapFormat: CaptureFormat {
         guard header.majorVersion == 2, header.minorVersion == 4 else {
             throw CaptureError(path: stream.name, reason: "pcap version \(header.majorVersion).\(header.minorVersion) is not read, 2.4 is")
         }
-        self.stream = stream
         self.byteOrder = byteOrder
         nanosecondsPerUnit = header.magic == PcapFileHeader.nanosecondMagic ? 1 : 1000
         linkType = header.linkType
-        interfaces = [CaptureInterface(name: "", linkType: linkType, snapLength: Int(header.snapLength))]
+        snapLength = Int(header.snapLength)
     }
 
-    var hasNext: Bool {
-        guard stream.held >= PcapPacketHeader.size else { return false }
-        let header = PcapPacketHeader(stream.bytes(PcapPacketHeader.size), byteOrder)
-        return stream.held >= PcapPacketHeader.size + Int(header.capturedLength)
-    }
+    /// The one interface of its packets.
+    var interface: CaptureInterface { CaptureInterface(name: "", linkType: linkType, snapLength: snapLength) }
+
+    /// Whether the next packet is there without waiting for a pipe.
+    func hasNext(in stream: CaptureStream) -> Bool { headerOfHeldPacket(in: stream) != nil }
 
     @inline(__always)
-    func next(_ frame: Int) throws(CaptureError) -> CapturedPacket? {
+    private func headerOfHeldPacket(in stream: CaptureStream) -> PcapPacketHeader? {
+        guard stream.held >= PcapPacketHeader.size else { return nil }
+        let header = PcapPacketHeader(stream.bytes(PcapPacketHeader.size), byteOrder)
+        return stream.held >= PcapPacketHeader.size + Int(header.capturedLength) ? header : nil
+    }
+
+    /// The next packet, if all of it is held and nothing is wrong with it.
+    @inline(__always)
+    func nextHeld(_ frame: Int, from stream: CaptureStream) -> CapturedPacket? {
+        guard let header = headerOfHeldPacket(in: stream), header.capturedLength <= PacketReader.frameLimit else { return nil }
+        return take(frame, header, from: stream)
+    }
+
+    /// The next packet, which is number `frame`; nil at the end of the file.
+    @inline(__always)
+    func next(_ frame: Int, from stream: CaptureStream) throws(CaptureError) -> CapturedPacket? {
         guard try stream.hold(PcapPacketHeader.size) else {
             guard stream.held > 0 else { return nil }
             throw CaptureError(path: stream.name, reason: "the file ends inside the header of a packet")
@@ -106,9 +118,15 @@ final class PcapFormat: CaptureFormat {
         guard try stream.hold(PcapPacketHeader.size + length) else {
             throw CaptureError(path: stream.name, reason: "the file ends inside a packet")
         }
+        return take(frame, header, from: stream)
+    }
+
+    /// Goes on behind the packet of `header`, which is held.
+    @inline(__always)
+    private func take(_ frame: Int, _ header: PcapPacketHeader, from stream: CaptureStream) -> CapturedPacket {
         stream.advance(PcapPacketHeader.size)
-        let bytes = stream.bytes(length)
-        stream.advance(length)
+        let bytes = stream.bytes(Int(header.capturedLength))
+        stream.advance(Int(header.capturedLength))
         return CapturedPacket(
             frame: frame,
             time: Int64(header.seconds) * 1_000_000_000 + Int64(header.fraction) * nanosecondsPerUnit,

@@ -2,7 +2,7 @@ import WireFormat
 
 /// A pcapng file: sections of either byte order, and in each of them interfaces of any kind with packets (draft-ietf-opsawg-pcapng).
 /// What is in other blocks is not read.
-final class PcapngFormat: CaptureFormat {
+final class PcapngFormat {
     /// An interface of the current section.
     private struct SectionInterface {
         /// Its place in `interfaces`.

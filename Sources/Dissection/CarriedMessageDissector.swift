@@ -32,7 +32,7 @@ struct CarriedMessageDissector {
             carried.contentNodes = first..<result.tree.nodes.count
         }
         carried.nodes = first..<result.tree.nodes.count
-        result.carries.append(carried)
+        result.carries.append(consume carried)
     }
 
     /// The group that a message is for, and where the rest of it is; nil for groups of programs.

@@ -190,12 +190,6 @@ public final class Dissection {
     @inline(__always)
     var hasRemarks: Bool { !problems.isEmpty || !notes.isEmpty }
 
-    /// Whether there is anything to say of the frame below cluster protocols.
-    @inline(__always)
-    var hasRemarkableHeaders: Bool {
-        if case .some = content.problem { true } else { comment != nil || content.fragments > 1 || content.abandonedDatagrams > 0 }
-    }
-
     /// Whether files were merged.
     var isOfSeveralInputs: Bool { inputCount > 1 }
 

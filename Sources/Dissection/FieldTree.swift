@@ -89,6 +89,8 @@ public final class FieldTree: FieldSink {
     private var bytes = ReusedList<UInt8>(filler: 0)
     /// The runs that fields were read from, in the order in which they were begun.
     public private(set) var runs: [ByteRun] = []
+    /// The number of the last one, which every field and every packet asks for; -1 when there is none.
+    private var lastRun: Int32 = -1
     /// How fields are shown. A format may be a function or a table, which is counted at every copy; entries name theirs by number.
     private var formats = ReusedList(filler: FieldFormat.decimal)
 
@@ -158,7 +160,7 @@ public final class FieldTree: FieldSink {
     @inline(__always)
     func removeAll() {
         // Most packets that are shown as a line leave nothing here.
-        if hasSelection || entries.count > 0 || !runs.isEmpty || formats.count > Self.plainFormatCount { forget() }
+        if hasSelection || entries.count > 0 || lastRun >= 0 || formats.count > Self.plainFormatCount { forget() }
     }
 
     private func forget() {
@@ -169,6 +171,7 @@ public final class FieldTree: FieldSink {
         bytes.truncate(to: 0)
         // One by one: there is seldom more than one, and removing a range takes longer.
         while runs.popLast() != nil {}
+        lastRun = -1
     }
 
     /// Copies `run` into the tree; the fields that follow are read from it. Bytes of which nothing is said are a part of what is there
@@ -182,6 +185,7 @@ public final class FieldTree: FieldSink {
         let memory = start..<start + UInt(run.count)
         let found = origin ?? (runs.isEmpty ? .datagram : part(at: memory) ?? .reassembled)
         runs.append(ByteRun(origin: found, range: bytes.count..<bytes.count + run.count, memory: memory))
+        lastRun += 1
         bytes.append(contentsOf: run)
     }
 
@@ -242,7 +246,7 @@ public final class FieldTree: FieldSink {
                 name: name,
                 range: range,
                 format: format,
-                run: Int32(truncatingIfNeeded: runs.count &- 1),
+                run: lastRun,
                 enclosing: Int32(truncatingIfNeeded: enclosing)
             )
         )

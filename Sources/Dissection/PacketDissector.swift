@@ -66,15 +66,20 @@ public struct PacketDissector {
             FrameHeaders.dissect(packet, result.content, into: result.headers)
         }
         guard !result.interest.isEmpty else { return }
-        if result.interest.contains(.text), result.hasRemarkableHeaders { noteHeaders(of: result) }
+        if result.interest.contains(.text) { noteHeaders(of: result) }
+        if result.content.kind == .datagram, let payload = result.content.payload(in: packet) {
+            dissect(datagram: payload, into: result)
+        } else {
+            dissectOther(packet, into: result)
+        }
+        if !result.isTakenApart { appendUnclaimed(packet, into: result) }
+    }
+
+    /// All but a datagram that came whole.
+    @inline(never)
+    private mutating func dissectOther(_ packet: CapturedPacket, into result: Dissection) {
         switch result.content.kind {
-        case .datagram:
-            result.message = "unknown"
-            if let payload = result.content.payload(in: packet) {
-                dissect(datagram: payload, into: result)
-            } else {
-                decapsulator.withPayload(of: result.content, in: packet) { dissect(datagram: $0, into: result) }
-            }
+        case .datagram: decapsulator.withPayload(of: result.content, in: packet) { dissect(datagram: $0, into: result) }
         case .fragment: result.message = "fragment"
         case .icmp:
             result.message = "icmp"
@@ -102,11 +107,11 @@ public struct PacketDissector {
                 }
             }
         }
-        if !result.isTakenApart { appendUnclaimed(packet, into: result) }
     }
 
-    @inline(__always)
+    @inline(always)
     private mutating func dissect(datagram payload: UnsafeRawBufferPointer, into result: Dissection) {
+        result.message = "unknown"
         if result.looksForCarried { noteRecording(of: payload, into: result) }
         let outcome = totem.dissect(payload, into: result)
         if case .recognised = outcome { return }
@@ -117,12 +122,17 @@ public struct PacketDissector {
     }
 
     /// Finds out whether the datagram stands in the recording already.
+    @inline(always)
     private mutating func noteRecording(of payload: UnsafeRawBufferPointer, into result: Dissection) {
-        result.earlierRecording = recorded.earlier(result, payload)
-        guard let earlier = result.earlierRecording, result.interest.contains(.text) else { return }
+        guard let earlier = recorded.earlier(result, payload) else { return }
+        result.earlierRecording = earlier
+        if result.interest.contains(.text) { Self.note(earlier, into: result) }
+    }
+
+    @inline(never)
+    private static func note(_ earlier: EarlierRecording, into result: Dissection) {
         result.notes.add {
-            $0.append("recorded twice: is frame ")
-            $0.append(earlier.frame)
+            $0.append("recorded twice: is frame ", earlier.frame)
             guard result.isOfSeveralInputs, earlier.delay != 0 else { return }
             $0.append(", ")
             $0.append(seconds: Int64(clamping: earlier.delay.magnitude))
@@ -131,6 +141,7 @@ public struct PacketDissector {
     }
 
     /// What is wrong with the headers below cluster protocols, or remarkable about them.
+    @inline(always)
     private func noteHeaders(of result: Dissection) {
         if var comment = result.comment {
             result.notes.add { note in

@@ -28,18 +28,21 @@ struct RecordedPackets {
     private struct Finder {
         /// One byte of the digest of each.
         var marks: UInt64 = 0
-        /// Their places among the entries.
-        var places = InlineArray<8, UInt16>(repeating: 0)
-        /// The one that goes next.
-        var oldest = 0
+        /// Their places among the entries, 16 bits each. In both the latest is the lowest.
+        var places: (later: UInt64, earlier: UInt64) = (0, 0)
+
+        @inline(__always)
+        func place(_ slot: Int) -> Int { Int(UInt16(truncatingIfNeeded: (slot < 4 ? places.later : places.earlier) &>> (16 &* slot))) }
 
         @inline(__always)
         mutating func add(_ mark: UInt64, at place: Int) {
-            let shift = UInt64(truncatingIfNeeded: 8 &* oldest)
-            marks = marks & ~(0xFF &<< shift) | mark &<< shift
-            places[oldest] = UInt16(truncatingIfNeeded: place)
-            oldest = (oldest &+ 1) & 7
+            marks = marks << 8 | mark
+            places = (places.later << 16 | UInt64(truncatingIfNeeded: place), places.earlier << 16 | places.later >> 48)
         }
+
+        /// With another mark it is not found again.
+        @inline(__always)
+        mutating func forget(_ slot: Int) { marks ^= 0xFF &<< UInt64(truncatingIfNeeded: 8 &* slot) }
     }
 
     private static let entryCount = 16_384
@@ -56,30 +59,41 @@ struct RecordedPackets {
     private var finders = [Finder](repeating: Finder(), count: finderCount)
 
     /// The frame that had the same datagram before; nil when it is new, and then it is remembered.
-    @inline(__always)
+    @inline(always)
     mutating func earlier(_ packet: Dissection, _ payload: UnsafeRawBufferPointer) -> EarlierRecording? {
         guard packet.content.source != nil, !payload.isEmpty else { return nil }
         let number = identity.digest(of: packet.content, payload)
-        let set = Int(truncatingIfNeeded: number >> 32) & (Self.finderCount - 1)
+        let set = Self.finder(for: packet.content, digest: number)
         let mark = UInt64(UInt8(truncatingIfNeeded: number))
-        var found = Self.places(of: mark, in: finders[set].marks)
+        var finder = finders[set]
+        var found = Self.places(of: mark, in: finder.marks)
         while found != 0 {
-            let index = Int(finders[set].places[found.trailingZeroBitCount &>> 3])
+            let slot = found.trailingZeroBitCount &>> 3
             found &= found &- 1
-            let entry = entries[index]
+            let entry = entries[finder.place(slot)]
             guard entry.digest == number, entry.frame > 0 else { continue }
             let delay = packet.time &- entry.time
             if Self.isSame(packet.content, payload, delay) {
                 return EarlierRecording(frame: entry.frame, input: entry.input, delay: delay)
             }
             // It was sent again: a later recording is one of this.
-            entries[index].frame = 0
+            finder.forget(slot)
             break
         }
         entries[next] = Entry(digest: number, frame: packet.frame, input: packet.input, time: packet.time)
-        finders[set].add(mark, at: next)
+        finder.add(mark, at: next)
+        finders[set] = finder
         next = (next &+ 1) & (Self.entryCount - 1)
         return nil
+    }
+
+    /// Which finder knows a datagram. Numbered packets of a sender have theirs side by side, where the processor has fetched them before the
+    /// digest is known.
+    @inline(__always)
+    private static func finder(for content: Decapsulation, digest: UInt64) -> Int {
+        guard content.identification != 0 else { return Int(truncatingIfNeeded: digest >> 32) & (finderCount - 1) }
+        let way = ((content.source?.bits ?? 0) << 32 | (content.destination?.bits ?? 0)) &* 0x9E37_79B9_7F4A_7C15
+        return (Int(truncatingIfNeeded: way >> 48) &+ Int(content.identification)) & (finderCount - 1)
     }
 
     /// The upper bit of every byte of `marks` that is `mark`, and perhaps of some behind the first of them that are not.

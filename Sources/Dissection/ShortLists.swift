@@ -10,6 +10,7 @@ public struct ProtocolNames: RandomAccessCollection, Sendable {
 
     public subscript(index: Int) -> StaticString { names[index] }
 
+    @inline(always)
     mutating func append(_ name: StaticString) {
         assert(endIndex < Self.limit)
         guard endIndex < Self.limit else { return }

@@ -7,6 +7,7 @@ public struct TextBuffer: Sendable {
     private var storage: [UInt8] = []
     /// Number of bytes of UTF-8.
     public private(set) var count = 0
+    private let digits = DigitTable.shared
 
     /// An empty text.
     public init() {}
@@ -91,8 +92,9 @@ public struct TextBuffer: Sendable {
     /// Makes room for `room` bytes, which `body` writes as far as it needs them.
     @inline(__always)
     mutating func write(atMost room: Int, _ body: (inout TextWriter) -> Void) {
+        let digits = digits
         extend(room &+ TextWriter.overrun) {
-            var writer = TextWriter($0, room: room)
+            var writer = TextWriter($0, room: room, digits)
             body(&writer)
             return writer.place - $0
         }
@@ -115,9 +117,15 @@ public struct TextBuffer: Sendable {
 
     @inline(__always)
     mutating func append(_ number: some BinaryInteger) {
-        let isNegative = number < 0
-        let magnitude = UInt64(number.magnitude)
-        write(atMost: TextWriter.Limit.number) {
+        append("", number)
+    }
+
+    /// A constant text, and a number behind it.
+    @inline(__always)
+    mutating func append(_ label: StaticString, _ number: some BinaryInteger) {
+        let (isNegative, magnitude) = (number < 0, UInt64(number.magnitude))
+        write(atMost: label.utf8CodeUnitCount + TextWriter.Limit.number) {
+            $0.append(label)
             if isNegative { $0.append(byte: UInt8(ascii: "-")) }
             $0.append(magnitude)
         }

@@ -9,6 +9,7 @@ struct TextWriter {
     private(set) var place: UnsafeMutablePointer<UInt8>
     /// Behind the last byte of the room.
     private let end: UnsafeMutablePointer<UInt8>
+    private let table: DigitTable
 
     /// Greatest lengths of what can be written.
     enum Limit {
@@ -26,8 +27,9 @@ struct TextWriter {
 
     /// A writer into `room` bytes from `place` on.
     @inline(__always)
-    init(_ place: UnsafeMutablePointer<UInt8>, room: Int) {
+    init(_ place: UnsafeMutablePointer<UInt8>, room: Int, _ table: DigitTable) {
         self.place = place
+        self.table = table
         end = place + room
     }
 
@@ -118,26 +120,6 @@ struct TextWriter {
     /// Digits are stored as whole words: so many bytes behind the room may be overwritten.
     static let overrun = 8
 
-    /// The four digits of a number below 10,000, one in each byte, the first one lowest. The products stand for divisions, which are
-    /// exact in this range, and are made for all parts of the word at once.
-    @inline(__always)
-    private static func digits(four number: UInt32) -> UInt32 {
-        let hundreds = (number &* 10_486) >> 20
-        let pairs = hundreds | (number &- hundreds &* 100) << 16
-        let tens = (pairs &* 103) >> 10 & 0x000F_000F
-        return tens | (pairs &- tens &* 10) << 8
-    }
-
-    /// The same for a number below 100,000,000.
-    @inline(__always)
-    private static func digits(eight number: UInt32) -> UInt64 {
-        let halves = UInt64(number / 10_000) | UInt64(number % 10_000) << 32
-        let hundreds = (halves &* 10_486) >> 20 & 0x0000_007F_0000_007F
-        let pairs = hundreds | (halves &- hundreds &* 100) << 16
-        let tens = (pairs &* 103) >> 10 & 0x000F_000F_000F_000F
-        return tens | (pairs &- tens &* 10) << 8
-    }
-
     /// The digits in a word, without the first `skipped`.
     @inline(__always)
     private mutating func append<Word: FixedWidthInteger & BitwiseCopyable>(digits: Word, skipped: Int = 0) {
@@ -156,13 +138,16 @@ struct TextWriter {
         append(UInt64(number))
     }
 
-    @inline(__always)
+    @inline(always)
     mutating func append(_ number: UInt64) {
         let short = UInt32(truncatingIfNeeded: number)
         if number < 10 {
             append(digit: short)
         } else if number < 10_000 {
-            let digits = Self.digits(four: short)
+            let digits = table.digits(four: short)
+            append(digits: digits, skipped: digits.trailingZeroBitCount >> 3)
+        } else if number < 100_000_000 {
+            let digits = table.digits(eight: short)
             append(digits: digits, skipped: digits.trailingZeroBitCount >> 3)
         } else {
             place = appending(long: number)
@@ -190,17 +175,12 @@ struct TextWriter {
         if place - start < columns { place = start + columns }
     }
 
-    /// Writes a number above zero, and says where it ends. A writer that is changed by a call could not stay in registers.
+    /// Writes a number of more than eight digits, and says where it ends. A writer that is changed by a call could not stay in registers.
     @inline(never)
     private func appending(long number: UInt64) -> UnsafeMutablePointer<UInt8> {
         var writer = self
-        if number < 100_000_000 {
-            let digits = Self.digits(eight: UInt32(truncatingIfNeeded: number))
-            writer.append(digits: digits, skipped: digits.trailingZeroBitCount >> 3)
-        } else {
-            writer.append(number / 100_000_000)
-            writer.append(digits: Self.digits(eight: UInt32(truncatingIfNeeded: number % 100_000_000)))
-        }
+        writer.append(number / 100_000_000)
+        writer.append(digits: table.digits(eight: UInt32(truncatingIfNeeded: number % 100_000_000)))
         return writer.place
     }
 
@@ -226,8 +206,10 @@ struct TextWriter {
         append(seconds)
         append(byte: UInt8(ascii: "."))
         let fraction = UInt32(truncatingIfNeeded: magnitude &- seconds &* 1_000_000_000)
-        append(digit: fraction / 100_000_000)
-        append(digits: Self.digits(eight: fraction % 100_000_000))
+        // By threes: these digits are different in every line, and that much of the table stays in the processor's cache.
+        append(digits: table.digits(four: fraction / 1_000_000), skipped: 1)
+        append(digits: table.digits(four: fraction / 1000 % 1000), skipped: 1)
+        append(digits: table.digits(four: fraction % 1000), skipped: 1)
     }
 
     /// A ring: representative and sequence number.

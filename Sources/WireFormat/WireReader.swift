@@ -131,6 +131,7 @@ public struct WireReader: WireVisitor {
     }
 
     @inlinable
+    @inline(__always)
     public mutating func list<let count: Int, S: WireStructure>(
         _ name: StaticString,
         _ elements: inout InlineArray<count, S>

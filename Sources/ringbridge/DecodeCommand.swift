@@ -68,12 +68,16 @@ struct DecodeCommand: ParsableCommand {
     private func decode(_ input: inout OpenedInput, _ run: inout DecodeRun) throws {
         // Reading an option goes through its wrapper, too dear to do for every packet.
         let limit = limit
+        let source = input.source
+        /// False when it was the last one that is wanted.
+        func take(_ packet: CapturedPacket) throws -> Bool {
+            try run.take(packet)
+            input.showProgress(frame: packet.frame)
+            return packet.frame != limit
+        }
         while true {
-            switch try input.source.receive() {
-            case .packet(let packet):
-                try run.take(packet)
-                input.showProgress(frame: packet.frame)
-                if packet.frame == limit { return }
+            switch try source.receive() {
+            case .packet(let packet): guard try take(packet), try source.receiveHeld(take) else { return }
             // Nothing comes for a while: what came is shown now.
             case .idle: try run.flush()
             case .end: return
@@ -114,6 +118,7 @@ private struct DecodeRun {
         renderer?.begin(to: &output.text)
     }
 
+    @inline(__always)
     mutating func take(_ packet: CapturedPacket) throws {
         let dissection = dissection
         dissector.dissect(packet, into: dissection)

@@ -16,25 +16,29 @@ struct ReadPacket: Equatable {
         self.original = original ?? bytes.count
     }
 
-    /// All packets of a source, whose frames are numbered from 1, and the error that ends it.
-    static func all(of source: any PacketSource) -> (packets: [ReadPacket], error: CaptureError?) {
+    /// All packets of a source, whose frames are numbered from 1, and the error that ends it. Behind each that `next` gives, up to `held` are
+    /// taken with `receiveHeld`.
+    static func all(of source: any PacketSource, held: Int = 0) -> (packets: [ReadPacket], error: CaptureError?) {
         var result: [ReadPacket] = []
-        do throws(CaptureError) {
-            while let packet = try source.next() {
-                guard packet.frame == result.count + 1 else {
-                    return (result, CaptureError(path: "", reason: "frame \(packet.frame) follows \(result.count)"))
-                }
-                result.append(
-                    ReadPacket(
-                        packet.time,
-                        packet.linkType,
-                        packet.interface.map { source.interfaces[$0].name },
-                        Array(packet.bytes),
-                        original: packet.originalLength
-                    )
-                )
+        var disorder: CaptureError?
+        func keep(_ packet: CapturedPacket) {
+            if packet.frame != result.count + 1 {
+                disorder = CaptureError(path: "", reason: "frame \(packet.frame) follows \(result.count)")
             }
-            return (result, nil)
+            let interface = packet.interface.map { source.interfaces[$0].name }
+            result.append(ReadPacket(packet.time, packet.linkType, interface, Array(packet.bytes), original: packet.originalLength))
+        }
+        do throws(CaptureError) {
+            while disorder == nil, let packet = try source.next() {
+                keep(packet)
+                guard held > 0 else { continue }
+                let last = result.count + held
+                _ = source.receiveHeld {
+                    keep($0)
+                    return result.count < last
+                }
+            }
+            return (result, disorder)
         } catch {
             return (result, error)
         }

@@ -36,7 +36,7 @@ public struct TextRenderer {
         let remarks = packet.problems.byteCount &+ packet.notes.byteCount &+ 5 &* (packet.problems.count &+ packet.notes.count)
         let (placeRoom, messageRoom) = (limits.number + limits.seconds + 32, limits.name + 32 &+ packet.detail.count &+ remarks)
         if let source = packet.content.sourceEndpoint, let destination = packet.content.destinationEndpoint {
-            @inline(__always)
+            @inline(always)
             func write(_ line: inout TextWriter) {
                 appendPlace(of: packet, to: &line)
                 packet.endpointNames.append(source, to: &line)

@@ -14,6 +14,7 @@ enum GenerationEvidence {
     case groupSyncV2, ringTest
 
     /// The generation it speaks for.
+    @inline(always)
     var generation: TotemGeneration {
         switch self {
         case .portOfOpenais, .versionNotSet: .openais080
@@ -34,6 +35,7 @@ enum GenerationEvidence {
     }
 
     /// What an ordinary packet of `kind` tells by itself; nil when nothing.
+    @inline(always)
     init?(
         _ bytes: UnsafeRawBufferPointer,
         _ kind: TotemMessageKind,

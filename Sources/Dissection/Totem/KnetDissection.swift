@@ -154,7 +154,7 @@ extension TotemDissector {
         beginBytes(message, data.compression == 0 ? nil : .decompressed, into: result)
         self.isCopy = isCopy
         defer { self.isCopy = false }
-        dissect(tokens.corosync3.place, message, into: result)
+        dissect(messages.corosync3.place, message, into: result)
     }
 
     private func inflate(_ message: UnsafeRawBufferPointer, _ data: KnetData, into result: Dissection) -> UnsafeRawBufferPointer? {

@@ -30,6 +30,8 @@ struct MessageAssembler {
     private var orphans = 0
     /// Whole messages that were not taken out yet.
     private var wholeRuns = 0
+    /// The number of the fragment that was added since the last `join`, if a message goes on behind it.
+    private var openedFragment: UInt8?
 
     private static let runLimit = 128
     private static let byteLimit = 64 << 20
@@ -70,6 +72,7 @@ struct MessageAssembler {
             )
             contents.append(buffer)
         }
+        if !endsHere { openedFragment = fragmented }
         bytesHeld += piece.count
         while runs.count > Self.runLimit || bytesHeld > Self.byteLimit {
             remove(at: 0)
@@ -79,33 +82,41 @@ struct MessageAssembler {
 
     /// Joins runs whose neighbours have come with the mcast at `position`.
     mutating func join(after position: McastPosition, rings: RingHistories) {
+        let opened = openedFragment.take()
         guard orphans > 0 else { return }
-        var index = 0
-        while index < runs.count {
+        // A message of recovery has turned the histories to its old ring.
+        let isLate = rings.current.ring != position.ring || rings.current.lastWasMissing
+        guard isLate || opened != nil else { return }
+        while let (before, index) = neighbours(after: position, isLate: isLate, opened: opened, rings: rings) {
             let orphan = runs[index]
-            if Self.canHaveChanged(orphan, by: position),
-                let before = predecessor(of: orphan.first, continuation: orphan.continuation, rings: rings)
-            {
-                contents[before].append(contentsOf: contents[index])
-                runs[before].last = orphan.last
-                runs[before].fragmented = orphan.fragmented
-                runs[before].hasEnd = orphan.hasEnd
-                if runs[before].isWhole { wholeRuns += 1 }
-                bytesHeld += contents[index].count
-                remove(at: index)
-                index = 0
-            } else {
-                index += 1
-            }
+            contents[before].append(contentsOf: contents[index])
+            runs[before].last = orphan.last
+            runs[before].fragmented = orphan.fragmented
+            runs[before].hasEnd = orphan.hasEnd
+            if runs[before].isWhole { wholeRuns += 1 }
+            bytesHeld += contents[index].count
+            remove(at: index)
         }
     }
 
-    /// Whether `run` waits for what comes before it, and the mcast at `position` can be that, or close the gap to that.
-    private static func canHaveChanged(_ run: Run, by position: McastPosition) -> Bool {
+    /// Two runs that belong together since the mcast at `position` has come.
+    @inline(never)
+    private func neighbours(after position: McastPosition, isLate: Bool, opened: UInt8?, rings: RingHistories) -> (Int, Int)? {
+        for index in runs.indices where Self.canHaveChanged(runs[index], by: position, isLate: isLate, opened: opened) {
+            if let before = predecessor(of: runs[index].first, continuation: runs[index].continuation, rings: rings) {
+                return (before, index)
+            }
+        }
+        return nil
+    }
+
+    /// Whether `run` waits for what comes before it, and the mcast at `position` can be that, because it has `opened` that fragment, or close
+    /// the gap to that, because it came behind later ones.
+    @inline(__always)
+    private static func canHaveChanged(_ run: Run, by position: McastPosition, isLate: Bool, opened: UInt8?) -> Bool {
         guard !run.hasStart else { return false }
-        let first = run.first
-        if first.ring == position.ring { return first.sequence &- position.sequence < RingHistory.adjacencyLimit }
-        return first.sender == position.sender && position.ring.id.sequence < first.ring.id.sequence
+        if run.continuation == opened, run.first.sender == position.sender { return true }
+        return isLate && run.first.ring == position.ring && run.first.sequence &- position.sequence < RingHistory.adjacencyLimit
     }
 
     /// Takes out a whole message, if there is one, and hands its bytes to `body`.

@@ -41,6 +41,8 @@ struct RingHistory {
     private static let tokenCount = 512
     private var records = [McastRecord](repeating: McastRecord(), count: 64)
     private(set) var highest: UInt32?
+    /// Whether the mcast that was inserted last had been missing before a later one.
+    private(set) var lastWasMissing = false
 
     init(_ ring: RingKey) {
         self.ring = ring
@@ -57,6 +59,8 @@ struct RingHistory {
     }
 
     mutating func insert(_ record: McastRecord) {
+        let isHighest = highest.map { Int32(bitPattern: record.sequence &- $0) > 0 } ?? true
+        lastWasMissing = !isHighest && self.record(record.sequence) == nil
         while records.count < Self.window {
             let occupant = records[index(of: record.sequence)]
             let distance = Int32(bitPattern: record.sequence &- occupant.sequence).magnitude
@@ -64,7 +68,7 @@ struct RingHistory {
             grow()
         }
         records[index(of: record.sequence)] = record
-        if highest.map({ Int32(bitPattern: record.sequence &- $0) > 0 }) ?? true { highest = record.sequence }
+        if isHighest { highest = record.sequence }
     }
 
     private mutating func grow() {

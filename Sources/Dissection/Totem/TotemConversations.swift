@@ -7,9 +7,14 @@ import WireFormat
 /// pushes it out.
 struct TotemConversations {
     /// A sender, and the port that it sends to.
-    struct Conversation {
+    private struct Entry {
         var source = IPAddress(ipv4: 0)
         var port: UInt16 = 0
+        var conversation = Conversation()
+    }
+
+    /// What is known of one.
+    struct Conversation {
         /// The generation it was found to be last; nil in an empty place.
         var generation: TotemGeneration?
         /// Why it is that one and not another with the same bytes; nil when nothing has told.
@@ -18,7 +23,7 @@ struct TotemConversations {
         var unverifiedHash: SecurityHash?
     }
 
-    private var entries = [Conversation](repeating: Conversation(), count: size)
+    private var entries = [Entry](repeating: Entry(), count: size)
     /// The envelope of each that was noted last; apart from the rest, which is copied for every packet.
     private var notedEnvelopes = [TotemEnvelope?](repeating: nil, count: size)
     /// One bit for every port that Totem was sent to.
@@ -27,16 +32,16 @@ struct TotemConversations {
 
     /// The place of a sender, which is emptied of others.
     subscript(source: Endpoint, destination: Endpoint) -> Conversation {
+        @inline(always)
         get {
             let entry = entries[Self.index(source.address, destination.port)]
-            if entry.port == destination.port, entry.source == source.address { return entry }
-            return Conversation(source: source.address, port: destination.port)
+            return entry.port == destination.port && entry.source == source.address ? entry.conversation : Conversation()
         }
         set {
             let index = Self.index(source.address, destination.port)
             if entries[index].port != destination.port || entries[index].source != source.address { notedEnvelopes[index] = nil }
-            entries[index] = newValue
-            if newValue.generation != nil { ports[Int(newValue.port >> 6)] |= 1 << UInt64(newValue.port & 63) }
+            entries[index] = Entry(source: source.address, port: destination.port, conversation: newValue)
+            if newValue.generation != nil { ports[Int(destination.port >> 6)] |= 1 << UInt64(destination.port & 63) }
         }
     }
 

@@ -32,7 +32,7 @@ struct TotemDissector {
     let inflater = MessageInflater(limit: knetMessageLimit)
     /// Whether the packet at hand is a copy that its receiver drops, or was recorded before.
     var isCopy = false
-    let tokens = TokenMemories()
+    let messages = MessageMemories()
     let carried: CarriedMessageDissector
     private var conversations = TotemConversations()
     private var opener: SecurityOpener
@@ -54,11 +54,11 @@ struct TotemDissector {
         case .corosync3:
             recognise(.corosync3, "magic number C070", arrival, into: result)
             beginBytes(payload, into: result)
-            dissect(tokens.corosync3.place, payload, into: result)
+            dissect(messages.corosync3.place, payload, into: result)
         case .of2005:
             recognise(.totem2005, "endian detector at byte 2, layout of 2005", arrival, into: result)
             beginBytes(payload, into: result)
-            dissect(tokens.openais2005.place, payload, into: result)
+            dissect(messages.openais2005.place, payload, into: result)
         case .addressed(let kind, let byteOrder):
             dissectPlain(payload, kind, byteOrder, arrival, into: result)
         case .ringTest(let kind, let byteOrder):
@@ -104,7 +104,7 @@ struct TotemDissector {
     // MARK: in the open
 
     /// A packet that openais 0.80 and corosync 1 write alike.
-    @inline(__always)
+    @inline(always)
     private mutating func dissectPlain(
         _ payload: UnsafeRawBufferPointer,
         _ kind: TotemMessageKind,
@@ -124,10 +124,10 @@ struct TotemDissector {
         beginBytes(payload, into: result)
         if generation == .corosync1 {
             result.alternatives.append(.openais080)
-            dissect(tokens.corosync1.place, payload, identified: identity, into: result)
+            dissect(messages.corosync1.place, payload, identified: identity, into: result)
         } else {
             result.alternatives.append(.corosync1)
-            dissect(tokens.openais080.place, payload, identified: identity, into: result)
+            dissect(messages.openais080.place, payload, identified: identity, into: result)
         }
     }
 
@@ -243,10 +243,10 @@ struct TotemDissector {
         beginBytes(bytes, content.scheme.cipher == .none ? nil : .decrypted, into: result)
         switch (generation, form) {
         case (_, .ringTest(let kind, let byteOrder)?): dissect(kind, bytes, byteOrder, into: result)
-        case (.totem2005, _): dissect(tokens.openais2005.place, bytes, into: result)
-        case (.openais080, _): dissect(tokens.openais080.place, bytes, into: result)
-        case (.corosync1, _): dissect(tokens.corosync1.place, bytes, into: result)
-        case (.corosync2, _): dissect(tokens.corosync2.place, bytes, into: result)
+        case (.totem2005, _): dissect(messages.openais2005.place, bytes, into: result)
+        case (.openais080, _): dissect(messages.openais080.place, bytes, into: result)
+        case (.corosync1, _): dissect(messages.corosync1.place, bytes, into: result)
+        case (.corosync2, _): dissect(messages.corosync2.place, bytes, into: result)
         case (.corosync3, _): dissectKnet(bytes, from: arrival.source, to: arrival.destination, into: result)
         }
         return true

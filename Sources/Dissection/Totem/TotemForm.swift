@@ -17,7 +17,7 @@ enum TotemForm {
 
     /// The form of `bytes`; nil when they are no Totem in the open. Where Totem of generation `expected` was found before, or an envelope
     /// says that it is there, a packet counts too that is cut or damaged behind its header.
-    @inline(__always)
+    @inline(always)
     init?(_ bytes: UnsafeRawBufferPointer, expecting expected: TotemGeneration?) {
         guard bytes.count >= 4 else { return nil }
         if Corosync3.byteOrder(of: bytes) != nil {
@@ -32,7 +32,7 @@ enum TotemForm {
     }
 
     /// Two bytes of a mark and a small number happen by chance: the rest has to fit too.
-    @inline(__always)
+    @inline(always)
     private init?(endianDetector bytes: UnsafeRawBufferPointer, _ order: ByteOrder, expecting expected: TotemGeneration?) {
         if let kind = RingTestKind(rawValue: Int8(bitPattern: bytes[0])) {
             guard bytes.count == RingTest.size || expected == .corosync1 || expected == .corosync2 else { return nil }
@@ -54,7 +54,7 @@ enum TotemForm {
     }
 
     /// Whether an address family stands where openais 0.80 and later have the first one.
-    @inline(__always)
+    @inline(always)
     private static func hasAddresses(_ bytes: UnsafeRawBufferPointer, _ kind: TotemMessageKind, _ order: ByteOrder) -> Bool {
         // corosync 2 has a count in front of the addresses of a processor.
         switch kind {
@@ -70,6 +70,7 @@ enum TotemForm {
         }
     }
 
+    @inline(always)
     private static func isFamily(_ bytes: UnsafeRawBufferPointer, at offset: Int, _ order: ByteOrder) -> Bool {
         guard bytes.count >= offset + 2 else { return false }
         let (first, second) = (bytes[offset], bytes[offset + 1])

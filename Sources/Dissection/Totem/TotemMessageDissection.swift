@@ -7,14 +7,14 @@ import WireFormat
 extension TotemDissector {
     static let protocolName: StaticString = "totem"
 
-    /// A message without any envelope, of the dialect of `token`, into which a token is read; what its header says when that is known already.
+    /// A message without any envelope, of the dialect of `last`, into which it is read; what its header says when that is known already.
+    @inline(always)
     mutating func dissect<Dialect: TotemDialect>(
-        _ token: UnsafeMutablePointer<OrfToken<Dialect>>,
+        _ last: UnsafeMutablePointer<LastMessages<Dialect>>,
         _ bytes: UnsafeRawBufferPointer,
         identified: (TotemMessageKind, ByteOrder)? = nil,
         into result: Dissection
     ) {
-        let dialect = Dialect.self
         result.upperProtocols.append(Self.protocolName)
         if result.wantsFields { result.tree.beginProtocol(Self.protocolName, at: 0) }
         do throws(WireError) {
@@ -22,43 +22,83 @@ extension TotemDissector {
             result.message = kind.name
             guard result.looksInside else { return }
             switch kind {
-            case .token: try dissect(&token.pointee, bytes, byteOrder, into: result)
-            case .mcast: try dissect(mcastOf: dialect, bytes, byteOrder, into: result)
-            case .mergeDetect:
-                var detect = MergeDetect<Dialect>()
-                guard let end = try read(&detect, of: dialect, bytes, byteOrder, into: result) else {
-                    return describe(detect.ring, into: result)
-                }
-                conclude(dialect, detect.header, detect.ring, end: end, of: bytes, into: result)
-                result.detail.append(RingID(detect.ring))
-            case .join:
-                var join = MemberJoin<Dialect>()
-                guard let end = try read(&join, of: dialect, bytes, byteOrder, into: result) else { return }
-                conclude(dialect, join.header, nil, end: end, of: bytes, into: result)
-                if result.interest.contains(.facts) { result.facts.take(join) }
-                result.detail.append(join)
-                // A LEAVE has no node id in its header (docs/protocol/totem-ring.md#leave).
-                if join.isLeave { result.node = join.systemFrom.nodeID }
-            case .commitToken:
-                var token = CommitToken<Dialect>()
-                guard let end = try read(&token, of: dialect, bytes, byteOrder, into: result) else {
-                    return describe(token.ring, into: result)
-                }
-                conclude(dialect, token.header, token.ring, end: end, of: bytes, into: result)
-                if result.interest.contains(.facts) { result.facts.take(token) }
-                result.detail.append(token)
-            case .holdCancel:
-                var cancel = HoldCancel<Dialect>()
-                guard let end = try read(&cancel, of: dialect, bytes, byteOrder, into: result) else {
-                    return describe(cancel.ring, into: result)
-                }
-                conclude(dialect, cancel.header, cancel.ring, end: end, of: bytes, into: result)
-                result.detail.append(RingID(cancel.ring))
+            case .token: try dissect(&last.pointee.token, bytes, byteOrder, into: result)
+            case .mcast: try dissect(mcastOf: Dialect.self, bytes, byteOrder, into: result)
+            case .mergeDetect: try dissect(mergeDetectOf: Dialect.self, bytes, byteOrder, into: result)
+            case .join: try dissect(&last.pointee.join, bytes, byteOrder, into: result)
+            case .commitToken: try dissect(commitTokenOf: Dialect.self, bytes, byteOrder, into: result)
+            case .holdCancel: try dissect(holdCancelOf: Dialect.self, bytes, byteOrder, into: result)
             }
         } catch {
-            result.problems.add { $0.append(error.description) }
-            endProtocol(at: bytes.count, into: result)
+            giveUp(bytes, for: error, into: result)
         }
+    }
+
+    @inline(never)
+    private func giveUp(_ bytes: UnsafeRawBufferPointer, for error: WireError, into result: Dissection) {
+        result.problems.add { $0.append(error.description) }
+        endProtocol(at: bytes.count, into: result)
+    }
+
+    @inline(never)
+    private func dissect<Dialect: TotemDialect>(
+        mergeDetectOf dialect: Dialect.Type,
+        _ bytes: UnsafeRawBufferPointer,
+        _ byteOrder: ByteOrder,
+        into result: Dissection
+    ) throws(WireError) {
+        var detect = MergeDetect<Dialect>()
+        guard let end = try read(&detect, of: dialect, bytes, byteOrder, into: result) else {
+            return describe(detect.ring, into: result)
+        }
+        conclude(dialect, detect.header, detect.ring, end: end, of: bytes, into: result)
+        result.detail.append(RingID(detect.ring))
+    }
+
+    @inline(never)
+    private func dissect<Dialect: TotemDialect>(
+        _ join: inout MemberJoin<Dialect>,
+        _ bytes: UnsafeRawBufferPointer,
+        _ byteOrder: ByteOrder,
+        into result: Dissection
+    ) throws(WireError) {
+        guard let end = try read(&join, of: Dialect.self, bytes, byteOrder, into: result) else { return }
+        conclude(Dialect.self, join.header, nil, end: end, of: bytes, into: result)
+        if result.interest.contains(.facts) { result.facts.take(join) }
+        result.detail.append(join)
+        // A LEAVE has no node id in its header (docs/protocol/totem-ring.md#leave).
+        if join.isLeave { result.node = join.systemFrom.nodeID }
+    }
+
+    @inline(never)
+    private func dissect<Dialect: TotemDialect>(
+        commitTokenOf dialect: Dialect.Type,
+        _ bytes: UnsafeRawBufferPointer,
+        _ byteOrder: ByteOrder,
+        into result: Dissection
+    ) throws(WireError) {
+        var token = CommitToken<Dialect>()
+        guard let end = try read(&token, of: dialect, bytes, byteOrder, into: result) else {
+            return describe(token.ring, into: result)
+        }
+        conclude(dialect, token.header, token.ring, end: end, of: bytes, into: result)
+        if result.interest.contains(.facts) { result.facts.take(token) }
+        result.detail.append(token)
+    }
+
+    @inline(never)
+    private func dissect<Dialect: TotemDialect>(
+        holdCancelOf dialect: Dialect.Type,
+        _ bytes: UnsafeRawBufferPointer,
+        _ byteOrder: ByteOrder,
+        into result: Dissection
+    ) throws(WireError) {
+        var cancel = HoldCancel<Dialect>()
+        guard let end = try read(&cancel, of: dialect, bytes, byteOrder, into: result) else {
+            return describe(cancel.ring, into: result)
+        }
+        conclude(dialect, cancel.header, cancel.ring, end: end, of: bytes, into: result)
+        result.detail.append(RingID(cancel.ring))
     }
 
     /// Says what is known of a message that the recording cut: its ring, when it goes that far.
@@ -107,7 +147,7 @@ extension TotemDissector {
     }
 
     /// `token` is whatever was read last.
-    @inline(__always)
+    @inline(never)
     private mutating func dissect<Dialect: TotemDialect>(
         _ token: inout OrfToken<Dialect>,
         _ bytes: UnsafeRawBufferPointer,
@@ -143,7 +183,7 @@ extension TotemDissector {
     }
 
     /// Reads a message, with its fields when they are wanted, and says where it ends; nil when it cannot be read.
-    @inline(__always)
+    @inline(always)
     private func read<Dialect: TotemDialect, Message: WireStructure>(
         _ message: inout Message,
         of dialect: Dialect.Type,
@@ -156,9 +196,8 @@ extension TotemDissector {
             if result.wantsFields {
                 try readFields(&message, bytes, byteOrder, end: &end, into: result)
             } else {
-                var reader = WireReader(bytes, byteOrder: byteOrder)
-                try message.visit(&reader)
-                end = reader.offset
+                // Compiled for each byte order, so that no field asks for it.
+                end = try byteOrder == .little ? readValues(&message, bytes, .little) : readValues(&message, bytes, .big)
             }
             return end
         } catch {
@@ -168,6 +207,15 @@ extension TotemDissector {
             endProtocol(at: end, into: result)
             return nil
         }
+    }
+
+    @inline(always)
+    private func readValues(_ message: inout some WireStructure, _ bytes: UnsafeRawBufferPointer, _ byteOrder: ByteOrder) throws(WireError)
+        -> Int
+    {
+        var reader = WireReader(bytes, byteOrder: byteOrder)
+        try message.visit(&reader)
+        return reader.offset
     }
 
     @inline(never)
@@ -373,8 +421,7 @@ extension TotemDissector {
             case .retransmission: $0.append("retransmission: ")
             case .copy, .token: $0.append(destination.address.isForMany ? "copy on another ring: " : "copy for another receiver: ")
             }
-            $0.append("repeats frame ")
-            $0.append(known.frame)
+            $0.append("repeats frame ", known.frame)
         }
         return false
     }
@@ -404,9 +451,9 @@ extension TotemDissector {
     }
 
     private func appendCarried(into result: Dissection) {
-        for (index, carried) in result.carries.prefix(4).enumerated() {
+        for index in 0..<min(result.carries.count, 4) {
             result.detail.append(index == 0 ? ": " : "; ")
-            result.detail.append(carried, in: result.tree)
+            result.detail.append(result.carries[index], in: result.tree)
         }
         if result.carries.count > 4 {
             result.detail.append("; and ")

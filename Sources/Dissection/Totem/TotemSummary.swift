@@ -6,12 +6,6 @@ extension TextBuffer {
         write(atMost: TextWriter.Limit.ring) { $0.append(ring) }
     }
 
-    @inline(__always)
-    private mutating func append(_ label: StaticString, _ number: some BinaryInteger) {
-        append(label)
-        append(number)
-    }
-
     private mutating func append(_ processors: [some TotemAddress]) {
         append("{")
         for (index, processor) in processors.enumerated() {
@@ -29,7 +23,7 @@ extension TextBuffer {
         let (sequence, tokenSequence, allReceived) = (token.sequence, token.tokenSequence, token.allReceivedUpTo)
         let (address, backlog) = (token.allReceivedUpToAddress, token.backlog)
         let (flowControlCount, retransmitFlag) = (token.flowControlCount, token.retransmitFlag)
-        @inline(__always)
+        @inline(always)
         func numbers(_ line: inout TextWriter) {
             line.append(ring)
             line.append(" seq ")
