@@ -36,24 +36,20 @@ public struct RelayProcess: LoopParticipant {
     /// How often rules are mended that others have removed, tools for networks and firewalls, or operators; and how often it is told how
     /// things stand.
     private static let checkPeriod = Interval.seconds(1)
-    /// Long enough for the daemon to hand the token back, and for the next packet of a burst.
-    private static let busyPolling = Interval(nanoseconds: 100_000)
     /// How often the guard hears of this relay, and how long that waits for a packet which wakes the relay anyhow: together a quarter of the
     /// guard's patience, so that a short pause of this process or its host does not end a healthy corosync.
     private var beatPeriod: Interval { settings.patience / 8 }
     /// Whether the last attempt to put the rules failed.
     private var lacksRules = false
 
-    /// Runs the relay that `settings` describes, until a signal; returns the exit code. With `pollsBusily` it stays awake for
-    /// a while after each packet.
-    public static func run(_ settings: RelaySettings, pollsBusily: Bool = false) throws -> Int32 {
+    /// Runs the relay that `settings` describes, until a signal; returns the exit code.
+    public static func run(_ settings: RelaySettings) throws -> Int32 {
         let excess = Privileges.membership.keep()
         var logger = Logger(label: "relay", factory: LineLogHandler.init)
         logger[metadataKey: "cluster"] = settings.cluster.map { "\($0)" }
         if let excess { logger.warning("\(excess)") }
         for warning in settings.warnings { logger.warning("\(warning)") }
         let loop = try EventLoop(handlingSignals: true)
-        if pollsBusily { loop.busyPolling = busyPolling }
         var process = try RelayProcess(settings, registry: loop.registry, logger: logger)
         if settings.usesRealTimePriority { for problem in RealTimePriority.take() { logger.warning("\(problem)") } }
         process.begin()

@@ -30,12 +30,9 @@ struct RelayCommand: ParsableCommand {
     )
     var node: String?
 
-    @Flag(help: "Stay awake for 0.1 ms after each packet: a faster ring, for up to one whole processor while it is busy.")
-    var busyPoll = false
-
     func run() throws {
         var settings = try RelaySettings(old: old, new: new)
         settings.nodeBeside = node
-        throw ExitCode(try RelayProcess.run(settings, pollsBusily: busyPoll))
+        throw ExitCode(try RelayProcess.run(settings))
     }
 }

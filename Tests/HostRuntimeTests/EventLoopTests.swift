@@ -36,11 +36,8 @@ import WireFormat
         mutating func stopRequested(at now: Instant) {}
     }
 
-    /// Busy polling ends before the next deadline, or has to give way to it.
-    @Test(arguments: [nil, Interval.milliseconds(1), .seconds(86_400)])
-    func deadlinesExpireInOrderAndReadinessIsReported(busyPolling: Interval?) throws {
+    @Test func deadlinesExpireInOrderAndReadinessIsReported() throws {
         let loop = try EventLoop(handlingSignals: false)
-        loop.busyPolling = busyPolling
         let socket = try DatagramSocket(bindingTo: Endpoint(LoopbackDatagrams.loopback(20), 0), role: .node)
         try loop.registry.watch(socket.descriptor, as: EventLoop.Token(rawValue: 7))
         let start = MonotonicClock.now()

@@ -83,12 +83,6 @@ public final class EventLoop {
     private let epoll: FileDescriptor
     private let signals: SignalWatch?
     private var tokens = [UInt64](repeating: 0, count: Int(LINUXNET_BATCH))
-    /// Until when the loop asks instead of sleeping.
-    private var pollingEnd = Instant.zero
-
-    /// For how long after something was read the loop keeps asking for more, which saves a wake-up and costs that processor time; nil when
-    /// it sleeps at once.
-    package var busyPolling: Interval?
 
     /// A loop that watches nothing yet. With `handlingSignals` the process's SIGTERM, SIGINT, SIGHUP and SIGUSR1 come to the
     /// participant; they and SIGPIPE no longer have their usual effect.
@@ -105,7 +99,7 @@ public final class EventLoop {
     public func run<Participant: LoopParticipant & ~Copyable>(_ participant: inout Participant) throws(SystemCallError) {
         var deadline = participant.nextDeadline
         while !participant.isFinished {
-            report(try pollThenWait(until: deadline), to: &participant)
+            report(try wait(until: deadline), to: &participant)
             deadline = participant.nextDeadline
             guard Self.isDue(deadline) else { continue }
             try readBeforeTimers(&participant)
@@ -147,17 +141,6 @@ public final class EventLoop {
             }
         }
         participant.finishTurn(at: now)
-        if let busyPolling { pollingEnd = MonotonicClock.now() + busyPolling }
-    }
-
-    private func pollThenWait(until deadline: Instant?) throws(SystemCallError) -> Int {
-        while busyPolling != nil, MonotonicClock.now() < min(pollingEnd, deadline ?? pollingEnd) {
-            // Who is to answer may wait for this very processor.
-            sched_yield()
-            let count = try wait(until: .zero)
-            if count > 0 { return count }
-        }
-        return try wait(until: deadline)
     }
 
     private func wait(until deadline: Instant?) throws(SystemCallError) -> Int {
