@@ -10,12 +10,17 @@ import WireFormat
 @testable import HostRuntime
 
 @Suite struct TotemSocketsTests {
+    /// Each test has its own.
+    private let site: LoopbackSite
+
+    init() throws { site = try LoopbackSite() }
+
     /// What node 2 of a ring of 1, 2, 3 and 4 sends over udpu, in order: the last number of the target's address, and the payload.
     private func sent(_ body: (TotemSockets) -> Void) throws -> [String] {
         let folder = try TemporaryFolder()
         let path = "\(folder.path)/sent.pcap"
         var peers: [UInt32: Endpoint] = [:]
-        for id in 1...4 as ClosedRange<UInt32> { peers[id] = Endpoint(LoopbackDatagrams.loopback(40 + id), 5405) }
+        for id in 1...4 as ClosedRange<UInt32> { peers[id] = Endpoint(site.address(Int(id)), site.totemPort) }
         let local = try #require(peers[2])
         // The recording is complete when its recorder has gone.
         do {
@@ -34,7 +39,7 @@ import WireFormat
             sockets.flush()
         }
         return try CaptureFile.datagrams(atPath: path).map { datagram in
-            let target = (datagram.destination.address.ipv4Number ?? 0) & 0xFF - 40
+            let target = (datagram.destination.address.ipv4Number ?? 0) & 0xFF
             return "\(target) \(String(decoding: datagram.payload, as: UTF8.self))"
         }
     }
@@ -62,9 +67,9 @@ import WireFormat
     /// Packets of one length pass through the kernel together, and come apart at the other end.
     @Test(arguments: [false, true]) func whatIsSentArrivesInOrder(viaGroup: Bool) throws {
         var peers: [UInt32: Endpoint] = [:]
-        for id in 1...2 as ClosedRange<UInt32> { peers[id] = Endpoint(LoopbackDatagrams.loopback((viaGroup ? 50 : 55) + id), 5405) }
-        let interface = try NetworkInterface.holding(LoopbackDatagrams.loopback(50)).interface
-        let group = viaGroup ? Endpoint(IPAddress(ipv4: 0xEFC0_4D32), 5405) : nil
+        for id in 1...2 as ClosedRange<UInt32> { peers[id] = Endpoint(site.address(Int(id)), site.totemPort) }
+        let interface = try NetworkInterface.holding(site.address(1)).interface
+        let group = viaGroup ? Endpoint(IPAddress(ipv4: 0xEFC0_4D32), site.totemPort) : nil
         let sockets = try (1...2).map { id in
             try TotemSockets(
                 .corosync3,

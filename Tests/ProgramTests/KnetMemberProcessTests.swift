@@ -41,8 +41,9 @@ import Testing
             for link in 0...1 { try node.wait("link \(link)") { $0.contains { $0.hasSuffix("number=\(link) up=yes") } } }
             node.client.send("status")
             try node.wait("its status") { $0.contains { $0.hasPrefix("status ") && $0.contains("unconfirmed=0") } }
-            node.client.send("quit")
         }
+        // A link to a node that has gone never comes up.
+        for node in nodes { node.client.send("quit") }
         for node in nodes { try node.wait("its end") { $0.contains("state state=left") } }
     }
 }
