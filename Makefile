@@ -6,6 +6,10 @@ RELEASE := --manifest-cache none -c release -Xswiftc -cross-module-optimization 
 
 # Suites that take long, or need programs and namespaces: `make check` leaves them to `make test`.
 LONG := Compatibility|Dissection|Fixtures|Interop|Program|Sides|Simulation|WiresharkPlugin
+# Suites that run daemons.
+DAEMONS := Compatibility|Interop|Program
+
+RUN_TESTS := RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --skip-build
 
 .PHONY: help build build-tests demo check test fuzz sanitize lint package bench bench-decode clean
 
@@ -36,8 +40,14 @@ build-tests:
 	@scripts/setup test
 	RINGBRIDGE_OPTIMISED=1 swift build --scratch-path .build-test --build-tests
 
+# Daemons have timers, and tests that compute take all processors: side by side, each would starve the other.
 test: build-tests
-	RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --skip-build $(if $(TESTS),--filter '$(TESTS)')
+ifdef TESTS
+	$(RUN_TESTS) --filter '$(TESTS)'
+else
+	$(RUN_TESTS) --skip '^($(DAEMONS))Tests\.'
+	$(RUN_TESTS) --filter '^($(DAEMONS))Tests\.'
+endif
 
 check:
 	@scripts/setup build

@@ -200,7 +200,7 @@ let package = Package(
         // What several test suites need: the recorded captures, folders that go away, texts as datagrams.
         .target(
             name: "TestSupport",
-            dependencies: ["HostRuntime", "TotemWire", "TotemSecurity", "Captures", "CZlib", "CZstd", "WireFormat"],
+            dependencies: ["HostRuntime", "TotemWire", "TotemSecurity", "Captures", "CZlib", "CZstd", "EngineKit", "WireFormat"],
             path: "Tests/TestSupport",
             swiftSettings: settings
         ),

@@ -1,6 +1,7 @@
 import Bridging
 import Captures
 import EngineKit
+import Glibc
 import Logging
 import Sides
 import TestSupport
@@ -188,7 +189,13 @@ import WireFormat
     @Test func aClosedProxyIsAnotherHost() throws {
         send("lost", from: 1, to: .node(2))
         sockets.close(2, on: .totem)
-        let successor = try DatagramSocket(bindingTo: Endpoint(site.address(102), site.totemPort), role: .node)
+        let address = Endpoint(site.address(102), site.totemPort)
+        // A program that another test starts in this moment has a copy of the closed socket until it runs.
+        var bound: DatagramSocket?
+        for _ in 0..<1000 where bound == nil {
+            do { bound = try DatagramSocket(bindingTo: address, role: .node) } catch { usleep(5000) }
+        }
+        let successor = try #require(bound)
         send("taken", from: 1, to: .node(2))
         sockets.flush()
         let (heard, _) = try run(until: { _ in true })

@@ -183,7 +183,7 @@ import Testing
         // Nothing is known yet.
         #expect(throws: StatusClient.Failure.self) { try StatusClient.ask(path) }
         var document = Self.document(legacy: [1, 2], totem: [3])
-        document.time = Double(WallClock.now()) / 1e9
+        document.time = StatusTime.fresh
         endpoint.publish(document)
         #expect(try StatusClient.ask(path) == document)
         #expect(throws: SystemCallError.self) { try AdminEndpoint(path: path) }

@@ -1,5 +1,4 @@
 import Foundation
-import HostRuntime
 import TestSupport
 import Testing
 
@@ -37,12 +36,13 @@ import Testing
         let old = try release.bytes(of: "outputs/status.json")
         var document = try StatusCoding.decode(Data(old))
         let endpoint = try AdminEndpoint(path: "\(folder.path)/bridge.sock")
-        for problems in [[], document.problems] {
-            document.time = Double(WallClock.now()) / 1e9
-            document.problems = problems
+        let past = document.time
+        for (time, problems, status) in [(StatusTime.fresh, [], Int32(0)), (StatusTime.fresh, document.problems, 1), (past, [], 1)] {
+            (document.time, document.problems) = (time, problems)
             endpoint.publish(document)
             let text = try Program.run(["status", "--socket", "bridge.sock"], in: folder.path)
-            #expect(text.status == (problems.isEmpty ? 0 : 1), "\(text.errors)")
+            #expect(text.status == status, "\(text.output)\(text.errors)")
+            #expect(text.output.contains("has done nothing for") == (time == past))
             #expect(text.output.hasPrefix("cluster \(document.cluster): "))
             let json = try Program.run(["status", "--socket", "bridge.sock", "--json"], in: folder.path)
             #expect(try JSONValue(json.output).hasShape(of: try JSONValue(try StatusClient.json(document))))

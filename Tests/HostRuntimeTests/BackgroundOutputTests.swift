@@ -16,12 +16,19 @@ import Testing
             (reading, writing) = (ends[0], ends[1])
         }
 
-        /// Everything that comes within a moment.
-        func drain() -> String {
+        /// Everything that `output` has to write.
+        func drain(_ output: BackgroundOutput) -> String {
             var all: [UInt8] = []
             var buffer = [UInt8](repeating: 0, count: 65_536)
             var watched = pollfd(fd: reading, events: Int16(POLLIN), revents: 0)
-            while poll(&watched, 1, 300) > 0 {
+            // The bound only serves to fail instead of hanging.
+            let end = MonotonicClock.now() + .seconds(60)
+            while MonotonicClock.now() < end {
+                let isFinished = output.finish(within: .zero)
+                guard poll(&watched, 1, isFinished ? 0 : 10) > 0 else {
+                    if isFinished { break }
+                    continue
+                }
                 let count = read(reading, &buffer, buffer.count)
                 guard count > 0 else { break }
                 all += buffer[..<count]
@@ -33,16 +40,15 @@ import Testing
     @Test func aBlockedReaderStopsNobody() throws {
         let pipe = try Pipe()
         let output = BackgroundOutput(to: pipe.writing, limit: 200_000, whenFull: .loses)
-        let began = MonotonicClock.now()
+        // Nobody reads before the loop has ended: an output that waited would never get there.
         for number in 0..<20_000 { output.write(Array("line \(number) \(String(repeating: "x", count: 60))\n".utf8)) }
-        #expect(MonotonicClock.now() - began < .seconds(5))
         #expect(!output.finish(within: .milliseconds(20)), "nobody has read anything")
-        let text = pipe.drain()
+        let text = pipe.drain(output)
         #expect(text.hasPrefix("line 0 "))
         #expect(text.contains("lines are missing here"))
         // What is written afterwards comes through.
         output.write(Array("the end\n".utf8))
-        #expect(pipe.drain().hasSuffix("the end\n"))
+        #expect(pipe.drain(output).hasSuffix("the end\n"))
     }
 
     @Test func nothingIsLostWhereThatIsWanted() throws {
@@ -50,7 +56,7 @@ import Testing
         let output = BackgroundOutput(to: pipe.writing, limit: 1 << 20, whenFull: .waits)
         let lines = (0..<5000).map { "line \($0)\n" }
         for line in lines { output.write(Array(line.utf8)) }
-        #expect(pipe.drain() == lines.joined())
-        #expect(output.finish(within: .seconds(1)))
+        #expect(pipe.drain(output) == lines.joined())
+        #expect(output.finish(within: .zero))
     }
 }

@@ -27,19 +27,26 @@ import WireFormat
 
         deinit { close(reading) }
 
-        /// Every datagram that comes until there is none for a moment.
-        func drain() throws -> [[UInt8]] {
+        /// Every datagram that comes until there are `expected` or more, and none for a moment.
+        func drain(atLeast expected: Int) throws -> [[UInt8]] {
             var all: [UInt8] = []
             var buffer = [UInt8](repeating: 0, count: 65_536)
             var watched = pollfd(fd: reading, events: Int16(POLLIN), revents: 0)
-            while poll(&watched, 1, 500) > 0 {
-                let count = read(reading, &buffer, buffer.count)
-                guard count > 0 else { break }
-                all += buffer[..<count]
-            }
             let copy = "\(folder.path)/copy.pcap"
-            try Data(all).write(to: URL(fileURLWithPath: copy))
-            return try CaptureFile.datagrams(atPath: copy).map { Array($0.payload) }
+            // The bound only serves to fail instead of hanging.
+            let end = MonotonicClock.now() + .seconds(60)
+            while true {
+                while poll(&watched, 1, 100) > 0 {
+                    let count = read(reading, &buffer, buffer.count)
+                    guard count > 0 else { break }
+                    all += buffer[..<count]
+                }
+                try Data(all).write(to: URL(fileURLWithPath: copy))
+                if let datagrams = try? CaptureFile.datagrams(atPath: copy), datagrams.count >= expected {
+                    return datagrams.map { Array($0.payload) }
+                }
+                try #require(MonotonicClock.now() < end, "\(all.count) bytes came, which are no \(expected) whole datagrams")
+            }
         }
     }
 
@@ -71,10 +78,9 @@ import WireFormat
     @Test func aFrozenFileSystemStopsNobody() throws {
         let file = try StandingFile()
         let recorder = try PacketRecorder(path: file.path, direction: .all, logger: Logger(label: "test"))
-        let began = MonotonicClock.now()
+        // Nobody reads before the loop has ended: a recorder that waited would never get there.
         for number in 0..<1000 { payload(number).withUnsafeBytes { recorder.received($0, from: source, at: target) } }
-        #expect(MonotonicClock.now() - began < .seconds(5))
-        #expect(try file.drain() == (0..<1000).map(payload))
+        #expect(try file.drain(atLeast: 1000) == (0..<1000).map(payload))
     }
 
     @Test func whatFindsNoRoomIsLostAndTheRestIsNot() throws {
@@ -82,8 +88,8 @@ import WireFormat
         let queue = try RecordingQueue(limit: 300_000)
         try queue.begin(CaptureWriter(path: file.path), logger: Logger(label: "test"))
         for number in 0..<1000 { payload(number).withUnsafeBytes { queue.add($0, from: source, to: target, time: 0) } }
-        let first = try file.drain()
-        #expect(first.count >= 250 && first.count < 1000)
+        let first = try file.drain(atLeast: 250)
+        #expect(first.count < 1000)
         #expect(first.prefix(250) == (0..<250).map(payload)[...])
         payload(1000).withUnsafeBytes { queue.add($0, from: source, to: target, time: 0) }
         queue.finish()

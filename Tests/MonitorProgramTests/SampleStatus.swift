@@ -1,12 +1,13 @@
 import EngineKit
 import HostRuntime
+import TestSupport
 
 @testable import BridgeProgram
 @testable import RelayProgram
 
 /// What bridges and relays answer.
 enum SampleStatus {
-    /// A bridge in the middle of an upgrade of `names`, whose nodes `moved` are on the totem side, true at this moment.
+    /// A bridge in the middle of an upgrade of `names`, whose nodes `moved` are on the totem side.
     static func bridge(_ names: [String] = ["node1", "node2", "node3"], moved: Set<UInt32> = [3]) -> StatusDocument {
         let ids = names.indices.map { UInt32($0 + 1) }
         func side(_ name: String, _ isNative: (UInt32) -> Bool) -> StatusDocument.Side {
@@ -41,8 +42,8 @@ enum SampleStatus {
             cluster: "alpha",
             processID: 4711,
             started: 1_700_000_000.5,
-            time: Double(WallClock.now()) / 1e9,
-            clock: Double(MonotonicClock.now().nanoseconds) / 1e9,
+            time: StatusTime.fresh,
+            clock: StatusTime.freshClock,
             isStopping: false,
             isConverged: true,
             doubleIdentities: [],
@@ -66,7 +67,7 @@ enum SampleStatus {
         )
     }
 
-    /// A relay whose node and one other of three are upgraded, true at this moment.
+    /// A relay whose node and one other of three are upgraded.
     static func relay() -> RelayStatus {
         var events = StatusEvents()
         events.add(.up, node: 2, "node 2 (node2) is upgraded", at: 1_700_000_000_000_000_000)
@@ -75,7 +76,7 @@ enum SampleStatus {
             node: 1,
             processID: 4712,
             started: 1_700_000_000,
-            time: Double(WallClock.now()) / 1e9,
+            time: StatusTime.fresh,
             progress: "mixed",
             hasDaemon: true,
             hasGuard: true,

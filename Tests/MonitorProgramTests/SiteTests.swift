@@ -1,3 +1,4 @@
+import EngineKit
 import Foundation
 import HostRuntime
 import Testing
@@ -30,10 +31,11 @@ import WireFormat
         try monitor.publish(.bridge(status))
         let attention = try monitor.get("/healthz")
         #expect(attention.status == 200 && attention.body == "needs attention\nnode2 is down\n")
-        status.clock = (status.clock ?? 0) - 60
+        status.clock = Double(MonotonicClock.now().nanoseconds) / 1e9 - 60
         try monitor.publish(.bridge(status))
         let still = try monitor.get("/healthz")
-        #expect(still.status == 503 && still.body.contains("has done nothing for 60 s"))
+        let seconds = try #require(still.body.firstMatch(of: /has done nothing for (\d+) s/).flatMap { Int($0.1) }, "\(still.body)")
+        #expect(still.status == 503 && 60..<600 ~= seconds)
         #expect(try monitor.get("/metrics").body.contains("\nringbridge_up 0\n"))
     }
 

@@ -99,8 +99,8 @@ import WireFormat
         for node in nodes {
             node.client.send("status")
             try node.wait("its status") { $0.contains { $0.hasPrefix("status ") && $0.contains("unconfirmed=0") && !$0.contains("yes:") } }
-            node.client.send("quit")
         }
+        for node in nodes { node.client.send("quit") }
         for node in nodes { try node.wait("its end") { $0.contains("state state=left") } }
         for id in 1...3 { try check(ring, "\(folder.path)/node\(id).pcap") }
     }
