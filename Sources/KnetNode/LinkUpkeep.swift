@@ -24,6 +24,22 @@ extension KnetNode {
         transmit(.ping(KnetPing(link: link, sequence: number, isTimed: true, at: now)), to: peer, link, into: &effects)
     }
 
+    /// Brings every link up at both ends within a round trip, after this host was away: one lost ping takes a link down, and regular pings
+    /// need half the token timeout to raise it.
+    ///
+    /// Peers get pongs that they have not asked for, with `now` as the time of the ping (`threads_rx.c:699-739@kn125`). So it is only for peers
+    /// that read the same clock, as the daemon beside a relay does.
+    public mutating func resume(at now: Instant, into effects: inout Output) {
+        for peer in peers.indices {
+            for link in peers[peer].links.indices {
+                for _ in 0...max(0, peers[peer].links[link].settings.timers.pongCount) {
+                    transmit(.pong(KnetPing(link: link, sequence: 0, isTimed: true, at: now)), to: peer, link, into: &effects)
+                    ping(peer, link, at: now, into: &effects)
+                }
+            }
+        }
+    }
+
     /// Sends a path MTU probe that fills an IP packet of `mtu` bytes, as far as encryption lets it. Gives the size that it names.
     private mutating func probe(_ peer: Int, _ link: Int, mtu: Int, into effects: inout Output) -> UInt16 {
         let family = peers[peer].links[link].endpoint.address.family

@@ -30,6 +30,9 @@ protocol DaemonWire: AnyObject {
     /// From now on the nodes speak for themselves, or the relay speaks for them again.
     func setSilent(_ isSilent: Bool, at now: Instant)
 
+    /// The relay is back after a time in which nobody answered the daemon.
+    func resume(at now: Instant)
+
     /// Sends what was gathered.
     func flush()
 }
@@ -65,6 +68,8 @@ final class UDPUDaemonWire: DaemonWire {
     func advance(to now: Instant) {}
 
     func setSilent(_ isSilent: Bool, at now: Instant) {}
+
+    func resume(at now: Instant) {}
 
     func flush() {
         if !outgoing.isEmpty { outgoing.flush(through: sockets[0]) }

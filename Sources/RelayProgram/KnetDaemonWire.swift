@@ -103,6 +103,15 @@ final class KnetDaemonWire: DaemonWire {
         self.isSilent = isSilent
     }
 
+    func resume(at now: Instant) {
+        guard !isSilent else { return }
+        for index in hosts.indices {
+            hosts[index].resume(at: now, into: &effects)
+            transmit(index, at: now)
+        }
+        flush()
+    }
+
     private func transmit(_ index: Int, at now: Instant) {
         defer { effects.removeAll() }
         guard isDaemonThere(at: now) else { return }

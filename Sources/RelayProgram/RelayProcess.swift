@@ -95,6 +95,7 @@ public struct RelayProcess: LoopParticipant {
         )
         if settings.isTrial { logger.notice("all nodes are on the loopback interface: no rules are set, and one node can be upgraded") }
         let now = MonotonicClock.now()
+        if heartbeat.isExpected { sockets.resume(at: now) }
         engine.start(at: now, into: &effects)
         carryOut(at: now)
         sockets.flush()
@@ -139,6 +140,8 @@ public struct RelayProcess: LoopParticipant {
 
     private mutating func doWhatIsRegular(at now: Instant) {
         if nextBeat <= now {
+            // The loop wakes one period after a beat is due at the latest, unless this process has stood still.
+            if intercepts, now > nextBeat + beatPeriod * 2 { sockets.resume(at: now) }
             nextBeat = now + beatPeriod
             heartbeat.beat(at: now)
         }

@@ -44,7 +44,7 @@ final class RelaySockets {
 
     private(set) var refusals = Refusals()
 
-    /// When the latest datagram that was read came to this host, in nanoseconds since 1970; nil before the kernel notes it.
+    /// When the latest datagram that was read came to this host, in nanoseconds since 1970; nil before one has.
     var arrival: Int64? { latest?.latestArrival }
     /// The socket that was read last.
     private var latest: DatagramSocket?
@@ -96,6 +96,7 @@ final class RelaySockets {
         } else {
             daemon = UDPUDaemonWire(to: ends[0], through: sockets)
         }
+        for socket in sockets + networks.flatMap({ [$0.old, $0.relay, $0.group].compactMap(\.self) }) { socket.noteArrivals() }
         for (number, network) in networks.enumerated() {
             try registry.watch(network.relay.descriptor, as: EventLoop.Token(rawValue: Self.firstRelayToken + UInt64(number)))
             try registry.watch(network.old.descriptor, as: EventLoop.Token(rawValue: Self.firstOldToken + UInt64(number)))
@@ -117,6 +118,9 @@ final class RelaySockets {
 
     /// From now on the other nodes speak to the daemon themselves, or the relay does it for them again.
     func setAside(_ isAside: Bool, at now: Instant) { daemon.setSilent(isAside, at: now) }
+
+    /// The relay is back after a time in which nobody answered the daemon.
+    func resume(at now: Instant) { daemon.resume(at: now) }
 
     // MARK: Receiving
 

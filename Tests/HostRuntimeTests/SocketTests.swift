@@ -23,6 +23,24 @@ import WireFormat
         #expect(LoopbackDatagrams.receive(first) == ["\(second.local) ack"])
     }
 
+    /// A kernel that has not noted it answers with the time of the question, as if the datagram had not waited.
+    @Test func theFirstDatagramHasItsArrival() throws {
+        // The host begins to stamp packets a moment after its first socket has asked for it.
+        var sockets: [DatagramSocket] = []
+        for _ in 0..<100 {
+            let socket = try DatagramSocket(bindingTo: Endpoint(LoopbackDatagrams.loopback(1), 0), role: .node)
+            sockets.append(socket)
+            socket.noteArrivals()
+            #expect(socket.latestArrival == nil)
+            _ = LoopbackDatagrams.send("first", from: socket, to: socket.local)
+            #expect(LoopbackDatagrams.receive(socket).count == 1)
+            let question = WallClock.now()
+            if try #require(socket.latestArrival) < question { return }
+            usleep(100_000)
+        }
+        Issue.record("none of \(sockets.count) first datagrams had its arrival")
+    }
+
     @Test func multicastsReachEveryGroupSocketOnTheInterface() throws {
         let interface = try NetworkInterface.holding(LoopbackDatagrams.loopback(3)).interface
         let node = try DatagramSocket.node(at: Endpoint(LoopbackDatagrams.loopback(3), 0), on: interface, hops: 1)

@@ -78,6 +78,8 @@ final class KnetNetwork {
 
     func start(_ host: UInt16) { with(host) { $0.beginAnew(at: $1, into: &$2) } }
 
+    func resume(_ host: UInt16) { with(host) { $0.resume(at: $1, into: &$2) } }
+
     func startAll() {
         for host in hosts.keys.sorted() { start(host) }
     }

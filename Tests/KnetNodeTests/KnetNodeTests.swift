@@ -37,6 +37,25 @@ import WireFormat
         #expect(network.send([1], from: 1))
     }
 
+    /// A relay that is started again plays its hosts anew, and a ring cannot wait for three pings.
+    @Test(arguments: [100, 600, 3000], [1, 2]) func aHostThatResumesIsHeardAtOnce(_ milliseconds: Int64, _ links: Int) throws {
+        let network = try KnetNetwork(2, links: links)
+        network.startAll()
+        network.run(.milliseconds(990))
+        #expect(network.send([1], from: 2))
+        network.remove(2)
+        network.run(.milliseconds(milliseconds))
+        #expect(try #require(network.hosts[1]).status.allSatisfy { $0.isUp == (milliseconds == 100) })
+        try network.add(KnetNetwork.configuration(2, of: 2, links: links))
+        network.resume(2)
+        network.run(.milliseconds(1))
+        #expect(network.send([2], from: 1) && network.send([3], from: 2))
+        let changes = network.changes
+        network.run(.seconds(2))
+        #expect(network.deliveries[1]?.map(\.bytes) == [[1], [3]] && network.deliveries[2]?.map(\.bytes) == [[2]])
+        #expect(network.changes == changes && network.refusals.isEmpty)
+    }
+
     /// Under load pongs wait behind data, and may come too late.
     @Test func dataIsASignOfLife() throws {
         let network = try KnetNetwork(2)

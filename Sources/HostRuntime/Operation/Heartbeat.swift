@@ -52,9 +52,12 @@ public final class Heartbeat {
         content.pointee.patience = patience?.nanoseconds ?? 0
     }
 
+    /// Whether silence does harm. To a process that begins it tells that the one before it died at work.
+    public var isExpected: Bool { content.pointee.patience > 0 }
+
     /// For how long the process has been silent at `now`, when that is longer than it may be.
     public func overdue(at now: Instant) -> Interval? {
-        guard content.pointee.patience > 0 else { return nil }
+        guard isExpected else { return nil }
         let silence = now - Instant(nanoseconds: content.pointee.beat)
         return silence.nanoseconds > content.pointee.patience ? silence : nil
     }

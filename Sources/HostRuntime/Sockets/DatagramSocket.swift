@@ -55,8 +55,10 @@ public final class DatagramSocket: Sendable {
         self.local = Endpoint(local.address, UInt16(truncatingIfNeeded: port))
     }
 
-    /// When the datagram that was read last came to this host, in nanoseconds since 1970; nil at the first question, from which on the kernel
-    /// notes it.
+    /// Has the kernel note when datagrams come. Of those before, it tells the time of the question instead.
+    package func noteArrivals() { _ = latestArrival }
+
+    /// When the datagram that was read last came to this host, in nanoseconds since 1970, after `noteArrivals`; nil before one has.
     package var latestArrival: Int64? {
         let time = linuxnet_udp_arrival(descriptor.number)
         return time > 0 ? time : nil

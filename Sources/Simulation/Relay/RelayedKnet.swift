@@ -42,11 +42,22 @@ struct RelayedKnet {
         self.networks = networks
         self.token = token
         self.daemon = daemon
-        replaceRelay()
+        makeParts()
     }
 
     /// A new relay knows nothing of the old one's links.
-    mutating func replaceRelay() {
+    mutating func replaceRelay(at now: Instant, into output: inout Output) {
+        let wasAtWork = !isSilent
+        makeParts()
+        guard wasAtWork else { return }
+        for index in parts.indices {
+            parts[index].resume(at: now, into: &partEffects)
+            carryOutPart(index, at: now, into: &output)
+        }
+        settle(at: now, into: &output)
+    }
+
+    private mutating func makeParts() {
         parts = others.compactMap { networks.knetHost(of: $0, peers: [node], token: token, seed: 0) }
         isSilent = false
     }

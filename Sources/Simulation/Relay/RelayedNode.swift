@@ -81,7 +81,7 @@ package struct RelayedNode: NodeEngine {
     package mutating func replaceRelay(at now: Instant, into output: inout Output) {
         guard relay != nil else { return }
         relay = Self.relay(beside: node, networks)
-        knet?.replaceRelay()
+        knet?.replaceRelay(at: now, into: &knetEffects)
         relay?.start(at: now, into: &relayEffects)
         settle(at: now, into: &output)
     }

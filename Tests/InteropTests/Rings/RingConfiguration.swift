@@ -19,7 +19,7 @@ struct RingConfiguration {
     private var networks: Range<Int> { 0..<(scenario.extra.isRedundant ? 2 : 1) }
     private var nodes: ClosedRange<Int> { 1...scenario.kinds.count }
     /// Seconds after which a ring of corosync 2 or 3 loses its token: what is written, and 650 ms for each node from the third on.
-    var token: Double { 1 + 0.65 * Double(max(0, scenario.kinds.count - 2)) }
+    var token: Double { Double(scenario.token) / 1000 + 0.65 * Double(max(0, scenario.kinds.count - 2)) }
     /// Before corosync 2 every node has a file of its own, which does not name the others.
     private var hasNodeList: Bool { dialect >= .corosync2 }
 
@@ -51,7 +51,7 @@ struct RingConfiguration {
         """
         totem {
             version: 2
-            token: 1000
+            token: \(scenario.token)
             \((general(node) + scenario.extra.settings(of: dialect, keyFile: keyFile)).joined(separator: "\n    "))
         \(hasNodeList ? "" : networks.map { interface($0, of: node) }.joined(separator: "\n"))
         }

@@ -112,6 +112,9 @@ final class CorosyncMember: RingMember {
 
     func expect(votes: Int) throws { try daemon.expect(votes: votes) }
 
+    /// The id of the daemon's ring.
+    func ringID() throws -> String { try daemon.quorum().ring }
+
     /// Whether the daemon still runs.
     var isRunning: Bool { daemon.isRunning }
 

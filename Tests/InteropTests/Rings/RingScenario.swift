@@ -103,6 +103,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         case change(Int, to: Kind)
         /// The relay of an upgraded node dies, and another one takes its place at once.
         case replaceRelay(Int)
+        /// The relay of an upgraded node is dead, or stands still, for less than half the token timeout.
+        case delayRelay(Int, isKilled: Bool)
         /// Somebody removes the rules of an upgraded node that lead to its relay.
         case loseRules(Int)
         /// The relay of an upgraded node dies for good.
@@ -136,7 +138,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             switch self {
             case .freeze: true
             case .lose(let percent): percent > 5
-            case .start, .change, .replaceRelay, .loseRules, .loseRelay, .leave, .kill, .part, .heal, .fail, .mend, .burst, .expect,
+            case .start, .change, .replaceRelay, .delayRelay, .loseRules, .loseRelay, .leave, .kill, .part, .heal, .fail, .mend, .burst,
+                .expect,
                 .quorum:
                 false
             }
@@ -204,6 +207,9 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         return old
     }
 
+    /// `token` of corosync.conf, in milliseconds. Where steps take a part of it, it is long enough for a busy machine to keep to that.
+    var token: Int { name == UpgradeProcedure.slowRelay.rawValue ? 6000 : 1000 }
+
     /// Whether relays join two forms of Totem.
     var isUpgrade: Bool { kinds.contains { $0 == .old || $0 == .upgraded } }
 
@@ -223,7 +229,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             switch step {
             case .start(let node):
                 if touched.insert(node).inserted { late.insert(node) }
-            case .change(let node, _), .replaceRelay(let node), .loseRules(let node), .loseRelay(let node), .leave(let node),
+            case .change(let node, _), .replaceRelay(let node), .delayRelay(let node, _), .loseRules(let node), .loseRelay(let node),
+                .leave(let node),
                 .kill(let node),
                 .freeze(let node, _):
                 touched.insert(node)
@@ -314,6 +321,7 @@ extension RingScenario {
         RingScenario(.upgrade, "ooo", to: .udpu),
         RingScenario(.upgradeFromFirst, "oooo", to: .knet, .knetAES256),
         RingScenario(.relays, "oooo", to: .knet),
+        RingScenario(.slowRelay, "ooo", to: .knet),
         RingScenario(.againstAddresses, "ooo", to: .udpu),
         RingScenario(.upgrade, "ooo", from: .udp, to: .knet),
         RingScenario(.networkFailures, "oooo", from: .udpu, .passive, to: .knet, .passive),

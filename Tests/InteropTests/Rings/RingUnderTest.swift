@@ -82,6 +82,7 @@ final class RingUnderTest {
             kinds[node - 1] = kind
             try start(node)
         case .replaceRelay(let node): try (members[node] as? UpgradedMember)?.replaceRelay()
+        case .delayRelay(let node, let isKilled): try (members[node] as? UpgradedMember)?.delayRelay(isKilled: isKilled)
         case .loseRules(let node): try (members[node] as? UpgradedMember)?.loseRules()
         case .loseRelay(let node): retire(node) { ($0 as? UpgradedMember)?.loseRelay() }
         case .leave(let node): retire(node) { $0.leave() }

@@ -14,6 +14,8 @@ enum UpgradeProcedure: String, Sendable, CaseIterable {
     case kill = "upgrade with kills"
     /// Half of them; then relays die, and are there again at once, or not at all; and somebody removes their rules.
     case relays = "upgrade with failing relays"
+    /// One of them; then its relay is slow to come back, after it died and after it stood still.
+    case slowRelay = "upgrade with a slow relay"
     /// One more, where half of them were upgraded before.
     case half = "half upgraded"
     /// The network falls into old and upgraded nodes, and into parts with both.
@@ -35,6 +37,7 @@ enum UpgradeProcedure: String, Sendable, CaseIterable {
         case .networkFailures:
             return upgrade(later) + [.fail(network: 0), .mend, .fail(network: 1), .mend] + upgrade(all.filter { !later.contains($0) })
         case .relays: return upgrade(later) + later.flatMap { [.replaceRelay($0), .loseRules($0)] } + [.loseRelay(nodes), .start(nodes)]
+        case .slowRelay: return upgrade([nodes]) + [true, false].map { .delayRelay(nodes, isKilled: $0) }
         case .half: return upgrade([nodes / 2])
         case .partition:
             return upgrade(later) + [

@@ -31,7 +31,7 @@ final class UpgradedMember: RingMember {
             try laboratory.start(
                 "\(command)\(node)",
                 on: host,
-                // As their units have it: real-time daemons of many hosts would keep them from starting in time.
+                // Real-time daemons of many hosts would keep them from starting in time.
                 ["chrt", "--rr", "99", "env", "RUNTIME_DIRECTORY=\(laboratory.folder)/relay\(node)"]
                     + unit.command(writing: laboratory.folder) + [Ringbridge.program, command, "--old", files[0], "--new", files[1]]
             )
@@ -86,6 +86,18 @@ final class UpgradedMember: RingMember {
     func replaceRelay() throws {
         relays.last?.killAndWait()
         relays.append(try startRelay())
+    }
+
+    /// Its relay is away for a third of the token timeout, which costs knet a ping or two: dead, or else stopped. The ring has to stay.
+    func delayRelay(isKilled: Bool) throws {
+        // For its first ten seconds libknet gives a link more time (`threads_heartbeat.c:194@kn125`).
+        sleep(11)
+        let ring = try daemon.ringID()
+        if isKilled { relays.last?.killAndWait() } else { relays.last?.kill(SIGSTOP) }
+        Thread.sleep(forTimeInterval: token / 3)
+        if isKilled { relays.append(try startRelay()) } else { relays.last?.kill(SIGCONT) }
+        Thread.sleep(forTimeInterval: token * 1.25)
+        if try daemon.ringID() != ring { failures.append("ring \(ring) has ended while the relay was away") }
     }
 
     /// Somebody removes the rules that lead the daemon's packets to the relay: it puts them back.
