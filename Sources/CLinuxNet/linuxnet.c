@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
+#include <link.h>
 #include <linux/capability.h>
 #include <linux/fib_rules.h>
 #include <linux/if_packet.h>
@@ -23,6 +24,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/random.h>
@@ -682,6 +684,26 @@ int linuxnet_capabilities_keep(uint64_t kept, int binds_children) {
         sets[half].inheritable = 0;
     }
     return syscall(SYS_capset, &header, sets) < 0 ? -errno : 0;
+}
+
+// The first byte of a page may lie between variables.
+__attribute__((no_sanitize("address", "thread")))
+static int read_segments(struct dl_phdr_info *object, size_t size, void *data) {
+    uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
+    for (int index = 0; index < object->dlpi_phnum; index++) {
+        const ElfW(Phdr) *segment = &object->dlpi_phdr[index];
+        if (segment->p_type != PT_LOAD || !(segment->p_flags & PF_R)) continue;
+        uintptr_t start = object->dlpi_addr + segment->p_vaddr;
+        for (uintptr_t place = start & ~(page - 1); place < start + segment->p_filesz; place += page) (void)*(volatile const char *)place;
+    }
+    return 0;
+}
+
+int linuxnet_memory_lock(void) {
+    // Without MCL_ONFAULT every thread's 8 MB of stack would be taken, and a copy made of all data that could be written. Linux has it since 4.4.
+    if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) < 0) return mlockall(MCL_CURRENT | MCL_FUTURE) < 0 ? -errno : 0;
+    dl_iterate_phdr(read_segments, NULL);
+    return 0;
 }
 
 void linuxnet_resolve_without_modules(void) {

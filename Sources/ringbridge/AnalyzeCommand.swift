@@ -2,7 +2,8 @@ import Analysis
 import ArgumentParser
 import Captures
 import Dissection
-import Foundation
+import FoundationEssentials
+import Glibc
 import TotemSecurity
 
 /// `ringbridge analyze`: what happened to a cluster, from its packets alone.

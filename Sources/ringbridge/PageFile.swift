@@ -1,5 +1,5 @@
 import ArgumentParser
-import Foundation
+import Glibc
 import UpgradePreparation
 
 /// The file of `--html`.
@@ -8,10 +8,11 @@ enum PageFile {
 
     /// Refuses a file that is there already and is neither empty nor a page: `--html a.pcap b.pcap` is not to cost a recording.
     static func check(_ path: String) throws {
-        guard let file = FileHandle(forReadingAtPath: path) else { return }
-        defer { try? file.close() }
-        let bytes = (try? file.read(upToCount: beginning.utf8.count)) ?? Data()
-        guard !bytes.isEmpty, bytes != Data(beginning.utf8) else { return }
+        let file = open(path, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { return }
+        defer { close(file) }
+        var bytes = [UInt8](repeating: 0, count: beginning.utf8.count)
+        guard read(file, &bytes, bytes.count) > 0, !bytes.elementsEqual(beginning.utf8) else { return }
         throw ValidationError("--html \(path): this file is there already and is no page; the page would replace it. Name another file")
     }
 

@@ -119,6 +119,18 @@ struct SecurityInteropTests {
         try expectClosedToOthers(socket)
     }
 
+    /// Locked memory is taken from the host's services: stacks and tables that are never used must not be in it.
+    @Test func theRelayLocksNoMoreThanItUses() throws {
+        try write("new.conf", Self.corosyncConf(port: 5407).replacing("sched_rr: no", with: "sched_rr: yes"))
+        let relay = try start(["relay"] + relayFiles + ["--node", "node1"], sign: "ready")
+        let status = try String(contentsOfFile: "/proc/\(relay.identifier)/status", encoding: .utf8).split(separator: "\n")
+        func kilobytes(_ name: String) throws -> Int {
+            try #require(status.first { $0.hasPrefix(name) }.flatMap { Int($0.filter(\.isNumber)) })
+        }
+        #expect(try kilobytes("VmLck") > kilobytes("RssAnon"))
+        #expect(try kilobytes("RssAnon") < 20_000)
+    }
+
     @Test func theBridgeKeepsWhatItNeeds() throws {
         let bridge = try start(["run", "--config", "\(laboratory.folder)/bridge.yaml"], sign: "bridge of cluster alpha")
         #expect(try privileges(of: bridge) == expected([1, 10, 12, 13, 14, 23]))

@@ -203,6 +203,9 @@ int linuxnet_unix_notify(const char *path, const void *bytes, size_t count, int 
 /// `binds_children`, programs that it runs cannot regain them.
 int linuxnet_capabilities_keep(uint64_t kept, int binds_children);
 
+/// Keeps in memory all of the program and its libraries, and every other page from its first use on: no later step waits for a disk.
+int linuxnet_memory_lock(void);
+
 /// Names of hosts are looked up in /etc/hosts and by DNS only, whatever /etc/nsswitch.conf says: a static executable cannot load the
 /// modules of this host, which were built for its own C library. Without effect in a program that is linked dynamically.
 void linuxnet_resolve_without_modules(void);

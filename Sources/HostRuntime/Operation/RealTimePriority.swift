@@ -1,3 +1,4 @@
+import CLinuxNet
 import Glibc
 
 /// Real-time priority and locked memory, as corosync gives itself: whoever stands between it and the others must not wait for it.
@@ -8,17 +9,23 @@ public enum RealTimePriority {
     /// root group, and so does this (corosync 3.1.7, exec/main.c, corosync_move_to_root_cgroup).
     public static func take() -> [String] {
         var problems: [String] = []
-        if !schedule(), !(errno == EPERM && moveToRootGroup() && schedule()) {
-            problems.append("no real-time priority: \(String(cString: strerror(errno)))")
+        var refusal = schedule()
+        if refusal == EPERM, moveToRootGroup() { refusal = schedule() }
+        if let refusal {
+            problems.append(
+                "no real-time priority: \(String(cString: strerror(refusal))); it needs CAP_SYS_NICE, and a control group with real-time budget"
+            )
         }
-        if mlockall(MCL_CURRENT | MCL_FUTURE) != 0 { problems.append("memory is not locked: \(String(cString: strerror(errno)))") }
+        let result = linuxnet_memory_lock()
+        if result < 0 { problems.append("memory is not locked: \(String(cString: strerror(-result)))") }
         return problems
     }
 
-    private static func schedule() -> Bool {
+    /// The errno, when the kernel refuses.
+    private static func schedule() -> Int32? {
         var parameter = sched_param()
         parameter.sched_priority = sched_get_priority_max(SCHED_RR)
-        return sched_setscheduler(0, SCHED_RR, &parameter) == 0
+        return sched_setscheduler(0, SCHED_RR, &parameter) == 0 ? nil : errno
     }
 
     private static func moveToRootGroup() -> Bool {

@@ -1,4 +1,4 @@
-import Foundation
+import FoundationEssentials
 
 /// The report as JSON. The names of its fields are stable.
 private struct RehearsalDocument: Encodable {

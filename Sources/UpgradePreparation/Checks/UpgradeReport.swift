@@ -1,5 +1,5 @@
 import Configuration
-import Foundation
+import FoundationEssentials
 
 /// What all checks found.
 public struct UpgradeReport: Sendable {
@@ -13,8 +13,8 @@ public struct UpgradeReport: Sendable {
     public var text: String {
         let width = results.map(\.subject.count).max() ?? 0
         let lines = results.map { result in
-            let subject = result.subject.padding(toLength: width, withPad: " ", startingAt: 0)
-            let verdict = result.verdict.rawValue.padding(toLength: 4, withPad: " ", startingAt: 0)
+            let subject = result.subject + String(repeating: " ", count: width - result.subject.count)
+            let verdict = (result.verdict.rawValue + "  ").prefix(4)
             let place = result.place.map { "\($0): " } ?? ""
             return "\(verdict)  \(subject)  \(place)\(result.finding)\(result.remedy.map { "; \($0)" } ?? "")".visible
         }
