@@ -58,17 +58,27 @@ public struct CIBFolder {
         return .keptWithoutOldNodes
     }
 
-    /// Gives the folder another name, and makes an empty one with the same owner and mode.
+    /// Moves the files into a new folder beside this one, with the same owner and mode. The folder itself stays: it cannot be renamed where it is
+    /// a mount point or part of an image.
     func moveAway() throws -> String? {
         var found = stat()
         guard stat(path, &found) == 0 else { return nil }
-        let files = try FileManager.default.contentsOfDirectory(atPath: path)
+        let files = try FileManager.default.contentsOfDirectory(atPath: path).filter { $0 != "lost+found" }
         guard !files.isEmpty else { return nil }
-        let target = "\(path).\(WallClock.now() / 1_000_000_000)"
-        guard rename(path, target) == 0 else { throw SystemCallError("move \(path) away", code: errno) }
-        guard mkdir(path, found.st_mode & 0o7777) == 0, chmod(path, found.st_mode & 0o7777) == 0,
-            chown(path, found.st_uid, found.st_gid) == 0
-        else { throw SystemCallError("make \(path) anew; its files are in \(target)", code: errno) }
+        let folder = String(path.dropLast(path.reversed().prefix { $0 == "/" }.count))
+        var number = WallClock.now() / 1_000_000_000
+        while mkdir("\(folder).\(number)", 0o700) != 0 {
+            guard errno == EEXIST else { throw SystemCallError("make a folder beside \(path)", code: errno) }
+            number += 1
+        }
+        let target = "\(folder).\(number)"
+        guard chown(target, found.st_uid, found.st_gid) == 0, chmod(target, found.st_mode & 0o7777) == 0 else {
+            throw SystemCallError("give \(target) the owner and mode of \(path)", code: errno)
+        }
+        // cib.xml last: where it is missing, Pacemaker takes one of the older copies beside it.
+        for file in files.filter({ $0 != "cib.xml" }) + files.filter({ $0 == "cib.xml" }) {
+            try FileManager.default.moveItem(atPath: "\(path)/\(file)", toPath: "\(target)/\(file)")
+        }
         return target
     }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Glibc
 import RelayProgram
 
 /// `ringbridge set-cib-aside`: what has to happen before Pacemaker starts on an upgraded node.
@@ -22,6 +23,8 @@ struct SetCIBAsideCommand: ParsableCommand {
     var wait = 10
 
     func run() throws {
+        // Pacemaker's unit throws the standard error away, and nobody would learn why it does not start.
+        if getenv("INVOCATION_ID") != nil { dup2(STDOUT_FILENO, STDERR_FILENO) }
         switch try CIBFolder(path: folder).setAside(socket: socket, patience: max(0, wait)) {
         case .moved(let target): print("moved the CIB of this node to \(target); Pacemaker gets it from the others")
         case .kept: break

@@ -35,6 +35,21 @@ import Testing
         #expect(mode == 0o750)
     }
 
+    /// The folder may be a mount point or a link, and Pacemaker may be started twice in a second.
+    @Test func theFolderStaysWhereItIs() throws {
+        let temporary = try TemporaryFolder()
+        try FileManager.default.createDirectory(atPath: temporary.path + "/volume", withIntermediateDirectories: false)
+        try FileManager.default.createSymbolicLink(atPath: temporary.path + "/cib", withDestinationPath: "volume")
+        let folder = CIBFolder(path: temporary.path + "/cib/")
+        let targets = try ["first", "second"].map { text in
+            for file in ["cib.xml", "cib-1.raw"] { try temporary.write("cib/\(file)", text) }
+            return try #require(try folder.moveAway())
+        }
+        #expect(try FileManager.default.contentsOfDirectory(atPath: temporary.path + "/volume").isEmpty)
+        #expect(try FileManager.default.destinationOfSymbolicLink(atPath: temporary.path + "/cib") == "volume")
+        #expect(try targets.map { try String(contentsOfFile: $0 + "/cib-1.raw", encoding: .utf8) } == ["first", "second"])
+    }
+
     @Test func withoutARelayNothingHappens() throws {
         let temporary = try TemporaryFolder()
         try temporary.write("cib.xml", "<cib/>")

@@ -26,7 +26,9 @@ public enum StatusClient {
     /// The status in the `answer` of the bridge at `path`.
     public static func document(in answer: [UInt8], of path: String) throws -> StatusDocument {
         guard !answer.isEmpty, var document = try? StatusCoding.decode(Data(answer)) else {
-            throw Failure(description: "the bridge at \(path) did not answer; try again in a second")
+            throw Failure(
+                description: "the bridge or relay at \(path) did not answer; try again in a second: if it stays like this, it hangs"
+            )
         }
         document.noteAge(at: WallClock.now(), clock: MonotonicClock.now())
         return document
