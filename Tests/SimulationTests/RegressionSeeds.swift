@@ -37,6 +37,12 @@ import Testing
     @Test("A copy of the token counted as another visit: messages were forgotten that a member of the next ring still lacked")
     func releaseByCopiedTokens() throws { try check("ring-byte-orders-totem-2005", [3008]) }
 
+    @Test("A member of cman on Totem that was back in the next ring was not asked for its ports again, and got no message any more")
+    func portsAfterAShortAbsence() throws { try check("bridge-corosync-1-everything", [117, 167, 200, 217]) }
+
+    @Test("A node that came into the ring before every proxy had seen its own proxy go was taken for that one, and never bridged")
+    func quickMoves() throws { try check("bridge-everything", [127]) }
+
     @Test("A member that had given up a peer delivered each retransmission that still waited in its socket")
     func messagesOfStrangers() throws {
         try check("legacy-pauses", [1, 3, 4, 9])

@@ -12,11 +12,16 @@ import WireFormat
 /// Messages go from port to port as cman carries them, without groups; votes, barriers, kills and the reason of a LEAVE are cman's own. Every
 /// processor is told that it stands in for a node, and so hears what is for any of them.
 struct CmanOnTotemSide: RingSide {
+    private struct Enquiry: Equatable {
+        var proxy: UInt32
+        var ring: TotemRingID?
+    }
+
     var ring: RingProxies
     /// What members know of cluster.conf; its version is the highest that any of them has told.
     var file: CmanOnTotemFile
-    /// Who was asked for the ports of a native member, by that member's id.
-    private var askers: [UInt32: UInt32] = [:]
+    /// Which proxy has asked for the ports of a native member, and in which ring, by that member's id.
+    private var enquiries: [UInt32: Enquiry] = [:]
     /// The time of joining that the last life of a proxy would have told next.
     var joinTimes: [UInt32: UInt64] = [:]
     /// Proxies that are to join when those before them have: the first cman takes in one node at a time.
@@ -130,10 +135,12 @@ struct CmanOnTotemSide: RingSide {
         generation == .totem2005 ? ring.all.allSatisfy(\.isMember) : lingering == nil || !isInRing(node)
     }
 
-    /// What a member's programs listen to is told to who asks for it, and from then on to everybody.
+    /// What a member's programs listen to is told to who asks for it, and from then on to everybody. It is forgotten when the member leaves
+    /// the ring, however briefly: so every ring has its own enquiry.
     private mutating func askForPorts(_ authority: Int, at now: Instant, into effects: inout BridgeEffects) {
+        let enquiry = Enquiry(proxy: ring.all[authority].id, ring: ring.all[authority].processor.ring)
         for native in ring.natives.keys.sorted() where ring.all[authority].processor.cmanPorts(of: native) == nil {
-            guard askers.updateValue(ring.all[authority].id, forKey: native) != ring.all[authority].id else { continue }
+            guard enquiries.updateValue(enquiry, forKey: native) != enquiry else { continue }
             run(authority, at: now, into: &effects) { _ = $0.isListening(native, port: 1, at: now, into: &$1) }
         }
     }
@@ -150,7 +157,7 @@ struct CmanOnTotemSide: RingSide {
     // MARK: What is compared after every input
 
     mutating func reportServices(of authority: Int, isOperational: Bool) {
-        askers = askers.filter { ring.natives[$0.key] != nil }
+        enquiries = enquiries.filter { ring.natives[$0.key] != nil }
         if let quorum = ring.all[authority].processor.cmanQuorum, quorum != lastQuorum {
             lastQuorum = quorum
             reports.append(

@@ -248,9 +248,17 @@ extension RingSide {
         return common != nil
     }
 
+    /// Whether the node itself has taken the place of its former proxy: it is in a ring that the proxy never committed to. When it is quick,
+    /// there is no moment in which no ring lists it.
+    private func isSucceeded(_ node: UInt32) -> Bool {
+        guard ring.departed[node] == nil else { return false }
+        let last = ring.ringSequences[node] ?? 0
+        return ring.all.contains { $0.processor.ring.sequence > last && ringMembers(of: $0.id)?.contains(node) == true }
+    }
+
     mutating func reportMembers(at now: Instant) {
         var present = witnessed
-        ring.former.formIntersection(present)
+        if !ring.former.isEmpty { ring.former = ring.former.filter { present.contains($0) && !isSucceeded($0) } }
         present.subtract(ring.former)
         for proxy in ring.all { present.remove(proxy.id) }
         if !ring.unwitnessed.isEmpty {
