@@ -6,8 +6,8 @@ RELEASE := --manifest-cache none -c release -Xswiftc -cross-module-optimization 
 
 # Suites that take long, or need programs and namespaces: `make check` leaves them to `make test`.
 LONG := Compatibility|Dissection|Fixtures|Interop|Program|Sides|Simulation|WiresharkPlugin
-# Suites that run daemons.
-DAEMONS := Compatibility|Interop|Program
+# Suites that run the program on the loopback interface.
+PROGRAMS := Compatibility|Program
 
 RUN_TESTS := RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --skip-build
 
@@ -40,13 +40,15 @@ build-tests:
 	@scripts/setup test
 	RINGBRIDGE_OPTIMISED=1 swift build --scratch-path .build-test --build-tests
 
-# Daemons have timers, and tests that compute take all processors: side by side, each would starve the other.
+# One kind after the other: tests that compute take all processors, and real daemons have real-time priority. Beside either, programs miss
+# their timers.
 test: build-tests
 ifdef TESTS
 	$(RUN_TESTS) --filter '$(TESTS)'
 else
-	$(RUN_TESTS) --skip '^($(DAEMONS))Tests\.'
-	$(RUN_TESTS) --filter '^($(DAEMONS))Tests\.'
+	$(RUN_TESTS) --skip '^($(PROGRAMS)|Interop)Tests\.'
+	$(RUN_TESTS) --filter '^($(PROGRAMS))Tests\.'
+	$(RUN_TESTS) --filter '^InteropTests\.'
 endif
 
 check:

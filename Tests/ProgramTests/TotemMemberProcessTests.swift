@@ -45,7 +45,9 @@ import WireFormat
 
     private static let key = SecurityKey(name: "key", bytes: (0..<128).map { UInt8($0 ^ 0x5A) })
 
-    private func configuration(_ ring: Ring, _ id: Int, _ site: LoopbackSite, _ folder: TemporaryFolder, token: Int = 2000) -> String {
+    private func configuration(_ ring: Ring, _ id: Int, _ site: LoopbackSite, _ folder: TemporaryFolder, timers: String = "token: 2000")
+        -> String
+    {
         let nodes = (1...3).map { number in
             let second = ring.mode == .none ? "" : ", secondAddress: \(site.address(100 + number))"
             return "  - { id: \(number), name: node\(number), address: \(site.address(number))\(second) }\n"
@@ -62,7 +64,7 @@ import WireFormat
             capture: node\(id).pcap
             captureDirection: sent
             \(security)nodes:
-            \(nodes.joined())timers: { token: \(token)\(ring.dialect == .totem2005 ? ", consensus: 1200" : "") }
+            \(nodes.joined())timers: { \(timers)\(ring.dialect == .totem2005 ? ", consensus: 1200" : "") }
             """
     }
 
@@ -193,7 +195,8 @@ import WireFormat
         let nodes = try (1...3).map {
             try NodeUnderTest(
                 "node\($0)",
-                configuration: configuration(ring, $0, site, folder, token: 900),
+                // The token waits for its copy at every hop: briefly, so that the fault is found soon, and a rotation is far from the timeout.
+                configuration: configuration(ring, $0, site, folder, timers: "token: 4000, tokenRetransmit: 200, hold: 150"),
                 in: folder,
                 namespace: namespace.name
             )

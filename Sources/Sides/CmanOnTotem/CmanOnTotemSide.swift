@@ -14,7 +14,7 @@ import WireFormat
 struct CmanOnTotemSide: RingSide {
     private struct Enquiry: Equatable {
         var proxy: UInt32
-        var ring: TotemRingID?
+        var ring: TotemRingID
     }
 
     var ring: RingProxies
