@@ -36,7 +36,7 @@ import Testing
         let old = try release.bytes(of: "outputs/status.json")
         var document = try StatusCoding.decode(Data(old))
         let endpoint = try AdminEndpoint(path: "\(folder.path)/bridge.sock")
-        let past = document.time
+        let past = 1e9
         for (time, problems, status) in [(StatusTime.fresh, [], Int32(0)), (StatusTime.fresh, document.problems, 1), (past, [], 1)] {
             (document.time, document.problems) = (time, problems)
             endpoint.publish(document)

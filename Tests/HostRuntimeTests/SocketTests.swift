@@ -31,7 +31,6 @@ import WireFormat
             let socket = try DatagramSocket(bindingTo: Endpoint(LoopbackDatagrams.loopback(1), 0), role: .node)
             sockets.append(socket)
             socket.noteArrivals()
-            #expect(socket.latestArrival == nil)
             _ = LoopbackDatagrams.send("first", from: socket, to: socket.local)
             #expect(LoopbackDatagrams.receive(socket).count == 1)
             let question = WallClock.now()

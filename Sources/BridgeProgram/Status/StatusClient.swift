@@ -27,7 +27,8 @@ public enum StatusClient {
     public static func document(in answer: [UInt8], of path: String) throws -> StatusDocument {
         guard !answer.isEmpty, var document = try? StatusCoding.decode(Data(answer)) else {
             throw Failure(
-                description: "the bridge or relay at \(path) did not answer; try again in a second: if it stays like this, it hangs"
+                description:
+                    "the bridge or relay at \(path) did not answer; try again in a second, and start it again if it stays like this"
             )
         }
         document.noteAge(at: WallClock.now(), clock: MonotonicClock.now())
