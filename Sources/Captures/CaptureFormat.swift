@@ -47,6 +47,7 @@ struct CaptureNumber: WireStructure {
 
     var value: UInt32 = 0
 
+    @inline(__always)
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("value", &value, .hexadecimal)
     }

@@ -55,12 +55,11 @@ public final class PacketReader: PacketSource {
     }
 
     public func receiveHeld(_ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
-        guard case .pcap(let pcap) = format, !hasEnded else { return true }
-        while let packet = pcap.nextHeld(frame + 1, from: stream) {
-            frame += 1
-            guard try body(packet) else { return false }
+        guard !hasEnded else { return true }
+        return switch format {
+        case .pcap(let pcap): try pcap.takeHeld(behind: &frame, from: stream, body)
+        case .pcapng(let pcapng): try pcapng.takeHeld(behind: &frame, body)
         }
-        return true
     }
 
     @inline(__always)

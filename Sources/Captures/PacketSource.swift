@@ -10,7 +10,8 @@ public protocol PacketSource: AnyObject {
     func receive() throws(CaptureError) -> PacketArrival
 
     /// A quicker way to the next packets, as far as they are at hand: `body` gets one after the other, with bytes that are valid during the call.
-    /// That may be none; `receive` tells what comes then. False when `body` has ended it by returning false.
+    /// That may be none; `receive` tells what comes then. False when `body` has ended it by returning false. `body` itself asks
+    /// for no packets.
     func receiveHeld(_ body: (CapturedPacket) throws -> Bool) rethrows -> Bool
 }
 

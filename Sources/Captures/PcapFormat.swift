@@ -87,20 +87,38 @@ struct PcapFormat {
     var interface: CaptureInterface { CaptureInterface(name: "", linkType: linkType, snapLength: snapLength) }
 
     /// Whether the next packet is there without waiting for a pipe.
-    func hasNext(in stream: CaptureStream) -> Bool { headerOfHeldPacket(in: stream) != nil }
+    func hasNext(in stream: CaptureStream) -> Bool { headerOfWholePacket(in: stream.bytes(stream.held), at: 0) != nil }
 
     @inline(__always)
-    private func headerOfHeldPacket(in stream: CaptureStream) -> PcapPacketHeader? {
-        guard stream.held >= PcapPacketHeader.size else { return nil }
-        let header = PcapPacketHeader(stream.bytes(PcapPacketHeader.size), byteOrder)
-        return stream.held >= PcapPacketHeader.size + Int(header.capturedLength) ? header : nil
+    private func headerOfWholePacket(in bytes: UnsafeRawBufferPointer, at place: Int) -> PcapPacketHeader? {
+        let room = bytes.count &- place &- PcapPacketHeader.size
+        guard room >= 0, let start = bytes.baseAddress else { return nil }
+        let header = PcapPacketHeader(UnsafeRawBufferPointer(start: start + place, count: PcapPacketHeader.size), byteOrder)
+        return Int(header.capturedLength) <= room ? header : nil
     }
 
-    /// The next packet, if all of it is held and nothing is wrong with it.
+    /// Hands the packets behind number `frame` to `body`, as long as all of one is held and nothing is wrong with it, and counts them. False
+    /// when `body` wants no more.
     @inline(__always)
-    func nextHeld(_ frame: Int, from stream: CaptureStream) -> CapturedPacket? {
-        guard let header = headerOfHeldPacket(in: stream), header.capturedLength <= PacketReader.frameLimit else { return nil }
-        return take(frame, header, from: stream)
+    func takeHeld(behind frame: inout Int, from stream: CaptureStream, _ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
+        let held = stream.bytes(stream.held)
+        var place = 0
+        // One for all: each would have a comment to be destroyed.
+        var packet = CapturedPacket(frame: frame, time: 0, linkType: linkType, originalLength: 0, bytes: held)
+        defer {
+            frame = packet.frame
+            stream.advance(place)
+        }
+        while let header = headerOfWholePacket(in: held, at: place), header.capturedLength <= PacketReader.frameLimit {
+            let start = place &+ PcapPacketHeader.size
+            place = start &+ Int(header.capturedLength)
+            packet.frame &+= 1
+            packet.time = time(of: header)
+            packet.originalLength = Int(header.originalLength)
+            packet.bytes = UnsafeRawBufferPointer(rebasing: held[start..<place])
+            guard try body(packet) else { return false }
+        }
+        return true
     }
 
     /// The next packet, which is number `frame`; nil at the end of the file.
@@ -118,21 +136,16 @@ struct PcapFormat {
         guard try stream.hold(PcapPacketHeader.size + length) else {
             throw CaptureError(path: stream.name, reason: "the file ends inside a packet")
         }
-        return take(frame, header, from: stream)
+        stream.advance(PcapPacketHeader.size)
+        let bytes = stream.bytes(length)
+        stream.advance(length)
+        let original = Int(header.originalLength)
+        return CapturedPacket(frame: frame, time: time(of: header), linkType: linkType, originalLength: original, bytes: bytes)
     }
 
-    /// Goes on behind the packet of `header`, which is held.
+    /// In nanoseconds since 1970; two numbers of 32 bits cannot make too many.
     @inline(__always)
-    private func take(_ frame: Int, _ header: PcapPacketHeader, from stream: CaptureStream) -> CapturedPacket {
-        stream.advance(PcapPacketHeader.size)
-        let bytes = stream.bytes(Int(header.capturedLength))
-        stream.advance(Int(header.capturedLength))
-        return CapturedPacket(
-            frame: frame,
-            time: Int64(header.seconds) * 1_000_000_000 + Int64(header.fraction) * nanosecondsPerUnit,
-            linkType: linkType,
-            originalLength: Int(header.originalLength),
-            bytes: bytes
-        )
+    private func time(of header: PcapPacketHeader) -> Int64 {
+        Int64(header.seconds) &* 1_000_000_000 &+ Int64(header.fraction) &* nanosecondsPerUnit
     }
 }

@@ -22,6 +22,7 @@ struct PcapngBlockHeader: WireStructure {
     var type: UInt32 = 0
     var totalLength: UInt32 = 0
 
+    @inline(__always)
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("type", &type, .hexadecimal)
         try visitor.field("total_length", &totalLength, .decimal)
@@ -97,6 +98,7 @@ struct PcapngEnhancedPacket: WireStructure {
     var capturedLength: UInt32 = 0
     var originalLength: UInt32 = 0
 
+    @inline(__always)
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("interface", &interface, .decimal)
         try visitor.field("ts_high", &timeHigh, .decimal)

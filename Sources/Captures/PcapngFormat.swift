@@ -52,7 +52,7 @@ final class PcapngFormat {
     }
 
     var hasNext: Bool {
-        let start = rest + CaptureNumber.size
+        let start = blockLength > 0 ? rest + CaptureNumber.size : 0
         guard stream.held >= start + PcapngBlockHeader.size else { return false }
         let header = PcapngBlockHeader(UnsafeRawBufferPointer(rebasing: stream.bytes(start + PcapngBlockHeader.size)[start...]), byteOrder)
         return stream.held >= start + Int(header.totalLength)
@@ -93,6 +93,50 @@ final class PcapngFormat {
             }
             try endBlock()
         }
+    }
+
+    /// Hands the packets behind number `frame` to `body`, and counts them, as long as they are what most are: an enhanced packet block
+    /// without options, all of which is held, and with which nothing is wrong. False when `body` wants no more.
+    @inline(__always)
+    func takeHeld(behind frame: inout Int, _ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
+        let (held, byteOrder, section) = (stream.bytes(stream.held), byteOrder, section)
+        /// A structure that is held.
+        @inline(always)
+        func read<S: WireStructure>(at place: Int, size: Int) -> S {
+            S(UnsafeRawBufferPointer(start: held.baseAddress.map { $0 + place }, count: size), byteOrder)
+        }
+        var place = 0
+        if blockLength > 0 {
+            place = rest + CaptureNumber.size
+            guard place <= held.count, (read(at: rest, size: CaptureNumber.size) as CaptureNumber).value == blockLength else { return true }
+            (rest, blockLength) = (0, 0)
+        }
+        // One for all: each would have a comment to be destroyed.
+        var packet = CapturedPacket(frame: frame, time: lastTime, linkType: .ethernet, originalLength: 0, bytes: held)
+        defer {
+            (frame, lastTime) = (packet.frame, packet.time)
+            stream.advance(place)
+        }
+        let overhead = PcapngBlockHeader.overhead + PcapngEnhancedPacket.size
+        while held.count &- place >= overhead {
+            let header: PcapngBlockHeader = read(at: place, size: PcapngBlockHeader.size)
+            let block: PcapngEnhancedPacket = read(at: place &+ PcapngBlockHeader.size, size: PcapngEnhancedPacket.size)
+            let (length, total) = (Int(block.capturedLength), Int(header.totalLength))
+            guard header.type == PcapngBlockType.enhancedPacket, total == overhead + (length + 3) & ~3, total <= held.count &- place,
+                length <= PacketReader.frameLimit, Int(block.interface) < section.count,
+                (read(at: place &+ total &- CaptureNumber.size, size: CaptureNumber.size) as CaptureNumber).value == header.totalLength
+            else { break }
+            let interface = section[Int(block.interface)]
+            let start = place &+ PcapngBlockHeader.size &+ PcapngEnhancedPacket.size
+            place &+= total
+            packet.frame &+= 1
+            packet.time = interface.time.nanoseconds(high: block.timeHigh, low: block.timeLow)
+            (packet.linkType, packet.interface) = (interface.linkType, interface.index)
+            packet.originalLength = Int(block.originalLength)
+            packet.bytes = UnsafeRawBufferPointer(rebasing: held[start..<start &+ length])
+            guard try body(packet) else { return false }
+        }
+        return true
     }
 
     // MARK: Blocks

@@ -9,13 +9,7 @@ import WireFormat
 
     func read(_ bytes: [UInt8]) throws -> (packets: [ReadPacket], error: CaptureError?) {
         folder.write(bytes, to: "x.pcap")
-        let single = ReadPacket.all(of: try PacketReader(path: folder.file("x.pcap")))
-        for held in [1, 1000] {
-            let quick = ReadPacket.all(of: try PacketReader(path: folder.file("x.pcap")), held: held)
-            #expect(quick.packets == single.packets)
-            #expect(quick.error?.description == single.error?.description)
-        }
-        return single
+        return try ReadPacket.all(inFile: folder.file("x.pcap"))
     }
 
     @Test func aMissingFileIsAnErrorThatNamesIt() throws {

@@ -8,7 +8,7 @@ import WireFormat
 
     func read(_ bytes: [UInt8]) throws -> (packets: [ReadPacket], error: CaptureError?) {
         folder.write(bytes, to: "x.pcapng")
-        return ReadPacket.all(of: try PacketReader(path: folder.file("x.pcapng")))
+        return try ReadPacket.all(inFile: folder.file("x.pcapng"))
     }
 
     /// Why a file whose only packet is in its last block is not read to the end.
@@ -26,6 +26,33 @@ import WireFormat
         let (packets, error) = try read(bytes)
         #expect(packets == expected)
         #expect(error == nil)
+    }
+
+    /// Blocks without options are read in a quicker way, which has to end at the same faults.
+    @Test(arguments: [ByteOrder.little, .big])
+    func plainBlocksBeyondWhatIsHeldAndDamageAmongThem(order: ByteOrder) throws {
+        var file = CaptureFileBuilder()
+        file.section(order)
+        file.interface(linkType: 1, name: "eth0")
+        file.interface(linkType: 1, name: "eth1")
+        var starts: [Int] = []
+        let expected = (0..<3000).map { number in
+            let bytes = [UInt8](repeating: UInt8(truncatingIfNeeded: number), count: number % 131)
+            starts.append(file.bytes.count)
+            file.block(6) { body in
+                for word in [number % 2, 0, number, bytes.count, 200] { body.append(UInt32(word)) }
+                body.append(raw: bytes)
+            }
+            return ReadPacket(Int64(number) * 1000, .ethernet, "eth\(number % 2)", bytes, original: 200)
+        }
+        #expect(try read(file.bytes).packets == expected)
+        // The block's length, interface, packet's length, and the length at its end; in either byte order each becomes far too large.
+        for (place, packets) in [(starts[2500] + 4, 2500), (starts[2500] + 8, 2500), (starts[2500] + 20, 2500), (starts[2501] - 4, 2501)] {
+            var damaged = file.bytes
+            (damaged[place + 1], damaged[place + 2]) = (1, 1)
+            let (found, error) = try read(damaged)
+            #expect(error != nil && found.count <= 2501 && found.prefix(packets) == expected.prefix(packets))
+        }
     }
 
     @Test func gzipped() throws {

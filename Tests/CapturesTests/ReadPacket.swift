@@ -1,4 +1,5 @@
 import Captures
+import Testing
 
 /// What a packet was read as.
 struct ReadPacket: Equatable {
@@ -14,6 +15,17 @@ struct ReadPacket: Equatable {
         self.interface = interface
         self.bytes = bytes
         self.original = original ?? bytes.count
+    }
+
+    /// All packets of a file, which have to be the same however many are taken with `receiveHeld`, and the error that ends it.
+    static func all(inFile path: String) throws -> (packets: [ReadPacket], error: CaptureError?) {
+        let single = all(of: try PacketReader(path: path))
+        for held in [1, 1000] {
+            let quick = all(of: try PacketReader(path: path), held: held)
+            #expect(quick.packets == single.packets)
+            #expect(quick.error?.description == single.error?.description)
+        }
+        return single
     }
 
     /// All packets of a source, whose frames are numbered from 1, and the error that ends it. Behind each that `next` gives, up to `held` are
