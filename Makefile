@@ -1,8 +1,10 @@
 # `make demo` and `make test` do all of their own set-up.
 
-# Modules optimised as one program, without run-time checks of exclusive access: tests make those. A manifest from the cache would name the
-# commit of an earlier build (Package.swift).
-RELEASE := --manifest-cache none -c release -Xswiftc -cross-module-optimization -Xswiftc -enforce-exclusivity=unchecked
+# Modules optimised as one program, without run-time checks of exclusive access: tests make those. Functions that are alike are not merged:
+# the codecs of two dialects would be one that calls through pointers. A manifest from the cache would name the commit of an earlier build
+# (Package.swift).
+RELEASE := --manifest-cache none -c release -Xswiftc -cross-module-optimization -Xswiftc -enforce-exclusivity=unchecked \
+	-Xswiftc -Xllvm -Xswiftc -swiftmergefunc-threshold=0
 
 # Suites that take long, or need programs and namespaces: `make check` leaves them to `make test`.
 LONG := Compatibility|Dissection|Fixtures|Interop|Program|Sides|Simulation|WiresharkPlugin

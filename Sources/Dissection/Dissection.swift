@@ -109,10 +109,10 @@ public final class Dissection {
     private(set) var inputCount = 0
     /// The interfaces that the source has named so far.
     public internal(set) var interfaceNames: [String] = [] {
-        didSet { isOfSeveralInterfaces = interfaceNames.count > 1 }
+        didSet { interfaceCount = interfaceNames.count }
     }
-    /// Whether a line has to say which interface it is from; every packet asks.
-    private(set) var isOfSeveralInterfaces = false
+    /// How many they are; every packet asks.
+    private(set) var interfaceCount = 0
     /// How many bytes of the frame were on the wire, and how many of them were recorded.
     public internal(set) var frameLength = (original: 0, recorded: 0)
     /// What the frame is below UDP.
@@ -129,13 +129,17 @@ public final class Dissection {
     /// Generations that have the very same bytes; of a packet without a dialect those that it could be of.
     public internal(set) var alternatives = DialectSequence()
     /// Why a packet of Totem counts as one of its dialect.
-    public internal(set) var recognition: Recognition?
+    public var recognition: Recognition? { recognisedBy.map { Recognition(form: $0.form.text, choice: $0.evidence?.text) } }
+    /// The same in two bytes: every packet says it, and few are asked.
+    var recognisedBy: (form: RecognisedForm, evidence: GenerationEvidence?)?
     /// The security envelope that it was in.
     public internal(set) var envelope: TotemEnvelope?
     /// What of the packet was looked at.
-    public internal(set) var interest = Interest.everything
+    public private(set) var interest = Interest.everything
     /// Whether fields of the outer protocols are wanted, all or some. Without, the tree may have those only that the line of text needs.
-    public internal(set) var wantsFields = true
+    public private(set) var wantsFields = true
+    /// What those two and the trees were set by.
+    private(set) var extent: DissectionExtent?
     /// The message's name.
     public internal(set) var message: StaticString = "other"
     /// The sender's node id, as the packet says it.
@@ -183,7 +187,7 @@ public final class Dissection {
         }
         guard detail.count > 0 else { return }
         text.append(" ")
-        if isEscaped { text.append(escaped: detail) } else { text.append(contentsOf: detail) }
+        detail.withBytes { if isEscaped { text.append(escaped: $0) } else { text.append($0) } }
     }
 
     /// Whether there are problems or notes.
@@ -192,6 +196,9 @@ public final class Dissection {
 
     /// Whether files were merged.
     var isOfSeveralInputs: Bool { inputCount > 1 }
+
+    /// Whether a line has to say which interface it is from.
+    var isOfSeveralInterfaces: Bool { interfaceCount > 1 }
 
     /// The file that it is from, where there are several.
     var fileName: String? {
@@ -220,6 +227,17 @@ public final class Dissection {
     /// Whether messages that are carried are looked at; only they tell what is remarkable about a packet.
     var looksForCarried: Bool { !interest.isDisjoint(with: [.carried, .text, .fields]) }
 
+    /// Prepares for the packets of a dissector that goes as far as `extent`.
+    @inline(never)
+    func adopt(_ extent: DissectionExtent) {
+        self.extent = extent
+        interest = extent.interest
+        wantsFields = extent.wantsFields
+        tree.keep(nodes: extent.keepsNodes, extent.selection)
+        tree.wantsUnusedEntries = extent.wantsFields
+        headers.keep(nodes: extent.keepsFrames, extent.selection)
+    }
+
     /// Forgets the packet before. `content` is that of `packet` already.
     @inline(__always)
     func begin(_ packet: CapturedPacket, firstTime: Int64) {
@@ -236,7 +254,7 @@ public final class Dissection {
         upperProtocols.removeAll()
         dialect = nil
         alternatives = DialectSequence()
-        recognition = nil
+        recognisedBy = nil
         if envelope != nil { envelope = nil }
         message = "other"
         node = nil

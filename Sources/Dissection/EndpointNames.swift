@@ -7,10 +7,12 @@ final class EndpointNames {
     static let room = 48
 
     private struct Entry {
-        var endpoint = Endpoint(IPAddress(ipv4: 0), 0)
-        /// Length of the text; 0 in an empty place.
-        var count = 0
         var text = InlineArray<48, UInt8>(repeating: 0)
+        /// Length of the text.
+        var count = 0
+        /// All of an endpoint of IPv4; no such one has the number of an empty place, or of one of IPv6.
+        var number = UInt64.max
+        var ipv6: Endpoint?
     }
 
     private static let size = 256
@@ -29,10 +31,10 @@ final class EndpointNames {
     /// Appends `endpoint` as `TextBuffer.append` does; `writer` has room for `room` bytes.
     @inline(__always)
     func append(_ endpoint: Endpoint, to writer: inout TextWriter) {
+        let number = endpoint.address.bits ^ UInt64(endpoint.port) << 40
         // A number below `size`: the upper eight bits of a product, which depend on all bits.
-        let mixed = (endpoint.address.bits ^ UInt64(endpoint.port) << 40) &* 0x9E37_79B9_7F4A_7C15
-        let entry = entries + Int(mixed >> 56)
-        if entry.pointee.endpoint != endpoint || entry.pointee.count == 0 { fill(entry, endpoint) }
+        let entry = entries + Int((number &* 0x9E37_79B9_7F4A_7C15) >> 56)
+        if _slowPath(endpoint.address.family != .ipv4 || entry.pointee.number != number) { fill(entry, endpoint, number) }
         withUnsafePointer(to: &entry.pointee.text) {
             UnsafeMutableRawPointer(writer.place).copyMemory(from: $0, byteCount: Self.room)
         }
@@ -40,21 +42,12 @@ final class EndpointNames {
     }
 
     @inline(never)
-    private func fill(_ entry: UnsafeMutablePointer<Entry>, _ endpoint: Endpoint) {
+    private func fill(_ entry: UnsafeMutablePointer<Entry>, _ endpoint: Endpoint, _ number: UInt64) {
+        guard entry.pointee.ipv6 != endpoint else { return }
         scratch.removeAll()
         scratch.append(endpoint)
-        entry.pointee.endpoint = endpoint
+        (entry.pointee.number, entry.pointee.ipv6) = endpoint.address.family == .ipv4 ? (number, nil) : (.max, endpoint)
         entry.pointee.count = scratch.count
         for (index, byte) in scratch.bytes.prefix(Self.room).enumerated() { entry.pointee.text[index] = byte }
-    }
-}
-
-extension IPAddress {
-    /// A number that depends on all of the address.
-    @inline(__always)
-    var bits: UInt64 {
-        if let number = ipv4Number { return UInt64(number) }
-        let numbers = ipv6Numbers ?? (0, 0)
-        return numbers.high &* 31 &+ numbers.low
     }
 }

@@ -94,21 +94,16 @@ public final class FieldTree: FieldSink {
     /// How fields are shown. A format may be a function or a table, which is counted at every copy; entries name theirs by number.
     private var formats = ReusedList(filler: FieldFormat.decimal)
 
-    /// What is kept of packets.
-    struct Extent: Equatable {
-        /// Whether the list of all fields is kept; without it there are the selected values only.
-        var keepsNodes: Bool
-        /// The selection whose fields are kept by name.
-        var selection: ObjectIdentifier?
-    }
-
-    private(set) var extent = Extent(keepsNodes: true, selection: nil)
+    /// Whether the list of all fields is kept; without it there are the selected values only.
+    private var keepsNodes = true
+    /// A line of text says nothing of them.
+    public internal(set) var wantsUnusedEntries = true
     /// Which fields are wanted by name; their values are kept apart from the list.
     private var selection: FieldSelection?
     /// The values that were found of them.
     private(set) var selected = SelectedValues(nil)
     /// Whether there is one.
-    private var hasSelection: Bool { extent.selection != nil }
+    private var hasSelection = false
     /// What is being read, where it is not copied as a whole.
     private var uncopied = UnsafeRawBufferPointer(start: nil, count: 0)
 
@@ -151,7 +146,8 @@ public final class FieldTree: FieldSink {
 
     /// Says what is kept of the packets that follow: the list of all fields or not, and those of `selection`.
     func keep(nodes keepsNodes: Bool, _ selection: FieldSelection?) {
-        extent = Extent(keepsNodes: keepsNodes, selection: selection.map { ObjectIdentifier($0) })
+        self.keepsNodes = keepsNodes
+        hasSelection = selection != nil
         guard selection !== self.selection else { return }
         self.selection = selection
         selected = SelectedValues(selection)
@@ -160,7 +156,7 @@ public final class FieldTree: FieldSink {
     @inline(__always)
     func removeAll() {
         // Most packets that are shown as a line leave nothing here.
-        if hasSelection || entries.count > 0 || lastRun >= 0 || formats.count > Self.plainFormatCount { forget() }
+        if hasSelection || entries.count > 0 || lastRun >= 0 { forget() }
     }
 
     private func forget() {
@@ -177,7 +173,7 @@ public final class FieldTree: FieldSink {
     /// Copies `run` into the tree; the fields that follow are read from it. Bytes of which nothing is said are a part of what is there
     /// already when they lie in it, the datagram when they are the first ones, and otherwise put together from several packets.
     func beginBytes(_ run: UnsafeRawBufferPointer, _ origin: ByteRun.Origin? = nil) {
-        guard extent.keepsNodes else {
+        guard keepsNodes else {
             uncopied = run
             return
         }
@@ -261,7 +257,7 @@ public final class FieldTree: FieldSink {
     }
 
     @inline(__always)
-    public func wantsField(_ name: StaticString) -> Bool { extent.keepsNodes || selected.mayWant(name) }
+    public func wantsField(_ name: StaticString) -> Bool { keepsNodes || selected.mayWant(name) }
 
     /// What a layout says of a field is known when this is compiled: only its number and its place are handed on.
     @inline(__always)
@@ -287,19 +283,31 @@ public final class FieldTree: FieldSink {
         var width: Int { Int(word >> 33) }
         var isSigned: Bool { word & 1 << 32 != 0 }
         var format: Int32 { Int32(truncatingIfNeeded: word) }
+
+        func value(_ number: UInt64) -> FieldValue { isSigned ? .signed(Int64(bitPattern: number)) : .unsigned(number) }
     }
+
+    /// Whether an entry is all that has to be kept, and there is room for it. Then nothing is called, and no register has to be saved.
+    @inline(__always)
+    private var onlyAppends: Bool { keepsNodes && !hasSelection && entries.hasRoom }
 
     @inline(never)
     private func keep(_ name: StaticString, _ number: UInt64, at start: Int, _ shape: Shape) {
-        let value: FieldValue = shape.isSigned ? .signed(Int64(bitPattern: number)) : .unsigned(number)
+        guard onlyAppends else { return keepAndSelect(name, number, at: start, shape) }
+        append(.field(shape.value(number)), name, ByteRange(start: start, count: shape.width), format: shape.format)
+    }
+
+    @inline(never)
+    private func keepAndSelect(_ name: StaticString, _ number: UInt64, at start: Int, _ shape: Shape) {
+        let value = shape.value(number)
         if hasSelection, selected.mayWant(name) { select(value, called: name, width: shape.width, shape.format) }
-        if extent.keepsNodes { append(.field(value), name, ByteRange(start: start, count: shape.width), format: shape.format) }
+        if keepsNodes { append(.field(value), name, ByteRange(start: start, count: shape.width), format: shape.format) }
     }
 
     @inline(never)
     private func keep(_ name: StaticString, _ bytes: ByteRange, at range: ByteRange, _ format: Int32) {
         if hasSelection, selected.mayWant(name) { select(.bytes(bytes), called: name, width: range.count, format) }
-        if extent.keepsNodes { append(.field(.bytes(bytes)), name, range, format: format) }
+        if keepsNodes { append(.field(.bytes(bytes)), name, range, format: format) }
     }
 
     /// Keeps a value if it is wanted, and its bytes where they are not kept with all others.
@@ -310,7 +318,7 @@ public final class FieldTree: FieldSink {
         case .signed(let number): selected.append(.signed(number), as: field, format: format, width: width)
         case .bytes(let range):
             let start: Int
-            if extent.keepsNodes {
+            if keepsNodes {
                 start = (runs.last?.range.lowerBound ?? 0) + range.start
             } else {
                 start = bytes.count
@@ -330,7 +338,7 @@ public final class FieldTree: FieldSink {
         if hasSelection {
             if case .begin(.element) = kind { selected.beginElement() } else { selected.begin(name) }
         }
-        guard extent.keepsNodes else { return }
+        guard keepsNodes else { return }
         append(kind, name, ByteRange(start: offset, count: 0), enclosing: innermost)
         innermost = entries.count &- 1
     }
@@ -338,7 +346,7 @@ public final class FieldTree: FieldSink {
     @inline(never)
     public func endGroup(at offset: Int) {
         if hasSelection { selected.end() }
-        guard extent.keepsNodes else { return }
+        guard keepsNodes else { return }
         append(.end, "", ByteRange(start: offset, count: 0))
         guard innermost >= 0 else { return }
         // What is innermost was appended, and entries go all at once.

@@ -30,24 +30,10 @@ public struct PacketDissector {
     /// Whether results have the frame's bytes and the fields of its headers too (`Dissection.headers`).
     public var keepsFrames = false { didSet { settle() } }
 
-    /// What follows from the three, worked out once for all packets.
-    private struct Extent {
-        var interest = Interest.everything
-        var wantsFields = true
-        var readsHeaders = false
-        var tree = FieldTree.Extent(keepsNodes: true, selection: nil)
-        var headers = FieldTree.Extent(keepsNodes: false, selection: nil)
-    }
-
-    private var extent = Extent()
+    private var extent = DissectionExtent(interest: .everything, selection: nil, keepsFrames: false)
 
     private mutating func settle() {
-        extent.interest = selection.map { interest.union($0.interest) } ?? interest
-        extent.wantsFields = extent.interest.contains(.fields) || selection?.hasFields == true
-        extent.readsHeaders = keepsFrames || selection?.hasHeaders == true
-        let keepsNodes = !extent.interest.isDisjoint(with: [.fields, .text])
-        extent.tree = FieldTree.Extent(keepsNodes: keepsNodes, selection: selection.map { ObjectIdentifier($0) })
-        extent.headers = FieldTree.Extent(keepsNodes: keepsFrames, selection: extent.tree.selection)
+        extent = DissectionExtent(interest: interest, selection: selection, keepsFrames: keepsFrames)
     }
 
     /// Dissects `packet` into `result`.
@@ -56,15 +42,9 @@ public struct PacketDissector {
         let start = firstTime ?? packet.time
         firstTime = start
         result.begin(packet, firstTime: start)
-        if result.inputCount <= result.input || result.interface != nil { nameOrigin(of: result) }
-        result.interest = extent.interest
-        result.wantsFields = extent.wantsFields
-        if result.tree.extent != extent.tree { result.tree.keep(nodes: extent.tree.keepsNodes, selection) }
-        if result.headers.extent != extent.headers { result.headers.keep(nodes: extent.headers.keepsNodes, selection) }
-        if extent.readsHeaders {
-            result.headers.beginBytes(packet.bytes, .frame)
-            FrameHeaders.dissect(packet, result.content, into: result.headers)
-        }
+        if result.inputCount <= result.input || result.interfaceCount <= result.interface ?? -1 { Self.nameOrigin(of: result, by: source) }
+        if result.extent !== extent { result.adopt(extent) }
+        if extent.readsHeaders { Self.readHeaders(of: packet, into: result) }
         guard !result.interest.isEmpty else { return }
         if result.interest.contains(.text) { noteHeaders(of: result) }
         if result.content.kind == .datagram, let payload = result.content.payload(in: packet) {
@@ -72,7 +52,13 @@ public struct PacketDissector {
         } else {
             dissectOther(packet, into: result)
         }
-        if !result.isTakenApart { appendUnclaimed(packet, into: result) }
+        if !result.isTakenApart { Self.appendUnclaimed(packet, decapsulator, into: result) }
+    }
+
+    @inline(never)
+    private static func readHeaders(of packet: CapturedPacket, into result: Dissection) {
+        result.headers.beginBytes(packet.bytes, .frame)
+        FrameHeaders.dissect(packet, result.content, into: result.headers)
     }
 
     /// All but a datagram that came whole.
@@ -115,6 +101,11 @@ public struct PacketDissector {
         if result.looksForCarried { noteRecording(of: payload, into: result) }
         let outcome = totem.dissect(payload, into: result)
         if case .recognised = outcome { return }
+        dissect(noTotem: payload, outcome, into: result)
+    }
+
+    @inline(never)
+    private mutating func dissect(noTotem payload: UnsafeRawBufferPointer, _ outcome: TotemDissector.Outcome, into result: Dissection) {
         if cman.dissect(payload, into: result) { return }
         if case .encrypted(let suspicion) = outcome, totem.describe(suspicion, into: result) { return }
         result.detail.append(result.content.length)
@@ -143,31 +134,29 @@ public struct PacketDissector {
     /// What is wrong with the headers below cluster protocols, or remarkable about them.
     @inline(always)
     private func noteHeaders(of result: Dissection) {
-        if var comment = result.comment {
-            result.notes.add { note in
-                note.append("comment: ")
-                comment.withUTF8 { note.append(foreign: UnsafeRawBufferPointer($0)) }
-            }
-        }
-        if let problem = result.content.problem { result.problems.add { $0.append(problem.description) } }
+        if let comment = result.comment { Self.note(comment: comment, into: result) }
+        if let problem = result.content.problem { Self.note(problem, into: result) }
         let (fragments, abandoned) = (result.content.fragments, result.content.abandonedDatagrams)
-        if fragments > 1 {
-            result.notes.add {
-                $0.append("put together from ")
-                $0.append(fragments)
-                $0.append(" IP fragments")
-            }
-        }
-        if abandoned > 0 {
-            result.notes.add {
-                $0.append(abandoned)
-                $0.append(" unfinished IP datagrams given up")
-            }
+        if fragments > 1 { result.notes.add("put together from ", fragments, " IP fragments") }
+        if abandoned > 0 { result.notes.add("", abandoned, " unfinished IP datagrams given up") }
+    }
+
+    @inline(never)
+    private static func note(comment: consuming String, into result: Dissection) {
+        result.notes.add { note in
+            note.append("comment: ")
+            comment.withUTF8 { note.append(foreign: UnsafeRawBufferPointer($0)) }
         }
     }
 
+    @inline(never)
+    private static func note(_ problem: FrameProblem, into result: Dissection) {
+        result.problems.add { $0.append(problem.description) }
+    }
+
     /// Shows what no protocol claims.
-    private func appendUnclaimed(_ packet: CapturedPacket, into result: Dissection) {
+    @inline(never)
+    private static func appendUnclaimed(_ packet: CapturedPacket, _ decapsulator: Decapsulator, into result: Dissection) {
         if result.content.kind == .datagram || result.content.kind == .segment {
             decapsulator.withPayload(of: result.content, in: packet) { appendData($0, into: result) }
         } else if result.content.rest.count > 0 {
@@ -175,24 +164,23 @@ public struct PacketDissector {
         }
     }
 
-    /// Asks for names when a packet comes from where none came before.
-    private func nameOrigin(of result: Dissection) {
+    /// Asks for names, because a packet comes from where none came before.
+    @inline(never)
+    private static func nameOrigin(of result: Dissection, by source: (any PacketSource)?) {
         guard let source else { return }
         if result.inputCount <= result.input { result.inputNames = source.inputs }
-        if let interface = result.interface, result.interfaceNames.count <= interface {
-            result.interfaceNames = source.interfaces.map(\.name)
-        }
+        if let interface = result.interface, result.interfaceCount <= interface { result.interfaceNames = source.interfaces.map(\.name) }
     }
 
     /// Bytes that no protocol claims, as a field, so that they are in every listing.
-    private func appendData(_ bytes: UnsafeRawBufferPointer, into result: Dissection) {
+    private static func appendData(_ bytes: UnsafeRawBufferPointer, into result: Dissection) {
         guard bytes.count > 0 else { return }
-        result.upperProtocols.append(Self.dataProtocol)
+        result.upperProtocols.append(dataProtocol)
         guard result.wantsFields else { return }
         result.tree.beginBytes(bytes, .datagram)
-        result.tree.beginProtocol(Self.dataProtocol, at: 0)
+        result.tree.beginProtocol(dataProtocol, at: 0)
         let range = ByteRange(start: 0, count: bytes.count)
-        result.tree.field(Self.dataProtocol, .bytes(range), at: range, .decimal)
+        result.tree.field(dataProtocol, .bytes(range), at: range, .decimal)
         result.tree.endProtocol(at: bytes.count)
         result.ownNodes = result.tree.nodes.count
     }

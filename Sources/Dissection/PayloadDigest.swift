@@ -11,37 +11,32 @@ struct PayloadDigest: Sendable {
         // Two at once, because each step waits for the one before.
         var left = Self.mix(first ^ seeds.0, second ^ seeds.1)
         var right = Self.mix(third ^ seeds.1, UInt64(bytes.count) ^ seeds.2)
-        var place = 0
-        while place &+ 32 <= bytes.count {
-            take(bytes, at: place, &left, &right)
-            place &+= 32
-        }
-        if place < bytes.count {
-            if bytes.count >= 32 {
-                // The last 32 bytes, some of which were taken already.
-                take(bytes, at: bytes.count &- 32, &left, &right)
-            } else {
-                takeShort(bytes, &left)
+        if var place = bytes.baseAddress, bytes.count >= 32 {
+            // The last 32 bytes, some of which may be taken twice.
+            let last = place + (bytes.count &- 32)
+            while place < last {
+                take(place, &left, &right)
+                place += 32
             }
+            take(last, &left, &right)
+        } else {
+            left = takingShort(bytes, left)
         }
         return Self.mix(left ^ seeds.2, right ^ seeds.0)
     }
 
     /// 32 bytes at `place`, which are there.
     @inline(__always)
-    private func take(_ bytes: UnsafeRawBufferPointer, at place: Int, _ left: inout UInt64, _ right: inout UInt64) {
-        let words = (
-            bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self),
-            bytes.loadUnaligned(fromByteOffset: place &+ 8, as: UInt64.self),
-            bytes.loadUnaligned(fromByteOffset: place &+ 16, as: UInt64.self),
-            bytes.loadUnaligned(fromByteOffset: place &+ 24, as: UInt64.self)
-        )
+    private func take(_ place: UnsafeRawPointer, _ left: inout UInt64, _ right: inout UInt64) {
+        let words = place.loadUnaligned(as: (UInt64, UInt64, UInt64, UInt64).self)
         left = Self.mix(words.0 ^ left, words.1 ^ seeds.0)
         right = Self.mix(words.2 ^ right, words.3 ^ seeds.1)
     }
 
     /// Fewer than 32 bytes.
-    private func takeShort(_ bytes: UnsafeRawBufferPointer, _ state: inout UInt64) {
+    @inline(never)
+    private func takingShort(_ bytes: UnsafeRawBufferPointer, _ start: UInt64) -> UInt64 {
+        var state = start
         var place = 0
         while place &+ 8 <= bytes.count {
             state = Self.mix(bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self) ^ state, seeds.0)
@@ -52,7 +47,7 @@ struct PayloadDigest: Sendable {
             rest = rest << 8 | UInt64(bytes[place])
             place &+= 1
         }
-        state = Self.mix(rest ^ state, seeds.1)
+        return Self.mix(rest ^ state, seeds.1)
     }
 
     /// Both halves of the product.

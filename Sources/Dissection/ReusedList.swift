@@ -31,9 +31,13 @@ struct ReusedList<Element>: ~Copyable {
         }
     }
 
+    /// Whether one more element fits without more memory.
+    @inline(__always)
+    var hasRoom: Bool { count != capacity }
+
     @inline(__always)
     mutating func append(_ element: Element) {
-        if count == capacity { grow(to: 2 * capacity) }
+        if !hasRoom { grow(to: 2 * capacity) }
         base[count] = element
         count &+= 1
     }

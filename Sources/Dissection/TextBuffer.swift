@@ -226,11 +226,7 @@ public struct TextBuffer: Sendable {
     }
 
     /// The inside of a JSON string.
-    mutating func append(escaped text: borrowing TextBuffer) {
-        text.withBytes { append(escaped: $0) }
-    }
-
-    private mutating func append(escaped text: UnsafeRawBufferPointer) {
+    mutating func append(escaped text: UnsafeRawBufferPointer) {
         guard Self.needsEscapes(text) else { return append(text) }
         for byte in text { append(escaped: byte) }
     }
@@ -239,22 +235,19 @@ public struct TextBuffer: Sendable {
     private static func needsEscapes(_ text: UnsafeRawBufferPointer) -> Bool {
         // Eight bytes at once. A byte is below a small `limit` when taking it away sets the upper bit that the byte itself has not; bytes
         // behind the first such one may be marked too, which does not matter.
-        let (ones, tops): (UInt64, UInt64) = (0x0101_0101_0101_0101, 0x8080_8080_8080_8080)
-        var place = 0
-        while place &+ 8 <= text.count {
+        @inline(always)
+        func marks(at place: Int) -> UInt64 {
+            let ones: UInt64 = 0x0101_0101_0101_0101
             let word = text.loadUnaligned(fromByteOffset: place, as: UInt64.self)
             let quotes = word ^ (ones &* UInt64(UInt8(ascii: "\"")))
             let backslashes = word ^ (ones &* UInt64(UInt8(ascii: "\\")))
-            let found = ((word &- (ones &* 0x20)) & ~word) | ((quotes &- ones) & ~quotes) | ((backslashes &- ones) & ~backslashes)
-            if found & tops != 0 { return true }
-            place &+= 8
+            return ((word &- (ones &* 0x20)) | (quotes &- ones) | (backslashes &- ones)) & ~word
         }
-        while place < text.count {
-            let byte = text[place]
-            if byte < 0x20 || byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") { return true }
-            place &+= 1
-        }
-        return false
+        guard text.count >= 8 else { return text.contains { $0 < 0x20 || $0 == UInt8(ascii: "\"") || $0 == UInt8(ascii: "\\") } }
+        // The last eight, some of which may be looked at twice.
+        var found = marks(at: text.count &- 8)
+        for word in 0..<text.count / 8 { found |= marks(at: 8 &* word) }
+        return found & 0x8080_8080_8080_8080 != 0
     }
 
     private mutating func append(escaped byte: UInt8) {
@@ -303,6 +296,24 @@ public struct TextList: Sendable {
     /// Adds the text that `build` appends to its argument.
     mutating func add(_ build: (inout TextBuffer) -> Void) {
         build(&buffer)
+        endText()
+    }
+
+    /// Adds a number between two constant texts.
+    @inline(never)
+    mutating func add(_ before: StaticString, _ number: Int, _ behind: StaticString = "") {
+        @inline(always)
+        func write(_ line: inout TextWriter) {
+            line.append(phrase: UnsafeRawBufferPointer(start: before.utf8Start, count: before.utf8CodeUnitCount))
+            line.append(number)
+            if behind.utf8CodeUnitCount > 0 { line.append(behind) }
+        }
+        buffer.write(atMost: before.utf8CodeUnitCount + TextWriter.Limit.number + behind.utf8CodeUnitCount, write)
+        endText()
+    }
+
+    @inline(__always)
+    private mutating func endText() {
         if count < ends.count { ends[count] = buffer.count } else { ends.append(buffer.count) }
         count += 1
     }

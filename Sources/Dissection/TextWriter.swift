@@ -80,15 +80,30 @@ struct TextWriter {
             Self.copyEnds(UInt64.self, source, target, count)
         } else if count >= 4, count < 8 {
             Self.copyEnds(UInt32.self, source, target, count)
+        } else if count >= 2, count < 4 {
+            Self.copyEnds(UInt16.self, source, target, count)
         } else {
             target.copyMemory(from: source, byteCount: count)
         }
         place += count
     }
 
+    /// A text that is most often a part of a line: 16 to 64 bytes.
+    @inline(__always)
+    mutating func append(phrase bytes: UnsafeRawBufferPointer) {
+        guard let source = bytes.baseAddress, bytes.count >= 16, bytes.count <= 64 else { return append(bytes) }
+        assert(bytes.count <= room)
+        if bytes.count >= 32 {
+            Self.copyEnds(SIMD32<UInt8>.self, source, place, bytes.count)
+        } else {
+            Self.copyEnds(SIMD16<UInt8>.self, source, place, bytes.count)
+        }
+        place += bytes.count
+    }
+
     /// Copies the first and the last word of `count` bytes, which are no fewer than a word has and no more than two have.
     @inline(__always)
-    private static func copyEnds<Word: FixedWidthInteger & BitwiseCopyable>(
+    private static func copyEnds<Word: BitwiseCopyable>(
         _: Word.Type,
         _ source: UnsafeRawPointer,
         _ target: UnsafeMutableRawPointer,
@@ -120,17 +135,28 @@ struct TextWriter {
     /// Digits are stored as whole words: so many bytes behind the room may be overwritten.
     static let overrun = 8
 
-    /// The digits in a word, without the first `skipped`.
+    /// The digits with which a number begins, below 1000.
     @inline(__always)
-    private mutating func append<Word: FixedWidthInteger & BitwiseCopyable>(digits: Word, skipped: Int = 0) {
-        let text = (digits | Word(truncatingIfNeeded: 0x3030_3030_3030_3030 as UInt64)) &>> Word(truncatingIfNeeded: 8 &* skipped)
-        UnsafeMutableRawPointer(place).storeBytes(of: text.littleEndian, as: Word.self)
-        advance(MemoryLayout<Word>.size &- skipped)
+    private mutating func append(firstGroup number: UInt32) {
+        let text = table.firstGroup(number)
+        UnsafeMutableRawPointer(place).storeBytes(of: text.littleEndian, as: UInt32.self)
+        advance(Int(text >> 24))
     }
 
+    /// Three digits.
     @inline(__always)
-    private mutating func append(digit: UInt32) {
-        append(byte: UInt8(ascii: "0") &+ UInt8(truncatingIfNeeded: digit))
+    private mutating func append(group number: UInt32) {
+        UnsafeMutableRawPointer(place).storeBytes(of: table.group(number).littleEndian, as: UInt32.self)
+        advance(3)
+    }
+
+    /// Nine digits.
+    @inline(__always)
+    private mutating func append(threeGroups number: UInt32) {
+        let (millions, thousands) = (number / 1_000_000, number / 1000)
+        append(group: millions)
+        append(group: thousands &- millions &* 1000)
+        append(group: number &- thousands &* 1000)
     }
 
     @inline(__always)
@@ -141,17 +167,19 @@ struct TextWriter {
     @inline(always)
     mutating func append(_ number: UInt64) {
         let short = UInt32(truncatingIfNeeded: number)
-        if number < 10 {
-            append(digit: short)
-        } else if number < 10_000 {
-            let digits = table.digits(four: short)
-            append(digits: digits, skipped: digits.trailingZeroBitCount >> 3)
-        } else if number < 100_000_000 {
-            let digits = table.digits(eight: short)
-            append(digits: digits, skipped: digits.trailingZeroBitCount >> 3)
+        guard number >= 1000 else { return append(firstGroup: short) }
+        let thousands = short / 1000
+        if number < 1_000_000 {
+            append(firstGroup: thousands)
+        } else if _fastPath(number < 1_000_000_000) {
+            let millions = short / 1_000_000
+            append(firstGroup: millions)
+            append(group: thousands &- millions &* 1000)
         } else {
             place = appending(long: number)
+            return
         }
+        append(group: short &- thousands &* 1000)
     }
 
     @inline(__always)
@@ -175,12 +203,12 @@ struct TextWriter {
         if place - start < columns { place = start + columns }
     }
 
-    /// Writes a number of more than eight digits, and says where it ends. A writer that is changed by a call could not stay in registers.
+    /// Writes a number of more than nine digits, and says where it ends. A writer that is changed by a call could not stay in registers.
     @inline(never)
     private func appending(long number: UInt64) -> UnsafeMutablePointer<UInt8> {
         var writer = self
-        writer.append(number / 100_000_000)
-        writer.append(digits: table.digits(eight: UInt32(truncatingIfNeeded: number % 100_000_000)))
+        writer.append(number / 1_000_000_000)
+        writer.append(threeGroups: UInt32(truncatingIfNeeded: number % 1_000_000_000))
         return writer.place
     }
 
@@ -205,11 +233,7 @@ struct TextWriter {
         let seconds = magnitude / 1_000_000_000
         append(seconds)
         append(byte: UInt8(ascii: "."))
-        let fraction = UInt32(truncatingIfNeeded: magnitude &- seconds &* 1_000_000_000)
-        // By threes: these digits are different in every line, and that much of the table stays in the processor's cache.
-        append(digits: table.digits(four: fraction / 1_000_000), skipped: 1)
-        append(digits: table.digits(four: fraction / 1000 % 1000), skipped: 1)
-        append(digits: table.digits(four: fraction % 1000), skipped: 1)
+        append(threeGroups: UInt32(truncatingIfNeeded: magnitude &- seconds &* 1_000_000_000))
     }
 
     /// A ring: representative and sequence number.
@@ -246,7 +270,17 @@ struct TextWriter {
     mutating func append(hexadecimalOf run: UnsafeRawBufferPointer) {
         assert(2 * run.count <= room)
         let pairs = UnsafeRawPointer(Self.hexadecimalPairs.utf8Start)
-        for byte in run {
+        var done = 0
+        while done &+ 8 <= run.count {
+            let bytes = SIMD8<UInt16>(truncatingIfNeeded: run.loadUnaligned(fromByteOffset: done, as: SIMD8<UInt8>.self))
+            let nibbles = UInt16(1).littleEndian == 1 ? bytes &>> 4 | (bytes & 15) &<< 8 : (bytes &>> 4) &<< 8 | bytes & 15
+            // From ten on a nibble gets the fifth bit when six is added, and is a letter.
+            let letters = ((nibbles &+ 0x0606) &>> 4) & 0x0101
+            UnsafeMutableRawPointer(place).storeBytes(of: nibbles &+ 0x3030 &+ letters &* 39, as: SIMD8<UInt16>.self)
+            place += 16
+            done &+= 8
+        }
+        for byte in run[done...] {
             UnsafeMutableRawPointer(place).storeBytes(
                 of: pairs.loadUnaligned(fromByteOffset: 2 &* Int(byte), as: UInt16.self),
                 as: UInt16.self
@@ -265,13 +299,13 @@ struct TextWriter {
     /// Dotted decimal.
     @inline(__always)
     mutating func append(ipv4 number: UInt32) {
-        append(number >> 24)
+        append(firstGroup: number >> 24)
         append(byte: UInt8(ascii: "."))
-        append(number >> 16 & 255)
+        append(firstGroup: number >> 16 & 255)
         append(byte: UInt8(ascii: "."))
-        append(number >> 8 & 255)
+        append(firstGroup: number >> 8 & 255)
         append(byte: UInt8(ascii: "."))
-        append(number & 255)
+        append(firstGroup: number & 255)
     }
 
     @inline(never)

@@ -8,6 +8,8 @@ public enum TotemMessageKind: Int8, Sendable, Hashable, CaseIterable {
     case holdCancel = 5
 
     /// The message's name in listings.
+    @inlinable
+    @inline(__always)
     public var name: StaticString {
         switch self {
         case .token: "token"

@@ -64,6 +64,10 @@ public struct IPAddress: Hashable, Sendable, Comparable {
     @inlinable
     public var ipv6Numbers: (high: UInt64, low: UInt64)? { family == .ipv6 ? (high, low) : nil }
 
+    /// A number that depends on all of the address, for places in tables; of an IPv4 address its number.
+    @inlinable
+    package var bits: UInt64 { high &* 31 &+ low }
+
     /// Its 4 or 16 bytes in network order.
     @inlinable
     public var networkBytes: [UInt8] {

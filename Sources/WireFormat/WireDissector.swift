@@ -18,12 +18,18 @@ public protocol FieldSink {
     mutating func endGroup(at offset: Int)
     /// Whether it may want a field called `name` in the group at hand. What it does not want is read and not reported.
     func wantsField(_ name: StaticString) -> Bool
+    /// Whether it wants lists of numbers that are padding: the hundreds of places behind the few that are in use.
+    var wantsUnusedEntries: Bool { get }
 }
 
 extension FieldSink {
     /// It wants all fields unless it says otherwise.
     @inlinable
     public func wantsField(_ name: StaticString) -> Bool { true }
+
+    /// It wants them unless it says otherwise.
+    @inlinable
+    public var wantsUnusedEntries: Bool { true }
 }
 
 /// What a group of fields is.
@@ -191,6 +197,7 @@ public struct WireDissector<Sink: FieldSink>: WireVisitor {
         count: Int,
         _ format: @autoclosure () -> FieldFormat
     ) throws(WireError) {
+        if !sink.wantsUnusedEntries, case .padding = format() { return try reader.list(name, &elements, count: count, .padding) }
         guard count >= 0, count <= remaining / MemoryLayout<T>.size else {
             throw WireError(.truncated(needed: count, available: remaining), field: name, offset: offset)
         }

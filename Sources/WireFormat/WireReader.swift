@@ -64,9 +64,7 @@ public struct WireReader: WireVisitor {
         _ value: inout InlineArray<count, UInt8>,
         _ format: @autoclosure () -> FieldFormat
     ) throws(WireError) {
-        let start = try take(count, name)
-        let source = UnsafeRawBufferPointer(rebasing: buffer[start..<start + count])
-        withUnsafeMutableBytes(of: &value) { $0.copyMemory(from: source) }
+        value = buffer.loadUnaligned(fromByteOffset: try take(count, name), as: InlineArray<count, UInt8>.self)
     }
 
     @inlinable
@@ -162,11 +160,17 @@ public struct WireReader: WireVisitor {
         _ format: @autoclosure () -> FieldFormat
     ) throws(WireError) {
         guard count >= 0, count <= remaining / MemoryLayout<T>.size else { throw truncated(name, count) }
-        elements.removeAll(keepingCapacity: true)
-        for _ in 0..<count {
-            var element: T = 0
-            try field(name, &element, order: byteOrder, format())
-            elements.append(element)
+        let source = buffer[position..<position + count * MemoryLayout<T>.size]
+        position = source.endIndex
+        if elements.count != count {
+            elements.removeAll(keepingCapacity: true)
+            elements.append(contentsOf: repeatElement(0, count: count))
+        }
+        elements.withUnsafeMutableBufferPointer { [byteOrder] elements in
+            for index in elements.indices {
+                let raw = source.loadUnaligned(fromByteOffset: index * MemoryLayout<T>.size, as: T.self)
+                elements[index] = byteOrder == .little ? T(littleEndian: raw) : T(bigEndian: raw)
+            }
         }
     }
 }

@@ -1,7 +1,7 @@
 import WireFormat
 
 /// The keys of fields as JSON, ready to be copied: layouts have few of them, and every packet has many. A table of fixed size, in which the
-/// place of a key depends on its name and on what is around it; who needs the place of another pushes it out.
+/// place of a key depends on its name and on what is around it; who finds that taken has one of the next.
 final class JSONKeys {
     /// Bytes that are copied of a key, however many of them count. No key in the table is longer.
     static let room = 64
@@ -30,12 +30,14 @@ final class JSONKeys {
     }
 
     private static let size = 1024
+    /// How many places are looked at for a key.
+    private static let reach = 8
     private let entries: UnsafeMutablePointer<Entry>
     private var scopes = [Scope(name: "", outer: -1, path: [])]
 
     init() {
-        entries = .allocate(capacity: Self.size)
-        entries.initialize(repeating: Entry(), count: Self.size)
+        entries = .allocate(capacity: Self.size + Self.reach)
+        entries.initialize(repeating: Entry(), count: Self.size + Self.reach)
     }
 
     deinit {
@@ -48,8 +50,16 @@ final class JSONKeys {
         // A number below `size`: the upper ten bits of a product, which depend on all bits.
         let mixed = (UInt64(UInt(bitPattern: start)) ^ UInt64(truncatingIfNeeded: scope) << 40) &* 0x9E37_79B9_7F4A_7C15
         let entry = entries + Int(truncatingIfNeeded: mixed >> 54)
-        if entry.pointee.name != start || entry.pointee.scope != scope { fill(entry, name, scope) }
-        return entry
+        return _fastPath(entry.pointee.name == start && entry.pointee.scope == scope) ? entry : self.entry(name, in: scope, near: entry)
+    }
+
+    /// The entry among those from `first` on. Where they are all taken by others, the first one is pushed out.
+    @inline(never)
+    private func entry(_ name: StaticString, in scope: Int32, near first: UnsafeMutablePointer<Entry>) -> UnsafeMutablePointer<Entry> {
+        let places = first..<first + Self.reach
+        let found = places.first { $0.pointee.name == nil || ($0.pointee.name == name.utf8Start && $0.pointee.scope == scope) }
+        if found?.pointee.name == nil { fill(found ?? first, name, scope) }
+        return found ?? first
     }
 
     @inline(never)

@@ -19,11 +19,13 @@ public struct NDJSONRenderer {
             let destination = packet.content.destinationEndpoint
         {
             // What most packets are is written at once.
-            text.write(atMost: placeRoom + 2 * EndpointNames.room + 64 + identityRoom) { line in
+            @inline(always)
+            func write(_ line: inout TextWriter) {
                 appendPlace(of: packet, to: &line)
                 append(source, destination, packet.endpointNames, to: &line)
                 appendIdentity(of: packet, to: &line)
             }
+            text.write(atMost: placeRoom + 2 * EndpointNames.room + 64 + identityRoom, write)
         } else {
             text.write(atMost: placeRoom) { appendPlace(of: packet, to: &$0) }
             append(",\"file\":", packet.fileName, to: &text)

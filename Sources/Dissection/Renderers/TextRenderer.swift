@@ -31,26 +31,39 @@ public struct TextRenderer {
     /// Appends a line for `packet` to `text`: frame, time since the first frame, source and destination, dialect, message and detail,
     /// and the file where there are several.
     public func append(_ packet: Dissection, to text: inout TextBuffer) {
-        let limits = TextWriter.Limit.self
-        // Most lines are written at once. Sizes: frame, time, two addresses, dialect and message, and what stands between them.
-        let remarks = packet.problems.byteCount &+ packet.notes.byteCount &+ 5 &* (packet.problems.count &+ packet.notes.count)
-        let (placeRoom, messageRoom) = (limits.number + limits.seconds + 32, limits.name + 32 &+ packet.detail.count &+ remarks)
-        if let source = packet.content.sourceEndpoint, let destination = packet.content.destinationEndpoint {
-            @inline(always)
-            func write(_ line: inout TextWriter) {
-                appendPlace(of: packet, to: &line)
-                packet.endpointNames.append(source, to: &line)
-                line.append(" → ")
-                packet.endpointNames.append(destination, to: &line)
-                appendMessage(of: packet, to: &line)
-            }
-            text.write(atMost: placeRoom + 2 * EndpointNames.room + messageRoom, write)
-        } else {
-            text.write(atMost: placeRoom) { appendPlace(of: packet, to: &$0) }
-            text.append(packet.content)
-            text.write(atMost: messageRoom) { appendMessage(of: packet, to: &$0) }
+        @inline(always)
+        func write(_ line: inout TextWriter) {
+            appendPlace(of: packet, to: &line)
+            append(packet.content.sourceEndpoint, or: packet.content.source, packet.endpointNames, to: &line)
+            line.append(" → ")
+            append(packet.content.destinationEndpoint, or: packet.content.destination, packet.endpointNames, to: &line)
+            appendMessage(of: packet, to: &line)
         }
+        text.write(atMost: Self.placeRoom + 2 * EndpointNames.room &+ messageRoom(of: packet), write)
         if packet.isOfSeveralInputs || packet.isOfSeveralInterfaces { insertOrigin(of: packet, into: &text) }
+    }
+
+    /// A source or destination, as far as it is known.
+    @inline(always)
+    private func append(_ endpoint: Endpoint?, or address: IPAddress?, _ names: EndpointNames, to line: inout TextWriter) {
+        if let endpoint { names.append(endpoint, to: &line) } else { line = appending(address, to: line) }
+    }
+
+    @inline(never)
+    private func appending(_ address: IPAddress?, to line: TextWriter) -> TextWriter {
+        var line = line
+        if let address { line.append(address) } else { line.append("?") }
+        return line
+    }
+
+    /// Bytes of frame and time at most, with what stands between them and the addresses.
+    private static var placeRoom: Int { TextWriter.Limit.number + TextWriter.Limit.seconds + 32 }
+
+    /// Bytes that `appendMessage` writes at most.
+    @inline(__always)
+    private func messageRoom(of packet: Dissection) -> Int {
+        let remarks = packet.problems.byteCount &+ packet.notes.byteCount &+ 5 &* (packet.problems.count &+ packet.notes.count)
+        return TextWriter.Limit.name + 32 &+ packet.detail.count &+ remarks
     }
 
     /// Frame and time since the first frame.
@@ -58,7 +71,7 @@ public struct TextRenderer {
     private func appendPlace(of packet: Dissection, to line: inout TextWriter) {
         line.append(packet.frame, columns: 6)
         line.append(byte: UInt8(ascii: " "))
-        if times == .relative { line.append(seconds: packet.relativeTime) } else { line = appendingTime(of: packet, to: line) }
+        if _fastPath(times == .relative) { line.append(seconds: packet.relativeTime) } else { line = appendingTime(of: packet, to: line) }
         line.append("  ")
     }
 
@@ -94,7 +107,7 @@ public struct TextRenderer {
         line.append(name: packet.message)
         if packet.detail.count > 0 {
             line.append("  ")
-            packet.detail.withBytes { line.append($0) }
+            packet.detail.withBytes { line.append(phrase: $0) }
         }
         for index in 0..<packet.problems.count {
             line.append("  !! ")
@@ -102,7 +115,7 @@ public struct TextRenderer {
         }
         for index in 0..<packet.notes.count {
             line.append("  [")
-            packet.notes.withBytes(at: index) { line.append($0) }
+            packet.notes.withBytes(at: index) { line.append(phrase: $0) }
             line.append("]")
         }
         line.append("\n")
@@ -127,13 +140,6 @@ public struct TextRenderer {
 }
 
 extension TextBuffer {
-    /// Source and destination as far as there are any.
-    mutating func append(_ content: Decapsulation) {
-        append(source: content)
-        append(" → ")
-        append(destination: content)
-    }
-
     mutating func append(source content: Decapsulation) {
         if let endpoint = content.sourceEndpoint {
             append(endpoint)

@@ -5,6 +5,7 @@ import TotemWire
 struct LastMessages<Dialect: TotemDialect> {
     var token = OrfToken<Dialect>()
     var join = MemberJoin<Dialect>()
+    var commitToken = CommitToken<Dialect>()
 }
 
 /// Who has the place of the messages needs no reference to this, which would be counted for every packet.

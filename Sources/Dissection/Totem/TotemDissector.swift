@@ -45,36 +45,36 @@ struct TotemDissector {
 
     /// Looks at the payload of a datagram.
     mutating func dissect(_ payload: UnsafeRawBufferPointer, into result: Dissection) -> Outcome {
-        guard payload.count >= 4, let source = result.content.sourceEndpoint, let destination = result.content.destinationEndpoint else {
-            return .foreign
-        }
+        let count = payload.count
+        guard count >= 4, let arrival = arrival(of: result) else { return .foreign }
         isCopy = result.earlierRecording != nil
-        let arrival = Arrival(source: source, destination: destination, conversation: conversations[source, destination])
         switch TotemForm(payload, expecting: arrival.conversation.generation) {
         case .corosync3:
-            recognise(.corosync3, "magic number C070", arrival, into: result)
+            recognise(.corosync3, .magicNumber, arrival.conversation, into: result)
             beginBytes(payload, into: result)
             dissect(messages.corosync3.place, payload, into: result)
         case .of2005:
-            recognise(.totem2005, "endian detector at byte 2, layout of 2005", arrival, into: result)
+            recognise(.totem2005, .layoutOf2005, arrival.conversation, into: result)
             beginBytes(payload, into: result)
             dissect(messages.openais2005.place, payload, into: result)
         case .addressed(let kind, let byteOrder):
-            dissectPlain(payload, kind, byteOrder, arrival, into: result)
+            // Of a header that is cut nothing is concluded.
+            dissectPlain(payload, identity: count >= EndianDetectorHeader.size ? (kind, byteOrder) : nil, arrival, into: result)
         case .ringTest(let kind, let byteOrder):
-            recognise(.corosync1, "endian detector at byte 2", arrival, by: .ringTest, into: result)
+            recognise(.corosync1, .endianDetector, arrival.conversation, by: .ringTest, into: result)
             beginBytes(payload, into: result)
             dissect(kind, payload, byteOrder, into: result)
-        case .knet:
-            // A digest may follow, or the packet may be the ciphertext of another one.
-            if case .recognised = dissectEnvelope(payload, arrival, into: result) { return .recognised }
-            recognise(.corosync3, "knet header, version 1", arrival, into: result)
-            beginBytes(payload, into: result)
-            dissectKnet(payload, from: source, to: destination, into: result)
-        case nil:
-            return dissectEnvelope(payload, arrival, into: result)
+        case .knet: dissectPlainKnet(payload, into: result)
+        case nil: return dissectEnvelope(payload, into: result)
         }
         return .recognised
+    }
+
+    /// To look this up again is quicker than to hand it to a call: then it stays in registers.
+    @inline(__always)
+    private func arrival(of result: Dissection) -> Arrival? {
+        guard let source = result.content.sourceEndpoint, let destination = result.content.destinationEndpoint else { return nil }
+        return Arrival(source: source, destination: destination, conversation: conversations[source, destination])
     }
 
     /// Says what became of a datagram that nobody can read. False when nothing but its mixed bytes speaks for a cluster: QUIC, RTP or
@@ -107,20 +107,17 @@ struct TotemDissector {
     @inline(always)
     private mutating func dissectPlain(
         _ payload: UnsafeRawBufferPointer,
-        _ kind: TotemMessageKind,
-        _ byteOrder: ByteOrder,
+        identity: (TotemMessageKind, ByteOrder)?,
         _ arrival: Arrival,
         into result: Dissection
     ) {
         var evidence = arrival.conversation.evidence
-        // Of a header that is cut nothing is concluded.
-        let identity = payload.count >= EndianDetectorHeader.size ? (kind, byteOrder) : nil
-        if identity != nil {
+        if let (kind, byteOrder) = identity {
             evidence = GenerationEvidence(payload, kind, byteOrder, from: arrival.source, to: arrival.destination) ?? evidence
         }
         // Of two that nothing tells apart, the latest.
         let generation = evidence?.generation ?? .corosync1
-        recognise(generation, "endian detector at byte 2, address family", arrival, by: evidence, into: result)
+        recognise(generation, .addressFamily, arrival.conversation, by: evidence, into: result)
         beginBytes(payload, into: result)
         if generation == .corosync1 {
             result.alternatives.append(.openais080)
@@ -131,21 +128,36 @@ struct TotemDissector {
         }
     }
 
+    /// A packet that begins as those of knet do without encryption.
+    @inline(never)
+    private mutating func dissectPlainKnet(_ payload: UnsafeRawBufferPointer, into result: Dissection) {
+        // A digest may follow, or the packet may be the ciphertext of another one.
+        if case .recognised = dissectEnvelope(payload, into: result) { return }
+        guard let arrival = arrival(of: result) else { return }
+        recognise(.corosync3, .knetHeader, arrival.conversation, into: result)
+        beginBytes(payload, into: result)
+        dissectKnet(payload, from: arrival.source, to: arrival.destination, into: result)
+    }
+
     @inline(__always)
     private mutating func recognise(
         _ generation: TotemGeneration,
-        _ form: StaticString,
-        _ arrival: Arrival,
+        _ form: RecognisedForm,
+        _ known: TotemConversations.Conversation,
         by evidence: GenerationEvidence? = nil,
         into result: Dissection
     ) {
         result.dialect = Dialect(generation)
-        result.recognition = Recognition(form: form, choice: evidence?.text)
-        guard arrival.conversation.generation != generation || arrival.conversation.evidence != evidence else { return }
-        var conversation = arrival.conversation
-        conversation.generation = generation
-        conversation.evidence = evidence
-        conversations[arrival.source, arrival.destination] = conversation
+        result.recognisedBy = (form, evidence)
+        if known.generation != generation || known.evidence != evidence { remember(generation, evidence, ofSenderOf: result) }
+    }
+
+    @inline(never)
+    private mutating func remember(_ generation: TotemGeneration, _ evidence: GenerationEvidence?, ofSenderOf result: Dissection) {
+        guard var arrival = arrival(of: result) else { return }
+        arrival.conversation.generation = generation
+        arrival.conversation.evidence = evidence
+        conversations[arrival.source, arrival.destination] = arrival.conversation
     }
 
     func beginBytes(_ bytes: UnsafeRawBufferPointer, _ origin: ByteRun.Origin? = nil, into result: Dissection) {
@@ -155,18 +167,14 @@ struct TotemDissector {
     // MARK: in an envelope
 
     @inline(never)
-    private mutating func dissectEnvelope(
-        _ payload: UnsafeRawBufferPointer,
-        _ arrival: Arrival,
-        into result: Dissection
-    ) -> Outcome {
+    private mutating func dissectEnvelope(_ payload: UnsafeRawBufferPointer, into result: Dissection) -> Outcome {
+        guard var arrival = arrival(of: result) else { return .foreign }
         switch opener.open(payload, from: arrival.source, to: arrival.destination, wholeCount: result.content.length) {
         case .plain:
             return .foreign
         case .unknownKey(let suspicion):
             return .encrypted(suspicion)
         case .opened(let content):
-            var arrival = arrival
             let apart = takeDigestApart(content, &arrival, into: result)
             return dissect(apart, payload, arrival, into: result) ? .recognised : .foreign
         case .damaged(let scheme, let keyName):
@@ -239,7 +247,7 @@ struct TotemDissector {
         appendEnvelope(content.layout, content.keyName, payload, into: result)
         note(content, arrival, generation, into: result)
         result.dialect = Dialect(generation)
-        result.recognition = Recognition(form: content.scheme.envelope.recognition, choice: nil)
+        result.recognisedBy = (.envelope(content.scheme.envelope), nil)
         beginBytes(bytes, content.scheme.cipher == .none ? nil : .decrypted, into: result)
         switch (generation, form) {
         case (_, .ringTest(let kind, let byteOrder)?): dissect(kind, bytes, byteOrder, into: result)
@@ -327,18 +335,6 @@ extension SecurityEnvelope {
         case .corosync1: .corosync1
         case .corosync20, .corosync22, .corosync23: .corosync2
         case .knet: .corosync3
-        }
-    }
-
-    /// How it was recognised.
-    fileprivate var recognition: StaticString {
-        switch self {
-        case .openais: "digest of SOBER-128 and HMAC-SHA1"
-        case .corosync1: "digest, and the crypto type behind it"
-        case .corosync20: "header of corosync 2.0"
-        case .corosync22: "header of corosync 2.2 (FF FF 00 00)"
-        case .corosync23: "header of corosync 2 (FE FE 00 00)"
-        case .knet: "digest of knet"
         }
     }
 }

@@ -19,11 +19,13 @@ enum TotemForm {
     /// says that it is there, a packet counts too that is cut or damaged behind its header.
     @inline(always)
     init?(_ bytes: UnsafeRawBufferPointer, expecting expected: TotemGeneration?) {
-        guard bytes.count >= 4 else { return nil }
+        // Asked where it is certain to be needed: in a branch that the compiler takes for rare it would be a call.
+        let count = bytes.count
+        guard count >= 4 else { return nil }
         if Corosync3.byteOrder(of: bytes) != nil {
             self = .corosync3
         } else if let order = EndianDetector.byteOrder(of: bytes) {
-            self.init(endianDetector: bytes, order, expecting: expected)
+            self.init(endianDetector: bytes, count, order, expecting: expected)
         } else if KnetPacket.isRecognised(bytes), Self.isPlausibleKnet(bytes) || expected == .corosync3 {
             self = .knet
         } else {
@@ -33,14 +35,14 @@ enum TotemForm {
 
     /// Two bytes of a mark and a small number happen by chance: the rest has to fit too.
     @inline(always)
-    private init?(endianDetector bytes: UnsafeRawBufferPointer, _ order: ByteOrder, expecting expected: TotemGeneration?) {
+    private init?(endianDetector bytes: UnsafeRawBufferPointer, _ count: Int, _ order: ByteOrder, expecting expected: TotemGeneration?) {
         if let kind = RingTestKind(rawValue: Int8(bitPattern: bytes[0])) {
-            guard bytes.count == RingTest.size || expected == .corosync1 || expected == .corosync2 else { return nil }
+            guard count == RingTest.size || expected == .corosync1 || expected == .corosync2 else { return nil }
             self = .ringTest(kind, order)
             return
         }
         guard let kind = TotemMessageKind(rawValue: Int8(bitPattern: bytes[0])) else { return nil }
-        if Self.hasAddresses(bytes, kind, order) {
+        if Self.hasAddresses(bytes, count, kind, order) {
             self = .addressed(kind, order)
         } else if Self.hasLayoutOf2005(bytes, kind, order) {
             self = .of2005
@@ -55,27 +57,24 @@ enum TotemForm {
 
     /// Whether an address family stands where openais 0.80 and later have the first one.
     @inline(always)
-    private static func hasAddresses(_ bytes: UnsafeRawBufferPointer, _ kind: TotemMessageKind, _ order: ByteOrder) -> Bool {
-        // corosync 2 has a count in front of the addresses of a processor.
-        switch kind {
-        case .token: isFamily(bytes, at: 28, order)
-        // An IPv4 address of 2005 can look like a family, so the ring's has to fit too, or what recovery says.
-        case .mcast:
-            (isFamily(bytes, at: 12, order) && isFamily(bytes, at: 64, order))
-                || (isFamily(bytes, at: 13, order) && isFamily(bytes, at: 65, order))
-        case .mergeDetect: bytes.count >= 82 && (isFamily(bytes, at: 12, order) || isFamily(bytes, at: 13, order))
-        case .join: bytes.count != 148 && (isFamily(bytes, at: 12, order) || isFamily(bytes, at: 13, order))
-        case .commitToken: isFamily(bytes, at: 16, order)
-        case .holdCancel: isFamily(bytes, at: 12, order) && bytes.count >= 38
+    private static func hasAddresses(_ bytes: UnsafeRawBufferPointer, _ count: Int, _ kind: TotemMessageKind, _ order: ByteOrder) -> Bool {
+        @inline(always)
+        func isFamily(at offset: Int) -> Bool {
+            guard count >= offset + 2 else { return false }
+            let raw = bytes.loadUnaligned(fromByteOffset: offset, as: UInt16.self)
+            let family = order == .little ? UInt16(littleEndian: raw) : UInt16(bigEndian: raw)
+            return family == TotemIPAddress.ipv4Family || family == TotemIPAddress.ipv6Family
         }
-    }
-
-    @inline(always)
-    private static func isFamily(_ bytes: UnsafeRawBufferPointer, at offset: Int, _ order: ByteOrder) -> Bool {
-        guard bytes.count >= offset + 2 else { return false }
-        let (first, second) = (bytes[offset], bytes[offset + 1])
-        let family = order == .little ? UInt16(second) << 8 | UInt16(first) : UInt16(first) << 8 | UInt16(second)
-        return family == TotemIPAddress.ipv4Family || family == TotemIPAddress.ipv6Family
+        // corosync 2 has a count in front of the addresses of a processor.
+        return switch kind {
+        case .token: isFamily(at: 28)
+        // An IPv4 address of 2005 can look like a family, so the ring's has to fit too, or what recovery says.
+        case .mcast: (isFamily(at: 12) && isFamily(at: 64)) || (isFamily(at: 13) && isFamily(at: 65))
+        case .mergeDetect: count >= 82 && (isFamily(at: 12) || isFamily(at: 13))
+        case .join: count != 148 && (isFamily(at: 12) || isFamily(at: 13))
+        case .commitToken: isFamily(at: 16)
+        case .holdCancel: isFamily(at: 12) && count >= 38
+        }
     }
 
     /// Whether the length is the one that the message of 2005 has (docs/protocol/totem-messages.md, less 36 bytes of security).

@@ -26,7 +26,7 @@ extension TotemDissector {
             case .mcast: try dissect(mcastOf: Dialect.self, bytes, byteOrder, into: result)
             case .mergeDetect: try dissect(mergeDetectOf: Dialect.self, bytes, byteOrder, into: result)
             case .join: try dissect(&last.pointee.join, bytes, byteOrder, into: result)
-            case .commitToken: try dissect(commitTokenOf: Dialect.self, bytes, byteOrder, into: result)
+            case .commitToken: try dissect(&last.pointee.commitToken, bytes, byteOrder, into: result)
             case .holdCancel: try dissect(holdCancelOf: Dialect.self, bytes, byteOrder, into: result)
             }
         } catch {
@@ -72,16 +72,17 @@ extension TotemDissector {
 
     @inline(never)
     private func dissect<Dialect: TotemDialect>(
-        commitTokenOf dialect: Dialect.Type,
+        _ token: inout CommitToken<Dialect>,
         _ bytes: UnsafeRawBufferPointer,
         _ byteOrder: ByteOrder,
         into result: Dissection
     ) throws(WireError) {
-        var token = CommitToken<Dialect>()
-        guard let end = try read(&token, of: dialect, bytes, byteOrder, into: result) else {
+        // Of one that is cut before its ring, that of the last one must not be told.
+        token.ring = Dialect.Ring()
+        guard let end = try read(&token, of: Dialect.self, bytes, byteOrder, into: result) else {
             return describe(token.ring, into: result)
         }
-        conclude(dialect, token.header, token.ring, end: end, of: bytes, into: result)
+        conclude(Dialect.self, token.header, token.ring, end: end, of: bytes, into: result)
         if result.interest.contains(.facts) { result.facts.take(token) }
         result.detail.append(token)
     }
@@ -110,6 +111,7 @@ extension TotemDissector {
     }
 
     /// A token that the recording cut, as far as it goes.
+    @inline(never)
     private mutating func dissectPart<Dialect: TotemDialect>(
         of dialect: Dialect.Type,
         _ bytes: UnsafeRawBufferPointer,
@@ -255,11 +257,7 @@ extension TotemDissector {
     /// Bytes behind the message.
     @inline(__always)
     private func noteRest(_ count: Int, into result: Dissection) {
-        guard count > 0, result.problems.isEmpty else { return }
-        result.notes.add {
-            $0.append(count)
-            $0.append(" bytes behind the message")
-        }
+        if count > 0, result.problems.isEmpty { result.notes.add("", count, " bytes behind the message") }
     }
 
     @inline(__always)
@@ -270,10 +268,9 @@ extension TotemDissector {
         let token = TokenRecord(frame: result.frame, sender: sender, sequence: sequence, destination: destination)
         guard let first = rings.current.repeated(token) else { return }
         result.note(first.destination == destination ? .token : .copy, of: first.frame)
-        result.notes.add {
-            $0.append(first.destination == destination ? "token sent again, first in frame " : "copy on another ring: repeats frame ")
-            $0.append(first.frame)
-        }
+        let note: StaticString =
+            first.destination == destination ? "token sent again, first in frame " : "copy on another ring: repeats frame "
+        result.notes.add(note, first.frame)
     }
 
     // MARK: the redundant ring
@@ -335,10 +332,7 @@ extension TotemDissector {
         guard result.interest.contains(.text) else { return }
         appendCarried(into: result)
         if assembler.abandoned > abandoned {
-            result.notes.add {
-                $0.append(assembler.abandoned - abandoned)
-                $0.append(" unfinished messages given up for want of room")
-            }
+            result.notes.add("", assembler.abandoned - abandoned, " unfinished messages given up for want of room")
         }
     }
 
@@ -404,25 +398,21 @@ extension TotemDissector {
             return true
         }
         guard known.digest == record.digest, known.sender == position.sender else {
-            result.notes.add {
-                $0.append("differs from frame ")
-                $0.append(known.frame)
-                $0.append(", which has the same ring and sequence number")
-            }
+            result.notes.add("differs from frame ", known.frame, ", which has the same ring and sequence number")
             rings.current.insert(record)
             return true
         }
         let kind: PacketFacts.Repetition =
             position.ring != current ? .recovery : known.destination == destination ? .retransmission : .copy
         result.note(kind, of: known.frame)
-        result.notes.add {
+        let note: StaticString =
             switch kind {
-            case .recovery: $0.append("recovery: ")
-            case .retransmission: $0.append("retransmission: ")
-            case .copy, .token: $0.append(destination.address.isForMany ? "copy on another ring: " : "copy for another receiver: ")
+            case .recovery: "recovery: repeats frame "
+            case .retransmission: "retransmission: repeats frame "
+            case .copy, .token:
+                destination.address.isForMany ? "copy on another ring: repeats frame " : "copy for another receiver: repeats frame "
             }
-            $0.append("repeats frame ", known.frame)
-        }
+        result.notes.add(note, known.frame)
         return false
     }
 

@@ -15,6 +15,7 @@ public enum Corosync3: TotemDialect {
     public static var typeOffset: Int { 3 }
 
     @inlinable
+    @inline(__always)
     public static func byteOrder(of datagram: UnsafeRawBufferPointer) -> ByteOrder? {
         guard datagram.count >= 3, datagram[2] == 3 else { return nil }
         switch (datagram[0], datagram[1]) {

@@ -37,16 +37,18 @@ public struct MemberJoin<Dialect: TotemDialect>: WireMessage, Equatable {
         let start = visitor.offset
         try visitor.field("proc_list_entries", &processorEntries)
         try visitor.field("failed_list_entries", &failedEntries)
-        for (index, entries) in [processorEntries, failedEntries].enumerated() where entries > Dialect.processorLimit {
-            throw WireError(
-                .outOfBounds(value: Int(entries), limit: Dialect.processorLimit),
-                field: index == 0 ? "proc_list_entries" : "failed_list_entries",
-                offset: start + 4 * index
-            )
-        }
+        try Self.check(processorEntries, "proc_list_entries", at: start)
+        try Self.check(failedEntries, "failed_list_entries", at: start + 4)
         try visitor.field("ring_seq", &ringSequence)
         try visitor.list("proc_list", &processors, count: Int(processorEntries))
         try visitor.list("failed_list", &failed, count: Int(failedEntries))
+    }
+
+    /// Refuses a count of more processors than a ring can have.
+    @inlinable
+    static func check(_ entries: UInt32, _ field: StaticString, at offset: Int) throws(WireError) {
+        guard entries > Dialect.processorLimit else { return }
+        throw WireError(.outOfBounds(value: Int(entries), limit: Dialect.processorLimit), field: field, offset: offset)
     }
 
     /// The layout of 2005 behind the header: every list has room for 16, and the count of those in use stands behind it.
