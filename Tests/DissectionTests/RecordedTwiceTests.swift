@@ -67,6 +67,44 @@ import WireFormat
         #expect(earlier == [nil, 1, nil, 3])
     }
 
+    /// Where the clocks of two hosts differ, many packets stand between two recordings of one. Also senders that give all the same number.
+    @Test(arguments: [0, 7] as [UInt8])
+    func exactlyTheLastDatagramsAreKnown(identification: UInt8) throws {
+        let reader = try PacketReader(path: SmallCaptures.path("token-twice.pcap"))
+        var frame = try withExtendedLifetime(reader) { Array(try #require(try reader.next()).bytes) }
+        (frame[18], frame[19]) = (0, identification)
+        var dissector = PacketDissector()
+        let dissection = Dissection()
+        func earlier(_ number: Int) -> Int? {
+            // The token's `seq`.
+            for byte in 0..<3 { frame[55 + byte] = UInt8(truncatingIfNeeded: number >> (8 * byte)) }
+            frame.withUnsafeBytes {
+                let packet = CapturedPacket(frame: number, time: 0, linkType: .ethernet, originalLength: $0.count, bytes: $0)
+                dissector.dissect(packet, into: dissection)
+            }
+            return dissection.earlierRecording?.frame
+        }
+        let (count, kept) = (40_000, 16_384)
+        #expect((1...count).count { earlier($0) != nil } == 0)
+        #expect((count - kept + 1...count).count { earlier($0) != $0 } == 0)
+        #expect(earlier(count - kept) == nil)
+    }
+
+    @Test func aCopyOfADissectorRemembersByItself() throws {
+        let reader = try PacketReader(path: SmallCaptures.path("token-twice.pcap"))
+        let packet = try #require(try reader.next())
+        var dissector = PacketDissector()
+        var copy = dissector
+        let dissection = Dissection()
+        dissector.dissect(packet, into: dissection)
+        copy.dissect(packet, into: dissection)
+        #expect(dissection.earlierRecording == nil)
+        copy = dissector
+        copy.dissect(packet, into: dissection)
+        #expect(dissection.earlierRecording?.frame == 1)
+        withExtendedLifetime(reader) {}
+    }
+
     /// Both hosts recorded: one line of eight says that something was sent again, because it was.
     @Test func twoHosts() throws {
         var notes: [String] = []
