@@ -56,6 +56,13 @@ struct KnetLink: Sendable {
         return true
     }
 
+    /// Whether the link is up, and a ping is due by `limit` and within half an interval from `now`; it counts as sent.
+    mutating func takePing(dueBy limit: Instant, at now: Instant) -> Bool {
+        guard isUp, nextPing <= min(limit, now + settings.timers.pingInterval / 2) else { return false }
+        pingAtOnce()
+        return takeDuePing(at: now)
+    }
+
     /// A pong came, `roundTrip` after its ping; `isKnown` tells whether the peer knows this host. Says whether the link has come up by it.
     mutating func pongCame(roundTrip: Interval, isKnown: Bool, at now: Instant) -> Bool {
         lastSign = now

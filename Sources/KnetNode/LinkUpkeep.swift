@@ -24,6 +24,19 @@ extension KnetNode {
         transmit(.ping(KnetPing(link: link, sequence: number, isTimed: true, at: now)), to: peer, link, into: &effects)
     }
 
+    /// Sends the pings of links that are up which would be due by `limit`, so that this host need not wake up for them. They come at most
+    /// twice as often by that.
+    package mutating func pingAhead(until limit: Instant, at now: Instant, into effects: inout Output) {
+        var hasPinged = false
+        for peer in peers.indices {
+            for link in peers[peer].links.indices where peers[peer][link].takePing(dueBy: limit, at: now) {
+                ping(peer, link, at: now, into: &effects)
+                hasPinged = true
+            }
+        }
+        if hasPinged { buffers.releaseUnused() }
+    }
+
     /// Brings every link up at both ends within a round trip, after this host was away: one lost ping takes a link down, and regular pings
     /// need half the token timeout to raise it.
     ///

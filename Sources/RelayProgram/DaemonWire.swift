@@ -27,6 +27,9 @@ protocol DaemonWire: AnyObject {
     /// Lets every timer that is due expire.
     func advance(to now: Instant)
 
+    /// Sends the pings now that are due by `limit`.
+    func pingAhead(until limit: Instant, at now: Instant)
+
     /// From now on the nodes speak for themselves, or the relay speaks for them again.
     func setSilent(_ isSilent: Bool, at now: Instant)
 
@@ -66,6 +69,8 @@ final class UDPUDaemonWire: DaemonWire {
     }
 
     func advance(to now: Instant) {}
+
+    func pingAhead(until limit: Instant, at now: Instant) {}
 
     func setSilent(_ isSilent: Bool, at now: Instant) {}
 

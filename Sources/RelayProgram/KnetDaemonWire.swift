@@ -21,8 +21,8 @@ final class KnetDaemonWire: DaemonWire {
     private let ports: [PortWatch]
     /// Whether the daemon has its ports, as was found out at that time.
     private var presence = (isThere: false, time: Instant.zero)
-    /// For how long a daemon that has spoken is taken to be there.
-    private static let presenceLasts = Interval.milliseconds(100)
+    /// For how long a daemon that has spoken is taken to be there: about as long as that of an idle ring is silent.
+    private static let presenceLasts = Interval.milliseconds(300)
 
     /// Speaks for `nodes`, whose sockets are `sockets`, to the daemon of node `id`, which has its end of each link at one of `ends`.
     init(
@@ -92,6 +92,14 @@ final class KnetDaemonWire: DaemonWire {
         }
     }
 
+    func pingAhead(until limit: Instant, at now: Instant) {
+        guard !isSilent else { return }
+        for index in hosts.indices {
+            hosts[index].pingAhead(until: limit, at: now, into: &effects)
+            transmit(index, at: now)
+        }
+    }
+
     func setSilent(_ isSilent: Bool, at now: Instant) {
         guard isSilent != self.isSilent else { return }
         // In both cases somebody else has spoken, or will speak, with these hosts' ids.
@@ -114,7 +122,7 @@ final class KnetDaemonWire: DaemonWire {
 
     private func transmit(_ index: Int, at now: Instant) {
         defer { effects.removeAll() }
-        guard isDaemonThere(at: now) else { return }
+        guard !effects.isEmpty, isDaemonThere(at: now) else { return }
         for case .transmit(let packet, let destination) in effects.effects {
             let number = index * linkCount + Int(destination.link)
             if number != current {

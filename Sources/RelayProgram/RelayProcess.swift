@@ -28,7 +28,8 @@ public struct RelayProcess: LoopParticipant {
     /// Whether the daemon's packets come here.
     private var intercepts = false
     private var nextCheck = Instant.zero
-    private var nextBeat = Instant.zero
+    private var lastBeat = Instant.zero
+    private var nextLookAhead = Instant.zero
     private var isStopping = false
 
     public private(set) var isFinished = false
@@ -36,9 +37,12 @@ public struct RelayProcess: LoopParticipant {
     /// How often rules are mended that others have removed, tools for networks and firewalls, or operators; and how often it is told how
     /// things stand.
     private static let checkPeriod = Interval.seconds(1)
-    /// How often the guard hears of this relay, and how long that waits for a packet which wakes the relay anyhow: together a quarter of the
-    /// guard's patience, so that a short pause of this process or its host does not end a healthy corosync.
-    private var beatPeriod: Interval { settings.patience / 8 }
+    /// The guard hears of this relay whenever that wakes up, and after so long at the latest: a quarter of the guard's patience, so that a short
+    /// pause of this process or its host does not end a healthy corosync.
+    private var beatPeriod: Interval { settings.patience / 4 }
+    /// What is due within this time is sent when a packet has woken the relay: to wake up costs more than to send. Even an idle ring has a
+    /// packet so often, by corosync's `merge`.
+    private static let lookAhead = Interval.milliseconds(200)
     /// Whether the last attempt to put the rules failed.
     private var lacksRules = false
 
@@ -104,7 +108,7 @@ public struct RelayProcess: LoopParticipant {
     // MARK: The loop
 
     public var nextDeadline: Instant? {
-        var next = min(nextCheck, nextBeat) + beatPeriod
+        var next = min(nextCheck + beatPeriod / 2, lastBeat + beatPeriod)
         if let deadline = engine.nextDeadline { next = min(next, deadline) }
         if let deadline = sockets.nextDeadline { next = min(next, deadline) }
         return next
@@ -127,6 +131,7 @@ public struct RelayProcess: LoopParticipant {
         carryOut(at: now)
         sockets.flush()
         latency.end(sockets.arrival)
+        if nextLookAhead <= now { sendAhead(at: now) }
         doWhatIsRegular(at: now)
     }
 
@@ -138,13 +143,19 @@ public struct RelayProcess: LoopParticipant {
         doWhatIsRegular(at: now)
     }
 
+    private mutating func sendAhead(at now: Instant) {
+        nextLookAhead = now + Self.lookAhead / 4
+        engine.greetAhead(until: now + Self.lookAhead, at: now, into: &effects)
+        carryOut(at: now)
+        sockets.pingAhead(until: now + Self.lookAhead, at: now)
+        sockets.flush()
+    }
+
     private mutating func doWhatIsRegular(at now: Instant) {
-        if nextBeat <= now {
-            // The loop wakes one period after a beat is due at the latest, unless this process has stood still.
-            if intercepts, now > nextBeat + beatPeriod * 2 { sockets.resume(at: now) }
-            nextBeat = now + beatPeriod
-            heartbeat.beat(at: now)
-        }
+        // The loop wakes when a beat is due at the latest, unless this process has stood still.
+        if intercepts, now > lastBeat + beatPeriod * 3 / 2 { sockets.resume(at: now) }
+        lastBeat = now
+        heartbeat.beat(at: now)
         if nextCheck <= now {
             nextCheck = now + Self.checkPeriod
             check(at: now)

@@ -116,6 +116,9 @@ final class RelaySockets {
     /// Lets every timer that is due expire.
     func advance(to now: Instant) { daemon.advance(to: now) }
 
+    /// Sends the pings now that are due by `limit`; they leave with `flush`.
+    func pingAhead(until limit: Instant, at now: Instant) { daemon.pingAhead(until: limit, at: now) }
+
     /// From now on the other nodes speak to the daemon themselves, or the relay does it for them again.
     func setAside(_ isAside: Bool, at now: Instant) { daemon.setSilent(isAside, at: now) }
 

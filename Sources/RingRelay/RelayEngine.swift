@@ -73,6 +73,11 @@ public struct RelayEngine: Sendable {
         neighbours.advance(to: now, into: &effects)
     }
 
+    /// Greets the other relays now if that is due by `limit`, so that nobody need wake up for it.
+    package mutating func greetAhead(until limit: Instant, at now: Instant, into effects: inout RelayEffects) {
+        neighbours.greetAhead(until: limit, at: now, into: &effects)
+    }
+
     // MARK: Packets
 
     /// Takes a datagram of an old node, out of its security envelope, that came to the node's old address and port.

@@ -56,6 +56,21 @@ import WireFormat
         #expect(network.changes == changes && network.refusals.isEmpty)
     }
 
+    @Test func aHostThatPingsAheadNeedsNoTimerAndPingsAtMostTwiceAsOften() throws {
+        let network = try KnetNetwork(2)
+        network.startAll()
+        network.run(.seconds(2))
+        network.sent = []
+        let step = KnetNetwork.timers.pingInterval / 5
+        for _ in 0..<50 {
+            network.pingAhead(1, by: .seconds(10))
+            #expect(try #require(network.hosts[1]?.nextDeadline) > network.now + step)
+            network.run(step)
+        }
+        #expect(10...20 ~= network.sent.count { $0.source == 1 && $0.bytes[1] == KnetPacketKind.ping.rawValue })
+        #expect(network.changes[1] == [true] && network.changes[2] == [true])
+    }
+
     /// Under load pongs wait behind data, and may come too late.
     @Test func dataIsASignOfLife() throws {
         let network = try KnetNetwork(2)

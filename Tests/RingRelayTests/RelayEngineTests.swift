@@ -14,6 +14,8 @@ import WireFormat
     private struct Relays {
         var engines: [UInt32: RelayEngine] = [:]
         var events: [UInt32: [RelayEvent]] = [:]
+        /// How often each node was greeted.
+        var greetings: [UInt32: Int] = [:]
         var now = Instant(nanoseconds: 1_000_000_000)
 
         mutating func start(_ node: UInt32, nodes: [RelayNode] = RelayEngineTests.nodes) {
@@ -31,6 +33,7 @@ import WireFormat
                 case .event(let event): events[node, default: []].append(event)
                 case .transmit(let range, .relay(let target)):
                     let (bytes, source) = (effects.bytes(range), RelayEngineTests.nodes[Int(node) - 1].address)
+                    greetings[target, default: 0] += 1
                     call(target) { engine, now, effects in
                         bytes.withUnsafeBytes { engine.receiveFromRelay($0, from: source, at: now, into: &effects) }
                     }
@@ -58,6 +61,44 @@ import WireFormat
                 bytes.withUnsafeBytes { engine.receiveOld($0, from: Endpoint(address, 5405), at: now, into: &effects) }
             }
         }
+    }
+
+    @Test func anOldNodeIsSeldomGreetedAndItsRelayIsAnsweredAtOnce() throws {
+        var relays = Relays()
+        relays.start(1)
+        try relays.hearOld(1, from: 3)
+        relays.run(for: .seconds(1))
+        relays.greetings = [:]
+        relays.run(for: .seconds(10))
+        #expect(relays.greetings == [2: 20, 3: 5])
+        relays.start(3)
+        #expect(relays.engines[1]?.standings[3] == .upgraded && relays.engines[3]?.standings[1] == .upgraded)
+    }
+
+    @Test func aRelayThatPacketsWakeNeedsNoTimerToGreetOrToMissAnother() {
+        var relays = Relays()
+        relays.start(1)
+        relays.start(2)
+        relays.run(for: .seconds(1))
+        relays.engines[2] = nil
+        relays.greetings = [:]
+        for _ in 0..<40 {
+            relays.now = relays.now + .milliseconds(100)
+            relays.call(1) { $0.greetAhead(until: $1 + .seconds(1), at: $1, into: &$2) }
+            #expect(relays.engines[1]?.nextDeadline ?? .zero > relays.now + .milliseconds(200))
+        }
+        #expect(8...16 ~= relays.greetings[2] ?? 0)
+        #expect(relays.engines[1]?.standings[2] == .silent)
+    }
+
+    @Test func aRelayThatStoodStillConcludesNothingAhead() {
+        var relays = Relays()
+        relays.start(1)
+        relays.start(2)
+        relays.run(for: .seconds(1))
+        relays.now = relays.now + .seconds(5)
+        relays.call(1) { $0.greetAhead(until: $1 + .seconds(1), at: $1, into: &$2) }
+        #expect(relays.engines[1]?.standings[2] == .upgraded)
     }
 
     @Test func relaysStepAsideTogetherAndComeBackForAnOldNode() throws {

@@ -18,6 +18,9 @@ struct Neighbours: Sendable {
     private static let period = Interval.milliseconds(500)
     /// How often while they agree to step aside.
     private static let shortPeriod = Interval.milliseconds(100)
+    /// How often at most old nodes are greeted, whose kernel or firewall answers with an error. A relay that begins there greets first, and is
+    /// answered at once.
+    private static let periodOfOld = Interval.seconds(2)
     /// A relay that has been silent for so long is gone.
     private static let patience = Interval.seconds(3)
     /// How long a relay that begins waits for the others before it holds some node to be old.
@@ -27,6 +30,7 @@ struct Neighbours: Sendable {
     private let fingerprint: UInt64
     private var neighbours: [Neighbour]
     private var nextGreeting: Instant?
+    private var nextGreetingOfOld = Instant.zero
     /// Until when nothing is decided: the others may have stepped aside long ago.
     private var introductionEnds: Instant?
     private(set) var progress = RelayProgress.mixed
@@ -68,6 +72,17 @@ struct Neighbours: Sendable {
         review(at: now, into: &effects)
         if let nextGreeting, nextGreeting <= now { greetAll(at: now, into: &effects) }
     }
+
+    /// Greets now if that is due by `limit`, and within half a period. Who is about to decide something keeps to the times.
+    mutating func greetAhead(until limit: Instant, at now: Instant, into effects: inout RelayEffects) {
+        // What is overdue is left to `advance`, before which all that waits is read: nobody must be taken for silent.
+        guard !isDeciding, let nextGreeting, now < nextGreeting, nextGreeting <= min(limit, now + Self.period / 2) else { return }
+        self.nextGreeting = now
+        advance(to: now, into: &effects)
+    }
+
+    /// Whether it waits for the others, to begin or to step aside.
+    private var isDeciding: Bool { progress == .complete || introductionEnds != nil }
 
     // MARK: Hearing
 
@@ -116,8 +131,10 @@ struct Neighbours: Sendable {
     }
 
     private mutating func greetAll(at now: Instant, into effects: inout RelayEffects) {
-        nextGreeting = now + (progress == .complete || introductionEnds != nil ? Self.shortPeriod : Self.period)
-        for neighbour in neighbours { greet(neighbour.node, into: &effects) }
+        nextGreeting = now + (isDeciding ? Self.shortPeriod : Self.period)
+        let greetsOld = now >= nextGreetingOfOld
+        if greetsOld { nextGreetingOfOld = now + Self.periodOfOld }
+        for neighbour in neighbours where greetsOld || neighbour.standing != .old { greet(neighbour.node, into: &effects) }
     }
 
     // MARK: The end of the upgrade
