@@ -21,7 +21,7 @@ help:
 	@echo "make check  debug build of what changed, the quick unit tests, formatting"
 	@echo "make build  the program: .build/release/ringbridge"
 	@echo "make package  one static executable, and packages of it, in dist/"
-	@echo "make lint   check the formatting"
+	@echo "make lint   check the formatting of Swift, and Python and shell scripts"
 	@echo "make fuzz   every parser and engine, for MINUTES=n in all"
 	@echo "make sanitize  tests of whole programs under the address and thread sanitisers"
 	@echo "make bench  the benchmarks"
@@ -71,6 +71,7 @@ sanitize: build-tests
 
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Tests Benchmarks Fuzzing
+	scripts/lint
 
 package:
 	@scripts/setup build
