@@ -295,7 +295,10 @@ let package = Package(
         // What released versions wrote, read and were told, against the program of today.
         .testTarget(
             name: "CompatibilityTests",
-            dependencies: ["ringbridge", "TestSupport", "BridgeProgram", "NodeProgram", "HostRuntime", "Configuration", "CZlib"],
+            dependencies: [
+                "ringbridge", "TestSupport", "BridgeProgram", "NodeProgram", "HostRuntime", "Configuration", "RingRelay", "TotemSecurity",
+                "CZlib", "EngineKit", "WireFormat",
+            ],
             exclude: ["Released"],
             swiftSettings: settings
         ),

@@ -7,7 +7,8 @@ import Testing
     /// A line of `commands.txt`.
     struct Command: Sendable, CustomStringConvertible {
         var release: Release
-        var status: Int32
+        /// The exit statuses that are allowed: several where the status is a verdict.
+        var statuses: [Int32]
         /// The file with the output, if it was kept.
         var output: String?
         var arguments: [String]
@@ -16,9 +17,9 @@ import Testing
 
         init?(_ line: String, of release: Release) {
             let words = line.split(separator: " ").map(String.init)
-            guard words.count > 2, let status = Int32(words[0]) else { return nil }
+            guard words.count > 2 else { return nil }
             self.release = release
-            self.status = status
+            statuses = words[0].split(separator: "|").compactMap { Int32($0) }
             output = words[1] == "-" ? nil : words[1]
             arguments = Array(words[2...])
         }
@@ -33,12 +34,13 @@ import Testing
         let folder = "\(temporary.path)/copy"
         try command.release.copy(to: folder)
         let result = try Program.run(command.arguments, in: folder)
-        #expect(result.status == command.status, "\(result.errors)")
+        #expect(command.statuses.contains(result.status), "\(result.errors)")
         guard let name = command.output else { return }
         let old = try command.release.text(of: "outputs/\(name)")
         switch URL(fileURLWithPath: name).pathExtension {
         case "json":
             #expect(try JSONValue(result.output).difference(from: try JSONValue(old)) == nil)
+        case "keys": #expect(try JSONValue(result.output).missingKeys(of: try JSONValue(old)) == [])
         case "ndjson":
             let lines = result.output.split(separator: "\n").map(String.init)
             let oldLines = old.split(separator: "\n").map(String.init)

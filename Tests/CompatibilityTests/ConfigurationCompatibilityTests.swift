@@ -28,6 +28,9 @@ import Testing
     }
 
     private func values(of path: String) throws -> [String] {
+        if path.hasSuffix("-new.conf") {
+            return reflectedValues(of: try RelaySettings(old: path.replacing("-new.conf", with: "-old.conf"), new: path))
+        }
         if try String(contentsOfFile: path, encoding: .utf8).contains("protocol: ") {
             return reflectedValues(of: try NodeConfiguration(contentsOf: path, name: nil))
         }

@@ -70,6 +70,21 @@ enum JSONValue: Decodable, Equatable {
         }
     }
 
+    /// Every key path with the JSON type of its value, such as `.nodes[].id: number`. The elements of a list count together.
+    func keyTypes(at path: String = "") -> Set<String> {
+        switch self {
+        case .null: []
+        case .flag: ["\(path): boolean"]
+        case .integer, .large, .number: ["\(path): number"]
+        case .text: ["\(path): string"]
+        case .list(let elements): Set(["\(path): array"] + elements.flatMap { $0.keyTypes(at: "\(path)[]") })
+        case .object(let values): Set(["\(path): object"] + values.flatMap { $0.value.keyTypes(at: "\(path).\($0.key)") })
+        }
+    }
+
+    /// The key paths of `old` that are missing here or have another type.
+    func missingKeys(of old: JSONValue) -> [String] { old.keyTypes().subtracting(keyTypes()).sorted() }
+
     /// The value at `key` of an object.
     subscript(key: String) -> JSONValue? {
         guard case .object(let values) = self else { return nil }

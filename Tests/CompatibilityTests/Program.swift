@@ -1,5 +1,7 @@
 import Foundation
+import HostRuntime
 import TestSupport
+import Testing
 
 /// The command that was built with these tests.
 enum Program {
@@ -11,6 +13,25 @@ enum Program {
         var output: String
         /// Its standard error.
         var errors: String
+    }
+
+    /// Starts the command in `folder`, which also is its runtime directory and gets its log as `log`. It is killed with the result.
+    static func start(_ arguments: [String], in folder: String) throws -> ChildProcess {
+        let command = ["-C", folder, "RUNTIME_DIRECTORY=\(folder)", BuiltProgram.path] + arguments
+        return try ChildProcess("/usr/bin/env", command, error: .file("\(folder)/log"))
+    }
+
+    /// Waits until `condition` holds for a command that was started in `folder`.
+    static func wait(for what: String, in folder: String, until condition: () throws -> Bool) throws {
+        // The limit only turns a hang into a failure.
+        let end = Date().addingTimeInterval(40)
+        while try !condition() {
+            try #require(
+                Date() < end,
+                "timeout waiting for \(what): \((try? String(contentsOfFile: "\(folder)/log", encoding: .utf8)) ?? "")"
+            )
+            usleep(20_000)
+        }
     }
 
     /// Runs the command with `arguments` in `folder` to its end.

@@ -1,5 +1,7 @@
 import CZlib
 import Foundation
+import HostRuntime
+import TestSupport
 import Testing
 
 /// What the program of one released commit wrote and read, kept below `Released/`.
@@ -15,6 +17,9 @@ struct Release: Sendable, CustomStringConvertible {
         let names = (try? FileManager.default.contentsOfDirectory(atPath: released)) ?? []
         return names.filter { !$0.contains(".") }.sorted().map { Release(description: $0, folder: "\(released)/\($0)") }
     }()
+
+    /// The releases that have the file or directory `name`; earlier ones lack the feature.
+    static func having(_ name: String) -> [Release] { all.filter { FileManager.default.fileExists(atPath: "\($0.folder)/\(name)") } }
 
     /// The bytes of the file `name`, inflated where it is compressed.
     func bytes(of name: String) throws -> [UInt8] {
@@ -38,6 +43,21 @@ struct Release: Sendable, CustomStringConvertible {
     /// The lines of the text file `name`, without comments.
     func lines(of name: String) throws -> [String] {
         try text(of: name).split(separator: "\n").filter { !$0.hasPrefix("#") }.map(String.init)
+    }
+
+    /// The words of each line of the text file `name`, without comments.
+    func rows(of name: String) throws -> [[String]] { try lines(of: name).map { $0.split(separator: " ").map(String.init) } }
+
+    /// Answers at the Unix socket `path` with the released status `name`, dated so that it stays fresh and with `changes` applied.
+    func serveStatus(_ name: String, at path: String, changes: [String: Any] = [:]) throws -> StatusEndpoint {
+        var status = try #require(try JSONSerialization.jsonObject(with: Data(try bytes(of: name))) as? [String: Any])
+        status["time"] = StatusTime.fresh
+        if status["clock"] != nil { status["clock"] = StatusTime.freshClock }
+        status.merge(changes) { _, changed in changed }
+        let answer = Array(try JSONSerialization.data(withJSONObject: status))
+        let endpoint = try StatusEndpoint(path: path, of: "test")
+        endpoint.publish { answer }
+        return endpoint
     }
 
     /// Copies the folder `name` to `path`. Keys there belong to their owner only, which a checkout does not keep.

@@ -18,7 +18,7 @@ import Testing
             let path = "\(folder.path)/\(name)"
             try Data(try release.bytes(of: "state/\(name)")).write(to: URL(fileURLWithPath: path))
             let file = try StateFile(path: path)
-            for kind in [StateFile.Kind.reliableSequence, .ringSequence, .expectedVotes] {
+            for kind in [StateFile.Kind.reliableSequence, .ringSequence, .expectedVotes, .partInJoin] {
                 #expect(file.all(kind) == numbers[kind] ?? [:], "\(name), \(kind)")
             }
         }

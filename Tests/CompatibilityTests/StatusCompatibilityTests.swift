@@ -11,9 +11,12 @@ import Testing
         let document = try StatusCoding.decode(Data(old.utf8))
         let new = try JSONValue(try StatusClient.json(document))
         #expect(new.difference(from: try JSONValue(old)) == nil)
-        // The old one has every key there is but those that came later.
-        #expect(document.legacy.proxies.contains { $0.addressHolder != nil && $0.lastLoss != nil })
         #expect(!document.legacy.queues.isEmpty)
+    }
+
+    @Test func someReleasedStatusHasTheKeysOfAFailedProxy() throws {
+        let proxies = try Release.all.flatMap { try StatusCoding.decode(Data(try $0.bytes(of: "outputs/status.json"))).legacy.proxies }
+        #expect(proxies.contains { $0.addressHolder != nil && $0.lastLoss != nil })
     }
 
     /// Released versions call the Totem side `corosync`.
@@ -38,7 +41,7 @@ import Testing
         let endpoint = try AdminEndpoint(path: "\(folder.path)/bridge.sock")
         let past = 1e9
         for (time, problems, status) in [(StatusTime.fresh, [], Int32(0)), (StatusTime.fresh, document.problems, 1), (past, [], 1)] {
-            (document.time, document.problems) = (time, problems)
+            (document.time, document.clock, document.problems) = (time, nil, problems)
             endpoint.publish(document)
             let text = try Program.run(["status", "--socket", "bridge.sock"], in: folder.path)
             #expect(text.status == status, "\(text.output)\(text.errors)")
