@@ -1,0 +1,1 @@
+"""The laboratory: real daemons under generated faults. See docs/laboratory.md."""

@@ -1,0 +1,1 @@
+"""Campaigns: seeded upgrades of real clusters under faults. See docs/laboratory.md."""

@@ -1,0 +1,134 @@
+"""Runs upgrades of real clusters under faults that are drawn from seeds. See docs/laboratory.md."""
+
+import argparse
+import fcntl
+import io
+import os
+import re
+import shlex
+import signal
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from lab.campaign import campaign, expected
+from lab.campaign.campaign import Job, Results
+from lab.campaign.cluster import Stack
+from lab.campaign.draw import draw
+from lab.campaign.installation import install, named_corosync2
+from lab.campaign.plan import ScriptError, parse
+from lab.campaign.trial import Outcome, Result, Trial
+from lab.harness import REPOSITORY, LaboratoryError
+
+
+def _seeds(text: str) -> range:
+    bounds = re.fullmatch(r"([0-9]{1,18})(?:\.\.([0-9]{1,18}))?", text)
+    if not bounds or int(bounds[2] or bounds[1]) < int(bounds[1]):
+        raise argparse.ArgumentTypeError(f"{text!r} is neither a seed such as 7 nor an ascending range such as 1..200")
+    return range(int(bounds[1]), int(bounds[2] or bounds[1]) + 1)
+
+
+def _options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="python3 -m lab.campaign", description=__doc__)
+    what = parser.add_mutually_exclusive_group()
+    what.add_argument("--seeds", type=_seeds, default=range(1, 21), metavar="A..B", help="the seeds to run (default: 1..20)")
+    what.add_argument("--script", help="run this script instead")
+    what.add_argument("--expected", nargs="*", metavar="NAME", help="check that these expected failures still fail (default: all)")
+    parser.add_argument("--list", action="store_true", help="print the plans, and run nothing")
+    parser.add_argument("--package", type=Path, metavar="DEB", help="test this Debian package (default: this checkout's test build)")
+    parser.add_argument(
+        "--without-ringbridge",
+        nargs="?",
+        const="both",
+        choices=("old", "knet", "both"),
+        help="run the stock stack, on one wire protocol (default: odd seeds on the old one, even seeds on knet)",
+    )
+    parser.add_argument("--lanes", type=int, default=3 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 3 per core)")
+    parser.add_argument("--shrink", type=int, metavar="RUNS", help="runs to spend on shrinking a failure (default: 12 for seeds, else 0)")
+    parser.add_argument("--output", type=Path, default=REPOSITORY / ".build/campaign", help="for results and evidence (%(default)s)")
+    parser.add_argument("--again", action="store_true", help="also run the seeds that already have a result")
+    parser.add_argument("--keep", action="store_true", help="keep the evidence of every run, not only of failed and spoiled ones")
+    options = parser.parse_args()
+    if options.lanes < 1:
+        parser.error("--lanes must be at least 1")
+    return options
+
+
+def _jobs(options: argparse.Namespace) -> Iterator[Job]:
+    def stack(seed: int) -> Stack:
+        choice = options.without_ringbridge or "ringbridge"
+        return Stack(("knet", "old")[seed % 2] if choice == "both" else choice)
+
+    has_corosync2 = named_corosync2() is not None
+    if options.script is not None:
+        plan = parse(options.script)
+        if not has_corosync2 and (plan.shape.encrypted or plan.shape.rings > 1):
+            raise ScriptError("`encrypted` and `rings=2` need a real corosync 2.4: set RINGBRIDGE_DAEMON to its prefix")
+        yield Job("script", plan, stack(1))
+    elif options.expected is not None:
+        failures = {failure.name: failure for failure in expected.load()}
+        if unknown := set(options.expected) - failures.keys():
+            raise ScriptError(f"{expected.LIST} has no {', '.join(sorted(unknown))}")
+        for name in options.expected or failures:
+            if failures[name].needs_corosync2 and not has_corosync2:
+                print(f"{name}: skipped; it needs RINGBRIDGE_DAEMON")
+            else:
+                yield Job(name, failures[name].plan, Stack.RINGBRIDGE)
+    else:
+        for seed in options.seeds:
+            yield Job(f"seed-{seed}" + "-stock" * bool(options.without_ringbridge), draw(seed, has_corosync2), stack(seed))
+
+
+def _conduct(options: argparse.Namespace) -> dict[str, Result]:
+    output: Path = options.output.resolve()
+    output.mkdir(parents=True, exist_ok=True)
+    has_seeds = options.script is None and options.expected is None
+    with (output / "lock").open("w") as lock, tempfile.TemporaryDirectory(prefix="ringbridge-campaign-", dir="/var/tmp") as scratch:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise LaboratoryError(f"another campaign is using {output}: wait for it, or pass another --output") from None
+        installation = install(Path(scratch), options.package)
+        print(f"old nodes run {f'corosync 2 from {installation.corosync2}' if installation.corosync2 else 'corosync 3 over udpu or udp'}")
+        budget = options.shrink if options.shrink is not None else 12 * has_seeds
+        trial = Trial(installation, expected.load(), budget, options.keep)
+        if options.again:
+            (output / "results.ndjson").unlink(missing_ok=True)
+        results = Results(output / "results.ndjson", installation.fingerprint) if has_seeds else None
+        words = [f"RINGBRIDGE_DAEMON={shlex.quote(str(installation.corosync2))}"] if installation.corosync2 else []
+        words += ["python3 -m lab.campaign", *([f"--package {shlex.quote(str(options.package))}"] if options.package else [])]
+        return campaign.conduct(_jobs(options), trial, options.lanes, output, results, " ".join(words))
+
+
+def main() -> int:
+    """Returns 0 if nothing new failed, 1 if something did, and 2 if the laboratory could not tell."""
+    options = _options()
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(line_buffering=True)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    started = time.monotonic()
+    try:
+        if options.list:
+            for job in _jobs(options):
+                print(f"{job.name}: {job.plan}")
+            return 0
+        results = _conduct(options)
+    except (LaboratoryError, ScriptError, OSError) as error:
+        print(f"campaign: {error}", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        print("campaign: interrupted; the same command resumes it", file=sys.stderr)
+        return 130
+    print("", *campaign.summary(results), f"took {time.monotonic() - started:.0f} s", sep="\n")
+    if options.expected is not None:
+        gone = [name for name, result in results.items() if name not in result.known and result.outcome is not Outcome.SPOILED]
+        for name in gone:
+            print(f"{name} did not show: if it is fixed, remove it from {expected.LIST}")
+        return 1 if gone else campaign.exit_status(results)
+    return campaign.exit_status(results)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

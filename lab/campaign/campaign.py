@@ -1,0 +1,127 @@
+"""Runs many plans in lanes, remembers their results so that it can be resumed, and sums them up."""
+
+import contextlib
+import ctypes
+import json
+import multiprocessing
+import shlex
+import signal
+import time
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from lab.campaign.cluster import Stack
+from lab.campaign.plan import Plan
+from lab.campaign.trial import Outcome, Result, Trial
+
+PR_SET_PDEATHSIG = 1
+LANE_OFFSET = 0.7
+"""Seconds between the starts of two plans: clusters that boot at the same moment starve each other."""
+
+
+@dataclass(frozen=True)
+class Job:
+    """A plan with a name, such as `seed-7`."""
+
+    name: str
+    plan: Plan
+    stack: Stack
+
+
+class Results:
+    """results.ndjson. A result counts again only for the same plan, product and laboratory, and never if it is spoiled."""
+
+    def __init__(self, path: Path, fingerprint: str) -> None:
+        self._path = path
+        self._fingerprint = fingerprint
+        self._known: dict[str, Result] = {}
+        # A line without its end was cut off by an interruption.
+        lines = path.read_text().split("\n")[:-1] if path.exists() else []
+        path.write_text("".join(f"{line}\n" for line in lines))
+        for entry in map(json.loads, lines):
+            result = entry["result"]
+            self._known[entry["key"]] = Result(**{**result, "outcome": Outcome(result["outcome"])})
+
+    def _key(self, job: Job) -> str:
+        return f"{self._fingerprint} {job.name} {job.stack.value} {job.plan}"
+
+    def earlier(self, job: Job) -> Result | None:
+        """The result of an earlier call."""
+        result = self._known.get(self._key(job))
+        return result if result and result.outcome is not Outcome.SPOILED else None
+
+    def add(self, job: Job, result: Result) -> None:
+        """Stores a result."""
+        with self._path.open("a") as file:
+            print(json.dumps({"key": self._key(job), "result": asdict(result)}), file=file)
+
+
+@contextlib.contextmanager
+def _pool(lanes: int) -> Iterator[ProcessPoolExecutor]:
+    """Its processes, and so their clusters, end with this one, however that ends."""
+    with ProcessPoolExecutor(lanes, initializer=_end_with_parent) as pool:
+        try:
+            yield pool
+        except BaseException:
+            for lane in multiprocessing.active_children():
+                lane.kill()
+            raise
+
+
+def _end_with_parent() -> None:
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+
+
+def conduct(jobs: Iterable[Job], trial: Trial, lanes: int, output: Path, results: Results | None, command: str) -> dict[str, Result]:
+    """Prints each plan when it starts and each result when it is known. `command` is how a script is repeated."""
+    done: dict[str, Result] = {}
+    running: dict[Future[Result], tuple[Job, float]] = {}
+
+    def report(job: Job, result: Result, note: str) -> None:
+        done[job.name] = result
+        print(f"{job.name}: {result.outcome} ({note})", *(f"    {line}" for line in result.lines), sep="\n")
+        if result.outcome in (Outcome.FAIL, Outcome.SPOILED):
+            stack = "" if job.stack is Stack.RINGBRIDGE else f" --without-ringbridge {job.stack.value}"
+            print(f"    evidence: {output / job.name}\n    repeat: {command}{stack} --script {shlex.quote(result.script or str(job.plan))}")
+
+    def collect() -> None:
+        for future in wait(running, return_when=FIRST_COMPLETED).done:
+            job, started = running.pop(future)
+            if results:
+                results.add(job, future.result())
+            report(job, future.result(), f"{time.monotonic() - started:.0f} s")
+
+    with _pool(lanes) as pool:
+        for job in jobs:
+            if results and (earlier := results.earlier(job)):
+                report(job, earlier, "from an earlier call")
+                continue
+            if len(running) == lanes:
+                collect()
+            print(f"{job.name}: {job.plan}")
+            running[pool.submit(trial.conduct, job.plan, job.stack, output / job.name)] = (job, time.monotonic())
+            time.sleep(LANE_OFFSET)
+        while running:
+            collect()
+    return done
+
+
+def summary(results: dict[str, Result]) -> list[str]:
+    """The last lines of a campaign."""
+    outcomes = Counter(result.outcome for result in results.values())
+    known = Counter(name for result in results.values() for name in result.known)
+    lines = [f"{count:5} {name}" for name, count in known.most_common()]
+    for outcome in (Outcome.FAIL, Outcome.SPOILED):
+        if outcomes[outcome]:
+            lines.append(f"{outcome}: {' '.join(name for name, result in results.items() if result.outcome is outcome)}")
+    return [*lines, f"{len(results)} runs: " + ", ".join(f"{outcomes[outcome]} {outcome}" for outcome in Outcome)]
+
+
+def exit_status(results: dict[str, Result]) -> int:
+    """1 for a new failure; 2 if more than a quarter of the runs are spoiled, so that the campaign proves too little."""
+    outcomes = Counter(result.outcome for result in results.values())
+    return 1 if outcomes[Outcome.FAIL] else 2 if 4 * outcomes[Outcome.SPOILED] > len(results) else 0

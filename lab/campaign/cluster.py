@@ -1,0 +1,181 @@
+"""A campaign's cluster: its hosts, files, power switch and packet captures."""
+
+import contextlib
+import os
+import re
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Iterator
+from enum import Enum
+from pathlib import Path
+
+from lab.campaign import configuration
+from lab.campaign.installation import Installation
+from lab.campaign.journal import Journal
+from lab.campaign.node import Node
+from lab.campaign.plan import Shape
+from lab.harness import Laboratory, LaboratoryError
+
+
+class Stack(Enum):
+    """What the nodes run. In a control they go through the same steps, but stay on one wire protocol and never have Ringbridge."""
+
+    RINGBRIDGE = "ringbridge"
+    OLD = "old"
+    KNET = "knet"
+
+
+class RefusedError(Exception):
+    """The product refused a configuration that corosync accepts."""
+
+
+def wait_until(condition: Callable[[], object], seconds: float, period: float = 0.1) -> bool:
+    """Whether `condition` came true in time."""
+    deadline = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() > deadline:
+            return False
+        time.sleep(period)
+    return True
+
+
+class Cluster:
+    """The nodes of a shape, and what they share."""
+
+    def __init__(self, shape: Shape, stack: Stack, installation: Installation, laboratory: Laboratory, journal: Journal) -> None:
+        self.shape = shape
+        self.stack = stack
+        self.journal = journal
+        self.nodes: dict[int, Node] = {}
+        self.token = 0.0
+        """The token timeout in seconds, as corosync computes it."""
+        self.is_complete = False
+        """Whether every node has run upgraded, so that the old wire protocol is out of use."""
+        self.ports = {"old": configuration.OLD_PORT}
+        self.files: dict[str, str] = {}
+        """corosync.conf of `old` and of `new` nodes, and the relay's `copy` of the old one."""
+        self.new_system_setup: list[Callable[[Node], None]] = []
+        """Faults that every upgraded node has from its boot on."""
+        self.power = threading.RLock()
+        """Held to keep fencing from cutting a host's power in the middle of a boot."""
+        self._installation = installation
+        self._laboratory = laboratory
+        self._key = os.urandom(256)
+        for number in range(1, shape.nodes + 1):
+            self.add_node(number)
+        self.set_token(shape.token)
+
+    def add_node(self, number: int) -> Node:
+        """Adds a host that is switched off."""
+        self.nodes[number] = self._host(number)
+        return self.nodes[number]
+
+    def _host(self, number: int) -> Node:
+        interfaces = [[configuration.interface_address(self.shape, number, network)] for network in range(self.shape.rings)]
+        return Node(number, self._laboratory.add_host(f"node{number}", number, interfaces), self.journal)
+
+    def set_token(self, milliseconds: int) -> None:
+        """Notes the `token` setting."""
+        self.token = (milliseconds + 650 * self.shape.coefficient * (len(self.nodes) - 2)) / 1000
+        self.journal.record("token", seconds=self.token)
+
+    @property
+    def recovery_time(self) -> float:
+        """How long a ring may take to form after a failure: token and consensus timeouts, more than once, and the quorum device."""
+        return 4 * self.token + 4 + self.shape.qdevice * 4 * configuration.device_timeout(self.shape) / 1000
+
+    @property
+    def healthy(self) -> list[Node]:
+        """The nodes that should be members."""
+        return [node for node in self.nodes.values() if node.is_wanted and not node.is_impaired]
+
+    @property
+    def is_on_knet(self) -> bool:
+        """Whether the daemons talk to each other over knet."""
+        return self.stack is Stack.KNET or (self.stack is Stack.RINGBRIDGE and self.is_complete)
+
+    def prepare(self) -> None:
+        """Writes the configuration, boots every host, and starts the quorum device's server."""
+        is_corosync3 = self.stack is Stack.KNET or not self._installation.corosync2
+        plain = configuration.CorosyncConf(self.shape).text("knet" if self.stack is Stack.KNET else "old")
+        self.files = dict.fromkeys(("old", "new", "copy"), plain + configuration.NO_REAL_TIME * is_corosync3)
+        for node in self.nodes.values():
+            self.boot(node)
+        if self.stack is Stack.RINGBRIDGE:
+            self._convert(plain)
+        if self.shape.qdevice:
+            server = self._host(configuration.QUORUM_SERVER)
+            server.host.boot(self._installation.system(upgraded=False, old_wire=False))
+            server.drop_in("corosync-qnetd", "lab.conf", "ExecStart=\nExecStart=/usr/bin/corosync-qnetd -f -s off\n")
+            if not server.services.start("corosync-qnetd"):
+                raise LaboratoryError("corosync-qnetd does not start")
+
+    def _convert(self, old: str) -> None:
+        node = self.nodes[1]
+        node.write("/tmp/old.conf", old)
+        output = node.host.run("ringbridge", "convert", "/tmp/old.conf", "--output", "/tmp/new.conf")
+        if output.code:
+            raise RefusedError(f"convert: {output.errors.strip()}")
+        self.files["new"] = node.host.path("/tmp/new.conf").read_text() + configuration.NO_REAL_TIME
+        ports = [int(port) for port in re.findall(r"mcastport: *(\d+)", self.files["new"])]
+        self.ports |= {"new": ports[0], "relay": max(ports) + 1}
+
+    def boot(self, node: Node) -> None:
+        """Boots the system that `node` has now."""
+        old_wire = self.stack is Stack.OLD or (self.stack is Stack.RINGBRIDGE and not node.upgraded)
+        with self.power:
+            node.boot(self._installation.system(node.upgraded, old_wire), self.shape.message)
+            self.write_files(node)
+            self.write_names(node)
+            for fault in self.new_system_setup if node.upgraded else ():
+                fault(node)
+
+    def write_files(self, node: Node) -> None:
+        """Installs corosync's files."""
+        directory = node.host.disk / "etc/corosync"
+        (directory / "corosync.conf").write_text(self.files["new" if node.upgraded else "old"])
+        (directory / "corosync-old.conf").write_text(self.files["copy"])
+        (directory / "authkey").write_bytes(self._key)
+        (directory / "authkey").chmod(0o400)
+
+    def write_names(self, node: Node) -> None:
+        """Installs /etc/hosts, with a spare name for a node that is added later."""
+        node.write("/etc/hosts", configuration.hosts_file(self.shape, range(1, self.shape.nodes + 2)))
+        node.write("/etc/resolv.conf", "nameserver 127.0.0.1\n")
+
+    @contextlib.contextmanager
+    def running(self, directory: Path) -> Iterator[None]:
+        """Captures every network into `directory`, and serves the fence agents."""
+        requests = self._laboratory.shared / "power"
+        requests.mkdir(parents=True, exist_ok=True)
+        is_over = threading.Event()
+        switch = threading.Thread(target=self._serve_fencing, args=(requests, is_over), daemon=True)
+        switch.start()
+        recorders = [self._capture(network, directory / f"network{network}.pcap") for network in range(self.shape.rings)]
+        try:
+            yield
+        finally:
+            is_over.set()
+            switch.join()
+            for node in self.nodes.values():
+                node.services.end()
+            for recorder in recorders:
+                recorder.terminate()
+                recorder.wait()
+
+    def _capture(self, network: int, path: Path) -> "subprocess.Popen[bytes]":
+        command = [*self._laboratory.switch, "tcpdump", "-Z", "root", "-i", f"br{network}", "-w", "-"]
+        with path.open("wb") as file:
+            return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.DEVNULL)
+
+    def _serve_fencing(self, requests: Path, is_over: threading.Event) -> None:
+        """Like a real power switch, it carries out a request even if the sender has lost power since."""
+        while self.shape.pacemaker and not is_over.wait(0.2):
+            for request in sorted(requests.iterdir()):
+                sender, target = (self.nodes[int(name.removeprefix("node"))] for name in request.name.split("-")[:2])
+                with self.power:
+                    self.journal.record("fence", node=target.number, by=sender.number)
+                    target.impair()
+                    target.power_off()
+                request.unlink()

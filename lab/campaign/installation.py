@@ -1,0 +1,115 @@
+"""What the hosts of a campaign have installed: the two Debian systems, the product under test, and the laboratory's own programs."""
+
+import hashlib
+import os
+import re
+import shlex
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+
+from lab.harness import BUILD, REPOSITORY, LaboratoryError, System, harness_program, run
+
+GUEST = Path(__file__).parent / "guest"
+UNITS = "usr/lib/systemd/system"
+DROP_INS = "usr/share/lab"
+SHIM = "/usr/lib/corosync2.so"
+"""Preloaded into a Pacemaker that runs on corosync 2."""
+
+C_LIBRARY = re.compile(r"ld-linux.*|lib(c|m|dl|rt|pthread|resolv)\.so\..*")
+
+
+@dataclass(frozen=True)
+class Installation:
+    """The systems that nodes boot."""
+
+    directory: Path
+    corosync2: Path | None
+    fingerprint: str
+    """Changes whenever the product, the laboratory or the old daemon does, so that a resumed campaign never mixes their results."""
+
+    def system(self, upgraded: bool, old_wire: bool) -> System:
+        """Debian 12 before the upgrade and Debian 13 after it. Only Debian 12 runs corosync 2, so its wire keeps a node there."""
+        prefix = self.corosync2 if old_wire else None
+        root = _root("trixie" if upgraded and not prefix else "bookworm")
+        return System(root, prefix, layers=(self.directory / "layer",), binds=(self.directory / "program",))
+
+
+def _root(release: str) -> Path:
+    return REPOSITORY / ".build" / "debian" / release
+
+
+def named_corosync2() -> Path | None:
+    """The prefix that RINGBRIDGE_DAEMON names."""
+    name = os.environ.get("RINGBRIDGE_DAEMON")
+    if name and not Path(name, "sbin", "corosync").exists():
+        raise LaboratoryError(f"RINGBRIDGE_DAEMON is {name}, which has no sbin/corosync: name the prefix of an installed corosync 2.4")
+    return Path(name).resolve() if name else None
+
+
+def install(directory: Path, package: Path | None) -> Installation:
+    """Fills `directory` from a Debian package of Ringbridge, or else from this checkout and its test build."""
+    _check_host()
+    layer = directory / "layer"
+    for path in ("usr/bin", "usr/sbin", "usr/lib/ocf/resource.d/lab", UNITS, DROP_INS):
+        (layer / path).mkdir(parents=True)
+    if package:
+        unpacked = directory / "package"
+        _must("dpkg-deb", "--extract", package, unpacked)
+        program, units = unpacked / "usr/bin/ringbridge", unpacked
+    else:
+        program, units = Path(os.environ.get("RINGBRIDGE") or BUILD / "ringbridge"), REPOSITORY / "packaging"
+    if not os.access(program, os.X_OK):
+        raise LaboratoryError(f"{program} is missing: run `make build-tests`, set RINGBRIDGE, or pass --package")
+    (layer / "usr/bin/ringbridge").symlink_to(_install_program(program, directory / "program"))
+    for pattern, target in (("ringbridge-*.service", UNITS), ("*-ringbridge.conf", DROP_INS)):
+        for unit in units.rglob(pattern):
+            shutil.copy(unit, layer / target)
+    shutil.copy("/usr/bin/mount", layer / "usr/bin")
+    shutil.copy(GUEST / "fence_lab", layer / "usr/sbin")
+    shutil.copy(GUEST / "writer", layer / "usr/lib/ocf/resource.d/lab")
+    _must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/witness", GUEST / "witness.c", "-lcpg")
+    _must("cc", "-shared", "-fPIC", "-o", layer / SHIM[1:], REPOSITORY / "lab" / "corosync2.c")
+    corosync2 = named_corosync2()
+    return Installation(directory, corosync2, _fingerprint(directory, corosync2))
+
+
+def _fingerprint(directory: Path, corosync2: Path | None) -> str:
+    sources = [path for part in ("campaign", "judge") for path in (REPOSITORY / "lab" / part).glob("*.py")]
+    installed = [path for path in (directory / "layer").rglob("*") if path.is_file() and not path.is_symlink()]
+    digest = hashlib.sha256(str(corosync2).encode())
+    for path in [*sorted(sources), *sorted(installed), directory / "program" / "ringbridge"]:
+        with path.open("rb") as file:
+            digest.update(hashlib.file_digest(file, "sha256").digest())
+    return digest.hexdigest()[:12]
+
+
+def _check_host() -> None:
+    if os.geteuid():
+        raise LaboratoryError("campaigns create namespaces: run them as root")
+    missing = [tool for tool in ("cc", "ip", "nft", "tcpdump") if not shutil.which(tool)]
+    missing += [str(_root(release)) for release in ("bookworm", "trixie") if not _root(release).is_dir()]
+    if missing:
+        raise LaboratoryError(f"missing {', '.join(missing)}: run `scripts/setup test`")
+    harness_program()
+
+
+def _install_program(program: Path, directory: Path) -> Path:
+    """Returns what starts it. A dynamic build brings its libraries along, except the C library, which must match the system's loader."""
+    directory.mkdir()
+    shutil.copy(program, directory / "ringbridge")
+    libraries = [Path(path) for path in re.findall(r"=> (/.*) \(0x", run(["ldd", str(program)]).text)]
+    if not libraries:
+        return directory / "ringbridge"
+    for library in libraries:
+        if not C_LIBRARY.fullmatch(library.name):
+            shutil.copy(library, directory)
+    launcher, quoted = directory / "launch", shlex.quote(str(directory))
+    launcher.write_text(f'#!/bin/sh\nLD_LIBRARY_PATH={quoted} exec {quoted}/ringbridge "$@"\n')
+    launcher.chmod(0o755)
+    return launcher
+
+
+def _must(*arguments: str | Path) -> None:
+    if (output := run(list(map(str, arguments)))).code:
+        raise LaboratoryError(f"{arguments[0]} failed: {output.errors.strip()}")

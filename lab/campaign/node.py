@@ -1,0 +1,128 @@
+"""One node of a campaign's cluster: its host, its services, and what its client last saw."""
+
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from lab.campaign.installation import DROP_INS, SHIM
+from lab.campaign.journal import Journal
+from lab.campaign.services import Services
+from lab.harness import Host, System
+
+SERVICES = {
+    "relay": "ringbridge-relay",
+    "guard": "ringbridge-guard",
+    "corosync": "corosync",
+    "pacemaker": "pacemaker",
+    "qdevice": "corosync-qdevice",
+}
+
+
+class WitnessView:
+    """Follows a witness's log, so that the laboratory can wait for a membership without running a tool. The judge reads the log anew."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        self._offset = 0
+        self.members: set[int] = set()
+        """The nodes whose witnesses are in the process group."""
+        self.ring: set[int] = set()
+        self.changed = 0.0
+        self.delivered = 0.0
+
+    def update(self) -> "WitnessView":
+        """Reads the lines that were added."""
+        with self._path.open("a+b") as file:
+            file.seek(self._offset)
+            lines = file.read().split(b"\n")[:-1]
+        for line in lines:
+            self._offset += len(line) + 1
+            moment, kind, *rest = line.decode().split()
+            if kind == "message":
+                self.delivered = float(moment)
+                continue
+            self.changed = float(moment)
+            if kind in ("group", "disconnected"):
+                self.members = {int(node) for word in rest for node in word.split(",")}
+            if kind in ("ring", "disconnected"):
+                self.ring = {int(node) for word in rest[1:] for node in word.split(",")}
+        return self
+
+    def forget(self) -> None:
+        """The host lost power, so its witness cannot log the disconnection."""
+        self.update()
+        self.members, self.ring, self.changed = set(), set(), time.time()
+
+
+class Node:
+    """A node, and what the operator has done to it."""
+
+    def __init__(self, number: int, host: Host, journal: Journal) -> None:
+        self.number = number
+        self.host = host
+        self.upgraded = False
+        self.has_ringbridge = False
+        """Whether the drop-ins are installed."""
+        self.is_wanted = False
+        """Whether the operator wants its cluster stack to run."""
+        self.is_impaired = False
+        self.lacks_names = False
+        self.repairs: list[Callable[[], None]] = []
+        """Undo the faults that last until the next boot."""
+        self.services = Services(host, None, self._report)
+        self._journal = journal
+        self._view = WitnessView(host.disk / "var/log/witness.log")
+
+    def _report(self, unit: str, text: str) -> None:
+        self._journal.record("service", node=self.number, unit=unit, text=text)
+
+    @property
+    def view(self) -> WitnessView:
+        """What its witness sees now."""
+        return self._view.update()
+
+    def runs(self, process: str) -> bool:
+        """Whether the service of a process, as scripts name it, is active."""
+        return self.services.is_active(SERVICES[process])
+
+    def write(self, path: str, text: str) -> None:
+        """Writes a file of the running host."""
+        self.host.path(path).parent.mkdir(parents=True, exist_ok=True)
+        self.host.path(path).write_text(text)
+
+    def boot(self, system: System, message_size: int) -> None:
+        """Boots with the cluster stack stopped, and the witness waiting for it."""
+        self.power_off()
+        self.host.boot(system)
+        self.services = Services(self.host, system.prefix, self._report)
+        self._journal.record("boot", node=self.number, upgraded=self.upgraded)
+        if system.prefix:
+            # corosync 2 has no `sched_rr` setting, and notifies systemd only if it was built to.
+            self.drop_in("corosync", "corosync2.conf", "Type=simple\nEnvironment=COROSYNC_OPTIONS=-p\nExecStop=\n")
+            self.drop_in("pacemaker", "corosync2.conf", f"Environment=LD_PRELOAD={SHIM}\n")
+        self.drop_in("pacemaker", "lab.conf", "Environment=PCMK_logfacility=none PCMK_logfile=/var/log/pacemaker/pacemaker.log\n")
+        for unit in ("corosync", "pacemaker") if self.has_ringbridge else ():
+            self.drop_in(unit, "ringbridge.conf", self.host.path(f"/{DROP_INS}/{unit}-ringbridge.conf").read_text())
+        self.write("/usr/lib/systemd/system/witness.service", f"ExecStart=/usr/bin/witness {self.number} {message_size}\n")
+        self.services.start("witness")
+
+    def drop_in(self, unit: str, name: str, text: str) -> None:
+        """Installs a drop-in until the next boot."""
+        self.write(f"/etc/systemd/system/{unit}.service.d/{name}", text)
+
+    def power_off(self) -> None:
+        """Cuts the power."""
+        self.services.end()
+        self.host.power_off()
+        self._view.forget()
+        self.repairs, self.lacks_names = [], False
+
+    def want(self, is_wanted: bool) -> None:
+        """Tells the judge whether the node should be a member from now on."""
+        self.is_wanted = is_wanted
+        self._journal.record("wanted", node=self.number, value=is_wanted)
+
+    def impair(self, is_impaired: bool = True) -> None:
+        """Tells the judge that a fault may cost this node its membership, as it would without Ringbridge; or no longer."""
+        self.is_impaired = is_impaired
+        self._journal.record("impaired", node=self.number, value=is_impaired)

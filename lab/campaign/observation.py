@@ -1,0 +1,62 @@
+"""Waits until a cluster has reacted to a step, and records what the daemons' tools and `ringbridge status` say."""
+
+import re
+import time
+from dataclasses import asdict
+
+from lab.campaign.cluster import Cluster, wait_until
+from lab.campaign.node import Node
+from lab.campaign.procedure import Procedure
+
+STATUS_DELAY = 1.3
+"""The relay renews its status once a second."""
+
+
+def settle(cluster: Cluster, procedure: Procedure) -> None:
+    """Waits for more than a token timeout, which it takes a failure to show, and then until every ring delivers messages again."""
+    shown = time.time() + max(1.2 * cluster.token + 0.3, 1 + STATUS_DELAY)
+
+    def is_calm(node: Node) -> bool:
+        view = node.view
+        return time.time() > view.changed + STATUS_DELAY and (not view.members or view.delivered > max(shown, view.changed))
+
+    def are_calm() -> bool:
+        return time.time() > shown and all(is_calm(node) for node in cluster.nodes.values())
+
+    if wait_until(are_calm, 1.2 * cluster.token + cluster.recovery_time) and cluster.shape.pacemaker:
+        procedure.await_pacemaker()
+        wait_until(are_calm, cluster.recovery_time)
+
+
+def observe(cluster: Cluster) -> None:
+    """Records a checkpoint."""
+    nodes = {node.number: _ask(node) for node in cluster.nodes.values() if node.host.is_on}
+    cluster.journal.record("checkpoint", nodes=nodes)
+
+
+def observe_absence(cluster: Cluster, away: Node) -> None:
+    """Records whether the cluster has quorum without a node that has just stopped. A quorum device needs a moment to vote."""
+    answers: dict[int, str] = {}
+
+    def has_quorum() -> bool:
+        answers.update({node.number: _quorum(node) for node in cluster.nodes.values() if node.runs("corosync")})
+        return any(re.search(r"Quorate: *Yes", text) and not re.search(rf"(?m)^ +{away.number} +\d", text) for text in answers.values())
+
+    wait_until(has_quorum, cluster.recovery_time, period=0.5)
+    cluster.journal.record("absence", node=away.number, quorum=answers)
+
+
+def _ask(node: Node) -> dict[str, object]:
+    """corosync is asked before and after `status`, so that the judge can tell whether the truth changed in between."""
+    seen: dict[str, object] = {"asked": time.time(), "processes": node.host.command_lines(), "quorum": _quorum(node)}
+    if node.has_ringbridge:
+        seen["status"] = asdict(node.host.run("ringbridge", "status", "--json"))
+        seen["answered"] = time.time()
+        seen["quorum_after"] = _quorum(node)
+    if node.runs("pacemaker"):
+        seen["crm_mon"] = node.host.run("crm_mon", "--output-as=xml").text
+    return seen
+
+
+def _quorum(node: Node) -> str:
+    return node.host.run("corosync-quorumtool", "-s", "-i", timeout=2).text

@@ -1,0 +1,145 @@
+"""The documented upgrade, step by step, as an operator who waits for each step's result."""
+
+import re
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+
+from lab.campaign import configuration
+from lab.campaign.cluster import Cluster, Stack, wait_until
+from lab.campaign.node import SERVICES, Node
+from lab.harness import LaboratoryError
+
+PACEMAKER_TIME = 30
+"""How many seconds Pacemaker gets to start, to stop, or to recover."""
+
+
+class Procedure:
+    """Each public method but the waits is a step of a script."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+
+    def create(self, survivor: int) -> None:
+        """Starts the old cluster. Of two nodes, `survivor` wins a fence race."""
+        cluster, nodes = self.cluster, list(self.cluster.nodes.values())
+        cluster.prepare()
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(self._start_daemons, nodes))
+        if not wait_until(lambda: self._are_together(nodes), cluster.recovery_time + 10):
+            raise LaboratoryError("the old cluster does not form")
+        if cluster.shape.pacemaker:
+            for node in nodes:
+                node.write("/var/lib/pacemaker/cib/cib.xml", configuration.first_cib(cluster.shape, survivor))
+                node.host.run("chown", "hacluster:haclient", "/var/lib/pacemaker/cib/cib.xml")
+                node.services.start("pacemaker")
+            if not wait_until(lambda: self.is_managed(nodes[0], nodes), 2 * PACEMAKER_TIME, period=0.7):
+                raise LaboratoryError("Pacemaker does not start in the old cluster")
+        for node in nodes:
+            node.want(True)
+            cluster.journal.record("managed", node=node.number, value=cluster.shape.pacemaker)
+
+    def upgrade(self, node: Node) -> None:
+        """Moves a node to the new system."""
+        self._move(node, upgraded=True)
+
+    def rollback(self, node: Node) -> None:
+        """Moves a node back to the old system."""
+        self._move(node, upgraded=False)
+
+    def _move(self, node: Node, upgraded: bool) -> None:
+        self.stop_stack(node)
+        self._install(node, upgraded)
+        self.start_stack(node)
+
+    def stop_stack(self, node: Node) -> None:
+        """Stops Pacemaker and corosync. A node on which that hangs is switched off."""
+        node.want(False)
+        self.cluster.journal.record("managed", node=node.number, value=False)
+        if not node.services.stop("corosync", PACEMAKER_TIME + self.cluster.token):
+            node.impair()
+            node.power_off()
+        wait_until(lambda: all(node.number not in other.view.ring for other in self.cluster.healthy), self.cluster.recovery_time)
+
+    def boot_new(self, node: Node) -> None:
+        """Boots the new system, with the drop-ins."""
+        self._install(node, upgraded=True)
+
+    def boot_old(self, node: Node) -> None:
+        """Boots the old system."""
+        self._install(node, upgraded=False)
+
+    def _install(self, node: Node, upgraded: bool) -> None:
+        node.want(False)
+        node.power_off()
+        node.upgraded, node.has_ringbridge = upgraded, upgraded and self.cluster.stack is Stack.RINGBRIDGE
+        if not upgraded:
+            self.cluster.is_complete = False
+            shutil.rmtree(node.host.disk / "var/lib/pacemaker/cib")
+        self.cluster.boot(node)
+
+    def start_stack(self, node: Node) -> None:
+        """Starts corosync, and then Pacemaker."""
+        self.start_corosync(node)
+        self.start_pacemaker(node)
+
+    def _start_daemons(self, node: Node) -> bool:
+        has_started = node.services.start("corosync")
+        if has_started and self.cluster.shape.qdevice:
+            wait_until(lambda: node.view.members, self.cluster.recovery_time)
+            node.services.start(SERVICES["qdevice"])
+        return has_started
+
+    def start_corosync(self, node: Node) -> None:
+        """Starts corosync, and waits until the node has joined."""
+        cluster = self.cluster
+        cluster.is_complete = all(other.upgraded for other in cluster.nodes.values())
+        if self._start_daemons(node):
+            wait_until(lambda: self._are_together([node, *cluster.healthy]) or not node.runs("corosync"), cluster.recovery_time)
+        if node.host.is_on:
+            node.want(True)
+
+    def start_pacemaker(self, node: Node) -> None:
+        """Starts Pacemaker if the node has joined, and waits until it is online."""
+        if not self.cluster.shape.pacemaker or not self._are_together([node, *self.cluster.healthy]):
+            return
+        if node.services.start("pacemaker"):
+            wait_until(lambda: not node.runs("pacemaker") or self.is_managed(node, [node]), PACEMAKER_TIME, period=0.7)
+        self.cluster.journal.record("managed", node=node.number, value=True)
+
+    def retire_relay(self, node: Node) -> None:
+        """Stops guard and relay, once `status` says that the relays are bypassed."""
+        if node.runs("relay"):
+            if not wait_until(lambda: '"aside"' in node.host.run("ringbridge", "status", "--json").text, self.cluster.recovery_time, 0.3):
+                return
+            for process in ("guard", "relay"):
+                node.services.stop(SERVICES[process], self.cluster.recovery_time)
+
+    def uninstall(self, node: Node) -> None:
+        """Removes the drop-ins of a node whose relay is stopped."""
+        if node.has_ringbridge and node.host.is_on and not node.runs("relay"):
+            node.has_ringbridge = False
+            for drop_in in node.host.path("/etc/systemd/system").glob("*/ringbridge.conf"):
+                drop_in.unlink()
+
+    def await_pacemaker(self) -> None:
+        """Waits until Pacemaker has recovered from whatever happened, as the healthy nodes see it."""
+
+        def has_recovered() -> bool:
+            return all(self.is_managed(node, []) for node in [node for node in self.cluster.healthy if node.runs("pacemaker")][:1])
+
+        wait_until(has_recovered, PACEMAKER_TIME, period=0.7)
+
+    @staticmethod
+    def _are_together(nodes: list[Node]) -> bool:
+        return all(node.view.members >= {other.number for other in nodes} for node in nodes)
+
+    @staticmethod
+    def is_managed(asked: Node, online: list[Node]) -> bool:
+        """Whether Pacemaker has a DC, `online` online and, if it has quorum, nothing left to fence and the service running."""
+        text = asked.host.run("crm_mon", "--output-as=xml").text
+        if 'current_dc present="true"' not in text:
+            return False
+        if not all(re.search(rf'<node name="node{node.number}"[^>]* online="true"[^>]* pending="false"', text) for node in online):
+            return False
+        is_recovered = 'unclean="true"' not in text and re.search(r'<resource id="writer"[^>]* role="Started"', text) is not None
+        return is_recovered or 'with_quorum="false"' in text

@@ -1,0 +1,106 @@
+"""Runs one plan on one stack, and leaves the evidence in a directory."""
+
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+
+from lab.campaign.cluster import Cluster, RefusedError, Stack
+from lab.campaign.faults import Faults
+from lab.campaign.installation import Installation
+from lab.campaign.journal import Journal
+from lab.campaign.observation import observe, observe_absence, settle
+from lab.campaign.operator import Operator
+from lab.campaign.plan import NETWORKS, NODE, PROCEDURE, TOKENS, VERBS, Plan, Step
+from lab.campaign.procedure import Procedure
+from lab.harness import Laboratory, LaboratoryError
+from lab.judge import Verdict, judge
+
+
+@dataclass(frozen=True)
+class Run:
+    """A run that is over."""
+
+    verdict: Verdict
+    performed: Plan
+    """The steps that were taken, with advice spelled out: what a control repeats."""
+    wire: Stack
+    """The stock stack whose wire protocol carried the ring when the last step began."""
+
+
+def run(plan: Plan, stack: Stack, installation: Installation, directory: Path) -> Run:
+    """The run ends early when the cluster has suffered harm, because all that follows would be a consequence."""
+    shutil.rmtree(directory, ignore_errors=True)
+    directory.mkdir(parents=True)
+    (directory / "script").write_text(str(plan).replace("; ", "\n") + "\n")
+    steps: list[Step] = []
+    wire = Stack.OLD
+    with Journal(directory) as journal:
+        journal.record("begin", stack=stack.value, shape=plan.shape.words())
+        try:
+            with Laboratory(directory, plan.shape.rings) as laboratory:
+                cluster = Cluster(plan.shape, stack, installation, laboratory, journal)
+                with cluster.running(directory):
+                    performance = _Performance(cluster, directory, steps)
+                    performance.perform(plan)
+                    wire = performance.wire
+                    journal.record("end")
+        except RefusedError as error:
+            journal.record("refused", text=str(error))
+        except (LaboratoryError, OSError) as error:
+            journal.record("spoiled", text=str(error))
+    return Run(judge(directory), Plan(plan.shape, tuple(steps)), wire)
+
+
+class _Performance:
+    def __init__(self, cluster: Cluster, directory: Path, steps: list[Step]) -> None:
+        self.cluster = cluster
+        self.directory = directory
+        self.steps = steps
+        self.wire = Stack.OLD
+        self.procedure = Procedure(cluster)
+        self.faults = Faults(cluster, self.procedure)
+        self.operator = Operator(cluster, self.procedure, self.faults)
+
+    def perform(self, plan: Plan) -> None:
+        moved = [node for step in plan.steps if step.verb in ("upgrade", "boot-new") for node in step.nodes]
+        self.procedure.create(survivor=next(node for node in self.cluster.nodes if node not in moved[:1]))
+        is_observed = False
+        for step in plan.steps:
+            steps = self.operator.advice() if step.verb == "follow-advice" else [step]
+            for taken in steps:
+                self._take(taken, is_advised=step.verb == "follow-advice")
+                is_observed = False
+            if steps and (step.verb not in PROCEDURE or self._has_lost_a_node()):
+                is_observed = True
+                if self._checkpoint().is_harmed:
+                    return
+        if not is_observed:
+            self._checkpoint()
+
+    def _has_lost_a_node(self) -> bool:
+        healthy = self.cluster.healthy
+        return any(other.number not in node.view.members for node in healthy for other in healthy)
+
+    def _take(self, step: Step, is_advised: bool) -> None:
+        cluster = self.cluster
+        self.steps.append(step)
+        self.wire = Stack.KNET if cluster.is_on_knet else Stack.OLD
+        targets = [cluster.nodes[number] for number in step.nodes]
+        state = "" if not targets else "upgraded" if targets[0].upgraded else "old"
+        cluster.journal.record("step", text=str(step), target=state, complete=cluster.is_complete, advised=is_advised)
+        if is_advised and step.verb == "upgrade":
+            # Advice to take a node away is a claim that the cluster can do without it.
+            self.procedure.stop_stack(targets[0])
+            observe_absence(cluster, targets[0])
+        arguments = [
+            cluster.nodes[int(value)] if kind == NODE else float(value) if kind == TOKENS else int(value) if kind == NETWORKS else value
+            for kind, value in zip(VERBS[step.verb], step.arguments, strict=True)
+        ]
+        method = step.verb.replace("-", "_")
+        actor = next(actor for actor in (self.procedure, self.faults, self.operator) if hasattr(actor, method))
+        getattr(actor, method)(*arguments)
+
+    def _checkpoint(self) -> Verdict:
+        settle(self.cluster, self.procedure)
+        observe(self.cluster)
+        return judge(self.directory)

@@ -1,0 +1,201 @@
+"""Stands in for systemd on a host in namespaces, so that the installed units and drop-ins decide what starts and restarts.
+
+It obeys Wants, Requires, Type=notify, Environment, RuntimeDirectory, StateDirectory, ExecStartPre, ExecStart, ExecStop, Restart,
+RestartSec, RestartPreventExitStatus and SuccessExitStatus. It confines nothing; the machines run the real systemd.
+"""
+
+import contextlib
+import re
+import select
+import shlex
+import signal
+import socket
+import subprocess
+import threading
+import time
+from collections import defaultdict
+from collections.abc import Callable
+from pathlib import Path
+
+from lab.harness import Host
+
+CLEAN_SIGNALS = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM, signal.SIGPIPE)
+START_TIMEOUT = 90
+
+# Reports the process id and later the exit status. It detaches because nsenter would stop along with a stopped child.
+SUPERVISOR = 'log=$1; shift; "$@" >> "$log" 2>&1 & echo $!; wait $!; echo $?'
+
+
+class Unit:
+    """The settings of a service, from its unit file and drop-ins."""
+
+    def __init__(self, *texts: str) -> None:
+        self._values: dict[str, list[str]] = defaultdict(list)
+        for key, value in re.findall(r"^(\w+)=(.*)$", "\n".join(texts), re.MULTILINE):
+            self._values[key] = [*self._values[key], value.strip()] if value.strip() else []
+
+    def lines(self, key: str) -> list[str]:
+        """Every assignment of a key."""
+        return self._values[key]
+
+    def words(self, key: str) -> list[str]:
+        """The words of every assignment."""
+        return " ".join(self._values[key]).split()
+
+    def last(self, key: str, default: str) -> str:
+        """The assignment that counts, for a key with one value."""
+        return [default, *self._values[key]][-1]
+
+    def restart_delay(self, code: int) -> float | None:
+        """After how many seconds systemd restarts a service that ended with `code` (128 + N for signal N); None for never."""
+        is_clean = code == 0 or code - 128 in CLEAN_SIGNALS or str(code) in self.words("SuccessExitStatus")
+        policy = self.last("Restart", "no")
+        if str(code) in self.words("RestartPreventExitStatus") or not (policy == "always" or (policy == "on-failure" and not is_clean)):
+            return None
+        delay = self.last("RestartSec", "100ms")
+        return float(delay.rstrip("ms")) / (1000 if delay.endswith("ms") else 1)
+
+
+class _Process:
+    def __init__(self, pid: str) -> None:
+        self.pid = pid
+        self.has_ended = threading.Event()
+        self.is_stopping = False
+        self.starts_again = False
+
+
+class Services:
+    """The services of one boot of a host."""
+
+    def __init__(self, host: Host, prefix: Path | None, report: Callable[[str, str], None]) -> None:
+        self._host = host
+        self._prefix = prefix
+        self._report = report
+        self._processes: dict[str, _Process] = {}
+        self._starting: dict[str, threading.Lock] = defaultdict(threading.Lock)
+        self._is_over = False
+        self.is_awake = threading.Event()
+        """Cleared while the host is paused."""
+        self.is_awake.set()
+
+    def end(self) -> None:
+        """The host loses power."""
+        self._is_over = True
+        self.is_awake.set()
+
+    def _unit(self, name: str) -> Unit:
+        with contextlib.suppress(OSError):
+            drop_ins = sorted(self._host.path(f"/etc/systemd/system/{name}.service.d").glob("*.conf"))
+            return Unit(*(path.read_text() for path in [self._host.path(f"/usr/lib/systemd/system/{name}.service"), *drop_ins]))
+        return Unit()
+
+    def _related(self, name: str, key: str) -> list[str]:
+        names = [word.removesuffix(".service") for word in self._unit(name).words(key)]
+        return [other for other in names if other.startswith(("ringbridge", "corosync"))]
+
+    def is_active(self, name: str) -> bool:
+        """Whether the service's main process exists."""
+        process = self._processes.get(name)
+        return process is not None and not process.has_ended.is_set() and not self._is_over
+
+    def start(self, name: str) -> bool:
+        """`systemctl start`: whether the service is active afterwards."""
+        for wanted in self._related(name, "Wants"):
+            self.start(wanted)
+        if not all(self.start(required) for required in self._related(name, "Requires")):
+            return False
+        with self._starting[name]:
+            if self.is_active(name):
+                return True
+            unit = self._unit(name)
+            if self._is_over or not unit.lines("ExecStart"):
+                return False
+            try:
+                return all(self._execute(name, unit, line) for line in unit.lines("ExecStartPre")) and self._launch(name, unit)
+            except OSError:
+                if self._is_over:
+                    return False
+                raise
+
+    def _command(self, unit: Unit, line: str) -> list[str]:
+        environment = dict(word.split("=", 1) for word in unit.words("Environment"))
+        words = [part for word in shlex.split(line) for part in (environment.get(word[1:], "").split() if word[0] == "$" else [word])]
+        if self._prefix and (replacement := self._prefix / "sbin" / Path(words[0]).name).exists():
+            words[0] = str(replacement)
+        return [*unit.words("Environment"), *words]
+
+    def _execute(self, name: str, unit: Unit, line: str) -> bool:
+        if asked := re.fullmatch(r"\S*systemctl is-active --quiet (\S+)\.service", line):
+            return self.is_active(asked[1])
+        output = self._host.run("env", *self._command(unit, line), timeout=START_TIMEOUT)
+        self._report(name, f"{line}: exit status {output.code} {(output.text + output.errors).strip()}")
+        return output.code == 0
+
+    def _launch(self, name: str, unit: Unit) -> bool:
+        environment = [f"NOTIFY_SOCKET=/run/{name}.notify"]
+        for key, parent in (("Runtime", "/run"), ("State", "/var/lib")):
+            for directory in unit.words(f"{key}Directory"):
+                self._host.path(f"{parent}/{directory}").mkdir(exist_ok=True)
+                environment.append(f"{key.upper()}_DIRECTORY={parent}/{directory}")
+        address = self._host.path(f"/run/{name}.notify")
+        address.unlink(missing_ok=True)
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notices:
+            notices.bind(str(address))
+            command = ["env", *environment, *self._command(unit, unit.last("ExecStart", ""))]
+            supervisor = subprocess.Popen(
+                [*self._host.enter, "setsid", "-f", "bash", "-c", SUPERVISOR, name, f"/var/log/{name}.log", *command],
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL,
+                text=True,
+            )
+            assert supervisor.stdout
+            supervisor.wait()
+            process = self._processes[name] = _Process(supervisor.stdout.readline().strip())
+            self._report(name, "started")
+            threading.Thread(target=self._supervise, args=(name, process, supervisor), daemon=True).start()
+            deadline = time.monotonic() + START_TIMEOUT
+            while unit.last("Type", "simple") == "notify" and self.is_active(name) and time.monotonic() < deadline:
+                if select.select([notices], [], [], 0.05)[0] and b"READY=1" in notices.recv(4096):
+                    break
+        return self.is_active(name)
+
+    def _supervise(self, name: str, process: _Process, supervisor: "subprocess.Popen[str]") -> None:
+        assert supervisor.stdout
+        with supervisor.stdout:
+            code = supervisor.stdout.readline().strip()
+        process.has_ended.set()
+        if self._is_over or not code:
+            return
+        self._report(name, f"ended with status {code}")
+        if process.starts_again:
+            self.start(name)
+        elif (delay := self._unit(name).restart_delay(int(code))) is not None:
+            time.sleep(delay)
+            self.is_awake.wait()
+            if not process.is_stopping:
+                self.start(name)
+
+    def signal(self, name: str, number: signal.Signals) -> None:
+        """Signals the service's main process."""
+        if self.is_active(name):
+            self._host.run("kill", f"-{number.value}", self._processes[name].pid)
+
+    def dependents(self, name: str) -> list[str]:
+        """The active services that stop along with `name`."""
+        return [other for other in list(self._processes) if self.is_active(other) and name in self._related(other, "Requires")]
+
+    def stop(self, name: str, patience: float, then_start: bool = False) -> bool:
+        """`systemctl stop` or `restart`: whether the process ended within `patience` seconds. The job goes on if it has not."""
+        if not all(self.stop(other, patience) for other in self.dependents(name)):
+            return False
+        process, was_active = self._processes.get(name), self.is_active(name)
+        if process:
+            process.is_stopping, process.starts_again = True, then_start and was_active
+        if not (process and was_active):
+            return self.start(name) if then_start else True
+        unit = self._unit(name)
+        for line in unit.lines("ExecStop"):
+            self._execute(name, unit, line)
+        self._host.run("kill", "-TERM", process.pid)
+        return process.has_ended.wait(patience)

@@ -1,0 +1,112 @@
+"""Takes one plan to a result: runs it, repeats harm without Ringbridge, recognises known faults, and shrinks the rest."""
+
+import shutil
+from dataclasses import dataclass, field
+from enum import StrEnum
+from pathlib import Path
+
+from lab.campaign.cluster import Stack
+from lab.campaign.expected import ExpectedFailure, explain
+from lab.campaign.installation import Installation
+from lab.campaign.plan import Plan
+from lab.campaign.run import Run, run
+from lab.campaign.shrink import shrink
+from lab.judge import Finding, Kind
+
+SAME_HARM = ({"healthy-node-lost", "healthy-node-fenced", "ring-stalled"},)
+"""Timing decides which check of a set sees a broken ring first."""
+
+
+class Outcome(StrEnum):
+    """How a plan ended."""
+
+    PASS = "pass"
+    STOCK = "as-stock"
+    """The cluster suffered, but so does the stock stack."""
+    EXPECTED = "expected"
+    FAIL = "FAIL"
+    SPOILED = "spoiled"
+
+
+@dataclass
+class Result:
+    """What a campaign keeps of a plan."""
+
+    outcome: Outcome
+    lines: list[str] = field(default_factory=list)
+    """The findings, or why the run is spoiled."""
+    known: list[str] = field(default_factory=list)
+    """The expected failures that showed."""
+    script: str = ""
+    """The shortest script that is known to fail."""
+
+
+@dataclass(frozen=True)
+class Trial:
+    """The settings that all plans of a campaign share."""
+
+    installation: Installation
+    expected: list[ExpectedFailure]
+    shrink_budget: int
+    keeps_everything: bool
+
+    def conduct(self, plan: Plan, stack: Stack, directory: Path) -> Result:
+        """Keeps the evidence in `directory`, unless there is nothing in it to look at."""
+        shutil.rmtree(directory, ignore_errors=True)
+        result = self._conduct(plan, stack, directory)
+        if result.outcome not in (Outcome.FAIL, Outcome.SPOILED) and not self.keeps_everything:
+            shutil.rmtree(directory)
+        return result
+
+    def _conduct(self, plan: Plan, stack: Stack, directory: Path) -> Result:
+        first = run(plan, stack, self.installation, directory / "run")
+        if first.verdict.spoiled:
+            return Result(Outcome.SPOILED, [first.verdict.spoiled])
+        if stack is Stack.RINGBRIDGE:
+            ours, spoiled = self._worse_than_stock(first, directory)
+            if spoiled:
+                return Result(Outcome.SPOILED, [f"control: {spoiled}"])
+        else:
+            ours = [finding for finding in first.verdict.findings if finding.kind is not Kind.DOUBT]
+        names = {finding: explain(finding, self.expected) if stack is Stack.RINGBRIDGE else None for finding in ours}
+        lines = [f"{finding} ({names.get(finding, 'as in the stock stack') or 'NEW'})" for finding in first.verdict.findings]
+        known = sorted({name for name in names.values() if name})
+        if new := [finding for finding in ours if not names[finding]]:
+            return Result(Outcome.FAIL, lines, known, str(self._shrink(plan, stack, new[0], directory)))
+        return Result(Outcome.EXPECTED if known else Outcome.STOCK if lines else Outcome.PASS, lines, known)
+
+    def _worse_than_stock(self, first: Run, directory: Path) -> tuple[list[Finding], str | None]:
+        """The findings that no control shows, and why a control is spoiled.
+
+        The control runs the wire protocol that was in use. Doubtful harm is also tried on the other, as a mixed ring has both versions.
+        """
+        ours = list(first.verdict.findings)
+        other = Stack.KNET if first.wire is Stack.OLD else Stack.OLD
+        for stack, kinds in ((first.wire, (Kind.HARM, Kind.DOUBT)), (other, (Kind.DOUBT,))):
+            if any(finding.kind in kinds for finding in ours):
+                control = run(first.performed, stack, self.installation, directory / f"control-{stack.value}").verdict
+                if control.spoiled:
+                    return ours, control.spoiled
+                ours = [f for f in ours if f.kind not in kinds or not any(is_same_harm(f, theirs) for theirs in control.findings)]
+        return ours, None
+
+    def _shrink(self, plan: Plan, stack: Stack, finding: Finding, directory: Path) -> Plan:
+        def still_fails(candidate: Plan) -> bool:
+            attempt = directory / "attempt"
+            again = run(candidate, stack, self.installation, attempt / "run")
+            fails = not again.verdict.spoiled and any(is_same_harm(finding, other) for other in again.verdict.findings)
+            if fails and stack is Stack.RINGBRIDGE:
+                ours, spoiled = self._worse_than_stock(again, attempt)
+                fails = not spoiled and any(is_same_harm(finding, other) and not explain(other, self.expected) for other in ours)
+            if fails:
+                shutil.rmtree(directory / "shrunk", ignore_errors=True)
+                attempt.rename(directory / "shrunk")
+            shutil.rmtree(attempt, ignore_errors=True)
+            return fails
+
+        return shrink(plan, still_fails, self.shrink_budget)
+
+
+def is_same_harm(one: Finding, other: Finding) -> bool:
+    """Whether two findings say the same of two runs."""
+    return one.check == other.check or any({one.check, other.check} <= checks for checks in SAME_HARM)

@@ -1,0 +1,28 @@
+"""The judge of campaigns. It reads only the files of a run, and shares no code with the product or with the rest of the laboratory."""
+
+from pathlib import Path
+
+from lab.judge import availability, claims, fencing, messages
+from lab.judge.evidence import Evidence, Finding, Kind, Verdict, read
+
+__all__ = ["Finding", "Kind", "Verdict", "judge"]
+
+
+def judge(directory: Path) -> Verdict:
+    """The first finding of each check, in the order in which they happened."""
+    evidence = read(directory)
+    findings = [finding for checks in (messages, fencing, availability, claims) for finding in checks.check(evidence)]
+    first = {finding.check: finding for finding in sorted(findings, key=lambda finding: finding.time, reverse=True)}
+    return Verdict(tuple(sorted(first.values(), key=lambda finding: finding.time)), _spoiled(evidence))
+
+
+def _spoiled(evidence: Evidence) -> str | None:
+    for event in evidence.events("spoiled"):
+        return str(event["text"])
+    for event in evidence.events("late"):
+        # The longest fault that a cluster must survive leaves a quarter of the token timeout.
+        if event["seconds"] > evidence.token(event["time"]) / 4:
+            return f"the machine was overloaded: a timer fired {event['seconds']} s late"
+    if not evidence.events("refused") and not (evidence.events("checkpoint") and any(life.deliveries for life in evidence.lives)):
+        return "nothing was observed"
+    return None

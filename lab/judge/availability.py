@@ -1,0 +1,66 @@
+"""Checks that healthy nodes stay in one ring, that the ring delivers messages, and that Pacemaker keeps the service running."""
+
+import itertools
+from collections.abc import Iterator
+from xml.etree import ElementTree
+
+from lab.judge.evidence import Event, Evidence, Finding, Kind, parse_quorum
+
+
+def check(evidence: Evidence) -> Iterator[Finding]:
+    """All violations."""
+    for event in evidence.events("refused"):
+        yield evidence.finding("configuration-refused", Kind.CLAIM, event["time"], event["text"])
+    yield from _departures(evidence)
+    for checkpoint in evidence.events("checkpoint"):
+        healthy = {int(node): seen for node, seen in checkpoint["nodes"].items() if evidence.is_healthy(int(node), checkpoint["time"])}
+        yield from _membership(evidence, checkpoint["time"], healthy)
+        yield from _service(evidence, checkpoint["time"], healthy)
+
+
+def _departures(evidence: Evidence) -> Iterator[Finding]:
+    end = min((event["time"] for event in evidence.events("end")), default=float("inf"))
+    for life in evidence.lives:
+        if life.disconnected and life.disconnected < end and evidence.is_healthy(life.node, life.disconnected):
+            yield evidence.finding("healthy-node-lost", Kind.HARM, life.disconnected, f"corosync ended on node{life.node}")
+        for before, after in itertools.pairwise(life.rings):
+            for node in before.members - after.members:
+                if after.time < end and evidence.is_healthy(node, after.time) and evidence.is_healthy(life.node, after.time):
+                    yield evidence.finding("healthy-node-lost", Kind.HARM, after.time, f"node{life.node} lost node{node}")
+
+
+def silence(evidence: Evidence, node: int, time: float) -> float | None:
+    """For how long a node's witness had received nothing, if that is more than a ring needs to recover from a failure."""
+    booted = evidence.latest("boot", time, node).get("time", 0)
+    lives = [life for life in evidence.lives if life.node == node and booted < life.connected <= time][-1:]
+    if not lives or (lives[0].disconnected or time) < time:
+        return None
+    signs = [delivery.time for life in lives for delivery in life.deliveries] + [view.time for life in lives for view in life.groups]
+    seconds = time - max((sign for sign in signs if sign <= time), default=time)
+    return seconds if seconds > 3 * evidence.token(time) + 2 else None
+
+
+def _membership(evidence: Evidence, time: float, healthy: dict[int, Event]) -> Iterator[Finding]:
+    for node, seen in healthy.items():
+        quorum = parse_quorum(seen["quorum"])
+        if seconds := silence(evidence, node, seen["asked"]):
+            yield evidence.finding("ring-stalled", Kind.HARM, time, f"node{node} has received no message for {seconds:.0f} s")
+        elif not quorum:
+            yield evidence.finding("healthy-node-lost", Kind.HARM, time, f"corosync does not answer on node{node}")
+        elif missing := sorted(healthy.keys() - quorum.members):
+            yield evidence.finding("healthy-node-lost", Kind.HARM, time, f"the ring of node{node} lacks node{missing[0]}")
+
+
+def _service(evidence: Evidence, time: float, healthy: dict[int, Event]) -> Iterator[Finding]:
+    """Different Pacemaker versions can stop the service without Ringbridge too, so a control always decides."""
+    for node, seen in healthy.items():
+        try:
+            report = ElementTree.fromstring(seen.get("crm_mon", ""))
+        except ElementTree.ParseError:
+            continue
+        if report.find("summary/current_dc[@present='true'][@with_quorum='true']") is None:
+            continue
+        if not any(seen["asked"] - 2 < written <= time for written, _, _ in evidence.records):
+            has_service = report.find("resources/resource[@id='writer']") is not None
+            check, text = ("service-down", "the service does not run") if has_service else ("cib-lost", "the CIB has no resources")
+            yield evidence.finding(check, Kind.DOUBT, time, f"node{node} has quorum and a DC, but {text}")

@@ -1,0 +1,173 @@
+"""Reads the files of a run: the laboratory's journal, the witnesses' logs, the fence log and the service's records."""
+
+import json
+import re
+from dataclasses import dataclass, field
+from enum import Enum
+from pathlib import Path
+from typing import Any, NamedTuple
+
+Event = dict[str, Any]
+
+
+class Kind(Enum):
+    """How far a finding can be trusted by itself."""
+
+    CLAIM = "claim"
+    """`status` said something untrue. There is no control, since the stock stack has no `status`."""
+    HARM = "harm"
+    """The cluster suffered what the stock stack should not have."""
+    DOUBT = "doubt"
+    """The cluster suffered, under a fault that can do the same to the stock stack. Only a control can tell."""
+
+
+@dataclass(frozen=True)
+class Finding:
+    """One violated check."""
+
+    check: str
+    kind: Kind
+    time: float
+    text: str
+    history: tuple[str, ...] = ()
+    """The cluster's shape, then the steps before the finding, each with the state that it met."""
+
+    def __str__(self) -> str:
+        return f"{self.check}: {self.text}"
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """What the judge says of a run."""
+
+    findings: tuple[Finding, ...]
+    spoiled: str | None
+    """Why the run proves nothing."""
+
+    @property
+    def is_harmed(self) -> bool:
+        """Whether the cluster itself suffered."""
+        return any(finding.kind is not Kind.CLAIM for finding in self.findings)
+
+
+class Delivery(NamedTuple):
+    """A message that a witness received."""
+
+    time: float
+    sender: str
+    number: int
+
+
+class View(NamedTuple):
+    """A membership, and how many messages the witness had received before it."""
+
+    time: float
+    members: frozenset[int]
+    position: int
+
+
+@dataclass
+class Life:
+    """One connection of a witness to its corosync."""
+
+    name: str
+    node: int
+    connected: float
+    deliveries: list[Delivery] = field(default_factory=list)
+    groups: list[View] = field(default_factory=list)
+    rings: list[View] = field(default_factory=list)
+    damaged: list[float] = field(default_factory=list)
+    disconnected: float | None = None
+
+
+class Quorum(NamedTuple):
+    """What corosync-quorumtool said."""
+
+    ring: str
+    members: frozenset[int]
+    is_quorate: bool
+
+
+def parse_quorum(text: str) -> Quorum | None:
+    """Reads `corosync-quorumtool -s -i` of corosync 2 or 3; None if corosync did not answer."""
+    ring, quorate = re.search(r"^Ring ID: *(\S+)", text, re.MULTILINE), re.search(r"^Quorate: *(Yes|No)", text, re.MULTILINE)
+    members = frozenset(map(int, re.findall(r"^ +([1-9]\d*) +\d+ ", text, re.MULTILINE)))
+    return Quorum(ring[1], members, quorate[1] == "Yes") if ring and quorate and members else None
+
+
+@dataclass
+class Evidence:
+    """Everything that a run left."""
+
+    journal: list[Event]
+    lives: list[Life] = field(default_factory=list)
+    fence_log: list[tuple[float, int, int]] = field(default_factory=list)
+    """When an agent reported success, on which node, and against which."""
+    records: list[tuple[float, int, float]] = field(default_factory=list)
+    """When the service wrote, on which node, and when that instance had started."""
+
+    def events(self, name: str) -> list[Event]:
+        """The journal's events of one kind."""
+        return [event for event in self.journal if event["event"] == name]
+
+    def latest(self, name: str, time: float, node: int | None = None) -> Event:
+        """The last such event up to `time`; empty if there is none."""
+        return ([{}] + [event for event in self.events(name) if event["time"] <= time and event.get("node") == node])[-1]
+
+    def token(self, time: float) -> float:
+        """The token timeout in seconds."""
+        return float((self.latest("token", time) or next(iter(self.events("token")), {"seconds": 1}))["seconds"])
+
+    def is_healthy(self, node: int, time: float) -> bool:
+        """Whether the operator wanted the node in the cluster, and no fault excused its absence."""
+        return bool(self.latest("wanted", time, node).get("value") and not self.latest("impaired", time, node).get("value"))
+
+    def finding(self, check: str, kind: Kind, time: float, text: str) -> Finding:
+        """A finding with its history. Harm is doubtful once the laboratory has said so."""
+        steps = [event for event in self.events("step") if event["time"] <= time]
+        history = [f"{e['text']} [{' '.join(filter(None, (e['target'], 'complete' if e['complete'] else 'mixed')))}]" for e in steps]
+        shape = " ".join(["cluster", *(word for event in self.events("begin") for word in event["shape"])])
+        return Finding(check, Kind.DOUBT if kind is Kind.HARM and self.latest("doubt", time) else kind, time, text, (shape, *history))
+
+
+def read(directory: Path) -> Evidence:
+    """Reads a run, which may still be going on."""
+    evidence = Evidence([json.loads(line) for line in _lines(directory / "journal.ndjson")])
+    for log in sorted(directory.glob("node*/var/log/witness.log")):
+        evidence.lives += parse_witness(_lines(log))
+    for time, sender, target in map(str.split, _lines(directory / "shared/fence.log")):
+        evidence.fence_log.append((float(time), _number(sender), _number(target)))
+    for time, host, started in map(str.split, _lines(directory / "shared/records")):
+        evidence.records.append((float(time), _number(host), float(started)))
+    return evidence
+
+
+def parse_witness(lines: list[str]) -> list[Life]:
+    """Reads the format that lab/campaign/guest/witness.c describes."""
+    lives: list[Life] = []
+    for time, kind, *rest in map(str.split, lines):
+        if kind == "connected":
+            lives.append(Life(rest[0], int(rest[0].partition(".")[0]), float(time)))
+            continue
+        life = lives[-1]
+        if kind == "message":
+            life.deliveries.append(Delivery(float(time), rest[0], int(rest[1])))
+        elif kind in ("group", "ring"):
+            members = frozenset(map(int, "".join(rest[kind == "ring" :]).replace(",", " ").split()))
+            (life.groups if kind == "group" else life.rings).append(View(float(time), members, len(life.deliveries)))
+        elif kind == "damaged":
+            life.damaged.append(float(time))
+        elif kind == "disconnected":
+            life.disconnected = float(time)
+        else:
+            raise ValueError(f"a witness logged {kind!r}")
+    return lives
+
+
+def _lines(path: Path) -> list[str]:
+    """The complete lines of a file that may not exist."""
+    return path.read_text().split("\n")[:-1] if path.exists() else []
+
+
+def _number(host: str) -> int:
+    return int(host.removeprefix("node"))

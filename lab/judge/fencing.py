@@ -1,0 +1,28 @@
+"""Checks fencing: no healthy node is fenced, no node writes after it counts as fenced, and the service never runs twice."""
+
+from collections.abc import Iterator
+
+from lab.judge.evidence import Evidence, Finding, Kind
+
+
+def check(evidence: Evidence) -> Iterator[Finding]:
+    """All violations."""
+    for event in evidence.events("fence"):
+        # The laboratory marks the node as impaired when it cuts the power.
+        node, before = event["node"], event["time"] - 0.001
+        if evidence.is_healthy(node, before) and evidence.latest("managed", before, node).get("value"):
+            yield evidence.finding("healthy-node-fenced", Kind.HARM, event["time"], f"node{event['by']} fenced node{node}")
+    for fenced, _, target in evidence.fence_log:
+        for time, node, started in evidence.records:
+            if node == target and started < fenced < time:
+                text = f"node{node} wrote {time - fenced:.1f} s after it counted as fenced"
+                yield evidence.finding("write-after-fencing", Kind.HARM, time, text)
+                break
+    newest = (0.0, 0)
+    for time, node, started in evidence.records:
+        if (started, node) < newest and node != newest[1]:
+            yield evidence.finding(
+                "split-brain", Kind.HARM, time, f"the service wrote on node{node} after it had started on node{newest[1]}"
+            )
+            break
+        newest = max(newest, (started, node))

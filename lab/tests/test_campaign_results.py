@@ -1,0 +1,113 @@
+"""From verdicts to results: controls, expected failures, resuming, and the restart policy of units."""
+
+import tempfile
+import unittest
+from pathlib import Path
+from unittest import mock
+
+from lab.campaign import expected
+from lab.campaign.campaign import Job, Results, exit_status
+from lab.campaign.cluster import Stack
+from lab.campaign.expected import ExpectedFailure
+from lab.campaign.plan import parse
+from lab.campaign.run import Run
+from lab.campaign.services import Unit
+from lab.campaign.trial import Outcome, Result, Trial
+from lab.judge import Finding, Kind, Verdict
+
+PLAN = parse("cluster; upgrade 3; pause 3 0.7")
+HISTORY = ("cluster nodes=3", "upgrade 3 [old mixed]", "pause 3 0.7 [upgraded mixed]")
+LOST, DOUBTFUL = (Finding("healthy-node-lost", kind, 1, "node1 lost node3", HISTORY) for kind in (Kind.HARM, Kind.DOUBT))
+CLAIM = Finding("status-wrong-members", Kind.CLAIM, 1, "has node1 in the ring", HISTORY)
+KNOWN = ExpectedFailure("known", "healthy-node-lost", ("upgrade", "pause"), PLAN, needs_corosync2=False)
+
+
+class TrialTests(unittest.TestCase):
+    def conduct(self, verdicts, stack=Stack.RINGBRIDGE, known=()):
+        """`verdicts` has findings, or a reason for being spoiled, for each stack that must run."""
+        pending = dict(verdicts)
+
+        def run(plan, stack, _, directory):
+            directory.mkdir(parents=True)
+            verdict = pending.pop(stack)
+            return Run(Verdict((), verdict) if isinstance(verdict, str) else Verdict(verdict, None), plan, Stack.OLD)
+
+        with tempfile.TemporaryDirectory() as directory, mock.patch("lab.campaign.trial.run", run):
+            result = Trial(None, list(known), shrink_budget=0, keeps_everything=False).conduct(PLAN, stack, Path(directory, "seed"))
+            self.assertEqual(Path(directory, "seed").exists(), result.outcome in (Outcome.FAIL, Outcome.SPOILED))
+        self.assertEqual(pending, {})
+        return result.outcome
+
+    def test_only_harm_gets_a_control(self):
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: ()}), Outcome.PASS)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: (CLAIM,)}), Outcome.FAIL)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: (LOST,), Stack.OLD: ()}), Outcome.FAIL)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: (LOST,), Stack.OLD: (LOST,)}), Outcome.STOCK)
+
+    def test_doubtful_harm_is_tried_on_both_wire_protocols(self):
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: (DOUBTFUL,), Stack.OLD: (), Stack.KNET: (LOST,)}), Outcome.STOCK)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: (DOUBTFUL,), Stack.OLD: (), Stack.KNET: ()}), Outcome.FAIL)
+
+    def test_a_control_excuses_no_other_finding(self):
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: (LOST, CLAIM), Stack.OLD: (LOST,)}), Outcome.FAIL)
+
+    def test_a_spoiled_run_or_control_is_never_a_pass(self):
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: "overloaded"}), Outcome.SPOILED)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: (LOST,), Stack.OLD: "overloaded"}), Outcome.SPOILED)
+
+    def test_a_known_fault_hides_no_new_one(self):
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: (LOST,), Stack.OLD: ()}, known=[KNOWN]), Outcome.EXPECTED)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: (LOST, CLAIM), Stack.OLD: ()}, known=[KNOWN]), Outcome.FAIL)
+
+    def test_harm_without_ringbridge_is_an_alarm_whatever_is_expected(self):
+        self.assertIs(self.conduct({Stack.KNET: (LOST,)}, Stack.KNET, [KNOWN]), Outcome.FAIL)
+        self.assertIs(self.conduct({Stack.KNET: (DOUBTFUL,)}, Stack.KNET), Outcome.STOCK)
+
+
+class ExpectedFailureTests(unittest.TestCase):
+    def test_the_history_must_match_in_order(self):
+        self.assertTrue(KNOWN.explains(LOST))
+        self.assertFalse(KNOWN.explains(Finding(LOST.check, LOST.kind, 1, LOST.text, HISTORY[::-1])))
+
+    def test_the_list_only_shrinks(self):
+        # Lower this number with every entry that goes.
+        self.assertEqual(len(expected.load()), 4)
+
+    def test_no_entry_excuses_lost_or_damaged_data(self):
+        for check in ("message-lost", "message-order", "message-damaged", "write-after-fencing"):
+            for failure in expected.load():
+                self.assertNotRegex(f"{check}: text", f"^(?:{failure.finding})", failure.name)
+
+
+class ResumingTests(unittest.TestCase):
+    def test_only_a_sound_result_of_the_same_build_and_plan_is_reused(self):
+        first, second = (Job(f"seed-{seed}", PLAN, Stack.RINGBRIDGE) for seed in (1, 2))
+        failure = Result(Outcome.FAIL, ["a finding"], ["known"], "cluster")
+        with tempfile.TemporaryDirectory() as directory:
+            path = Path(directory, "results.ndjson")
+            Results(path, "build").add(first, failure)
+            path.write_text(path.read_text() + '{"key": "cut off')
+            Results(path, "build").add(second, Result(Outcome.SPOILED))
+            self.assertEqual(Results(path, "build").earlier(first), failure)
+            self.assertIsNone(Results(path, "build").earlier(second))
+            self.assertIsNone(Results(path, "build").earlier(Job(first.name, parse("cluster"), first.stack)))
+            self.assertIsNone(Results(path, "another build").earlier(first))
+
+    def test_exit_status(self):
+        def status(*outcomes):
+            return exit_status({str(index): Result(outcome) for index, outcome in enumerate(outcomes)})
+
+        self.assertEqual(status(Outcome.PASS, Outcome.STOCK, Outcome.EXPECTED, Outcome.SPOILED), 0)
+        self.assertEqual(status(Outcome.PASS, Outcome.FAIL), 1)
+        self.assertEqual(status(Outcome.PASS, Outcome.SPOILED), 2)
+
+
+class UnitTests(unittest.TestCase):
+    def test_restarts_follow_the_unit_and_its_drop_ins(self):
+        unit = "[Service]\nRestart=on-failure\nRestartSec=1s\nSuccessExitStatus=100\nRestartPreventExitStatus=2\n#Restart=no\n"
+        self.assertEqual([Unit(unit).restart_delay(code) for code in (0, 1, 2, 100, 137, 143)], [None, 1, None, None, 1, None])
+        self.assertIsNone(Unit(unit, "Restart=no\n").restart_delay(137))
+        self.assertEqual(Unit(unit, "Restart=always\nRestartSec=50ms\n").restart_delay(0), 0.05)
+
+    def test_an_empty_assignment_resets_a_list(self):
+        self.assertEqual(Unit("ExecStart=/a\n", "ExecStart=\nExecStart=/b\n").lines("ExecStart"), ["/b"])

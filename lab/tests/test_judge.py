@@ -1,0 +1,216 @@
+"""The judge passes a healthy run, and finds each violation when it is planted in that run."""
+
+import ast
+import json
+import random
+import tempfile
+import unittest
+from pathlib import Path
+
+import lab.judge
+from lab.judge import Kind, judge
+from lab.judge.evidence import parse_quorum
+
+NODES = (1, 2, 3)
+CRM_MON = '<r><summary><current_dc present="true" with_quorum="true"/></summary><resources>{}</resources></r>'
+
+
+def quorumtool(members, quorate=True, ring="1.d"):
+    rows = "".join(f"         {node}          1 10.83.0.{node}\n" for node in members)
+    return f"Nodes:            {len(members)}\nRing ID:          {ring}\nQuorate:          {'Yes' if quorate else 'No'}\n\n{rows}"
+
+
+class JudgeCase(unittest.TestCase):
+    """Three nodes exchange messages from second 10 to 30, and are observed at 30. node3 is upgraded."""
+
+    def setUp(self):
+        self.journal = [{"time": 0, "event": "begin", "shape": ["nodes=3"]}, {"time": 0, "event": "token", "seconds": 2}]
+        self.logs, self.seen, self.files = {}, {}, {}
+        for node in NODES:
+            self.event(1, "boot", node=node, upgraded=node == 3)
+            self.event(9, "wanted", node=node, value=True)
+            self.event(9, "managed", node=node, value=True)
+            self.logs[node] = [f"8 connected {node}.0", "8 group 1,2,3", "8 ring 4 1,2,3"]
+            self.logs[node] += [f"{10 + number} message {sender}.0 {number}" for number in range(20) for sender in NODES]
+            self.seen[node] = {"asked": 30, "processes": [["/usr/sbin/corosync", "-f"]], "quorum": quorumtool(NODES)}
+        self.status = {
+            "hasDaemon": True,
+            "hasGuard": True,
+            "nodes": [{"id": node, "isMember": True, "standing": "upgraded" if node == 3 else "old"} for node in NODES],
+        }
+        self.code = 0
+        self.seen[3]["processes"].append(["/usr/bin/ringbridge", "guard"])
+
+    def event(self, time, event, **details):
+        self.journal.append({"time": time, "event": event, **details})
+
+    def verdict(self):
+        status = {"code": self.code, "text": json.dumps(self.status)}
+        seen = {**self.seen, 3: {"answered": 30.1, "quorum_after": self.seen[3]["quorum"], "status": status, **self.seen[3]}}
+        journal = sorted([*self.journal, {"time": 30.2, "event": "checkpoint", "nodes": seen}], key=lambda event: event["time"])
+        files = {f"node{node}/var/log/witness.log": lines for node, lines in self.logs.items()}
+        with tempfile.TemporaryDirectory() as directory:
+            for name, lines in {"journal.ndjson": map(json.dumps, journal), **files, **self.files}.items():
+                Path(directory, name).parent.mkdir(parents=True, exist_ok=True)
+                Path(directory, name).write_text("".join(f"{line}\n" for line in lines))
+            return judge(Path(directory))
+
+    def assert_finds(self, *checks):
+        verdict = self.verdict()
+        self.assertIsNone(verdict.spoiled)
+        self.assertEqual(sorted(finding.check for finding in verdict.findings), sorted(checks))
+
+    def isolate_node3(self):
+        for node in NODES:
+            members = [3] if node == 3 else [1, 2]
+            self.logs[node] = [line for line in self.logs[node] if int(line.split()[0]) < 25]
+            self.logs[node] += [f"27 {kind} {','.join(map(str, members))}" for kind in ("group", "ring 8")]
+            self.seen[node]["quorum"] = quorumtool(members, quorate=node != 3)
+
+
+class MessageTests(JudgeCase):
+    def test_a_healthy_run_passes(self):
+        self.assert_finds()
+
+    def test_any_lost_repeated_or_swapped_message_is_found(self):
+        for seed in range(60):
+            self.setUp()
+            generator = random.Random(seed)
+            node = generator.choice(NODES)
+            log = self.logs[node]
+            index = generator.choice([index for index in range(6, len(log) - 4) if f" {node}.0 " not in log[index]])
+            if seed % 3 == 0:
+                del log[index]
+            elif seed % 3 == 1:
+                log.insert(index, log[index])
+            else:
+                log[index : index + 2] = log[index + 1], log[index]
+            self.assert_finds("message-order" if seed % 3 else "message-lost")
+
+    def test_a_damaged_message_is_found(self):
+        self.logs[2].append("29 damaged")
+        self.assert_finds("message-damaged")
+
+    def test_a_node_that_left_the_group_may_miss_messages(self):
+        for leaver, members in ((1, "1,3"), (2, "2,3")):
+            self.setUp()
+            self.logs[2].remove("15 message 1.0 5")
+            index = self.logs[leaver].index("16 message 1.0 6")
+            self.logs[leaver][index:index] = [f"16 group {members}", "16 group 1,2,3"]
+            self.assert_finds()
+
+
+class AvailabilityTests(JudgeCase):
+    def test_a_lost_node_is_harm_unless_a_fault_excuses_it(self):
+        self.isolate_node3()
+        self.code, self.status["nodes"] = 1, []
+        self.assertEqual([(finding.check, finding.kind) for finding in self.verdict().findings], [("healthy-node-lost", Kind.HARM)])
+        self.event(24, "doubt")
+        self.assertEqual([finding.kind for finding in self.verdict().findings], [Kind.DOUBT])
+        self.event(24, "impaired", node=3, value=True)
+        self.assert_finds()
+
+    def test_a_loss_between_checkpoints_is_found(self):
+        self.logs[1] += ["20 ring 8 1,2", "21 ring 12 1,2,3"]
+        self.assert_finds("healthy-node-lost")
+
+    def test_a_ring_that_delivers_nothing_is_found(self):
+        self.logs = {node: log[:18] for node, log in self.logs.items()}
+        self.assert_finds("ring-stalled", "status-hides-trouble")
+
+    def test_the_service_must_run_where_pacemaker_has_quorum(self):
+        self.seen[1]["crm_mon"] = CRM_MON.format("")
+        self.assert_finds("cib-lost")
+        self.seen[1]["crm_mon"] = CRM_MON.format('<resource id="writer"/>')
+        self.assert_finds("service-down")
+        self.files["shared/records"] = ["29.9 node2 12"]
+        self.assert_finds()
+
+
+class FencingTests(JudgeCase):
+    def test_only_an_impaired_node_may_be_fenced(self):
+        self.event(31, "fence", node=2, by=1)
+        self.event(31, "impaired", node=2, value=True)
+        self.assert_finds("healthy-node-fenced")
+        self.event(30.5, "impaired", node=2, value=True)
+        self.assert_finds()
+
+    def test_a_write_after_fencing_is_found(self):
+        self.files = {"shared/fence.log": ["20 node1 node2"], "shared/records": ["19 node2 12", "25 node2 24"]}
+        self.assert_finds()
+        self.files["shared/records"] = ["19 node2 12", "21 node2 12"]
+        self.assert_finds("write-after-fencing")
+
+    def test_a_service_on_two_nodes_is_found(self):
+        self.files["shared/records"] = ["19 node2 12", "20 node1 20", "21 node1 20"]
+        self.assert_finds()
+        self.files["shared/records"].append("22 node2 12")
+        self.assert_finds("split-brain")
+
+
+class ClaimTests(JudgeCase):
+    def test_a_stale_ring_is_found(self):
+        self.isolate_node3()
+        self.event(24, "impaired", node=3, value=True)
+        self.assert_finds("status-wrong-members", "status-hides-trouble")
+        for entry in self.status["nodes"]:
+            entry["isMember"] = None
+        self.assert_finds("status-hides-trouble")
+        self.code = 1
+        self.assert_finds()
+
+    def test_a_claim_is_not_judged_while_the_truth_changes(self):
+        self.status["nodes"][0]["isMember"] = False
+        self.assert_finds("status-wrong-members")
+        self.seen[3]["quorum_after"] = quorumtool(NODES, ring="1.11")
+        self.assert_finds()
+
+    def test_wrong_processes_and_versions_are_found(self):
+        self.seen[3]["processes"].pop()
+        self.status["nodes"][0]["standing"] = "upgraded"
+        self.assert_finds("status-wrong-process", "status-wrong-version")
+
+    def test_output_that_is_no_status_is_found(self):
+        self.status = []
+        self.assert_finds("status-malformed")
+        self.code = 2
+        self.assert_finds()
+
+    def test_bad_advice_is_found(self):
+        self.event(31, "advice", node=3, steps=["upgrade 2"])
+        self.event(32, "absence", node=2, quorum={"1": quorumtool([1, 3])})
+        self.assert_finds()
+        self.event(33, "advice", node=3, steps=["upgrade 3"])
+        self.event(34, "absence", node=3, quorum={"1": quorumtool([1], quorate=False)})
+        self.assert_finds("advice-already-done", "advice-costs-quorum")
+
+
+class SpoilageTests(JudgeCase):
+    def test_an_overloaded_machine_spoils_the_run(self):
+        self.event(15, "late", seconds=0.4)
+        self.assertIsNone(self.verdict().spoiled)
+        self.event(16, "late", seconds=0.6)
+        self.assertIn("overloaded", self.verdict().spoiled)
+
+    def test_a_run_without_messages_is_no_pass(self):
+        self.logs = {}
+        self.assertEqual(self.verdict().spoiled, "nothing was observed")
+
+    def test_a_failure_of_the_laboratory_spoils_the_run(self):
+        self.event(16, "spoiled", text="no namespaces")
+        self.assertEqual(self.verdict().spoiled, "no namespaces")
+
+
+class IndependenceTests(unittest.TestCase):
+    def test_the_judge_imports_only_itself_and_the_standard_library(self):
+        trees = [ast.parse(path.read_text()) for path in Path(lab.judge.__file__).parent.glob("*.py")]
+        imports = [node for tree in trees for node in ast.walk(tree) if isinstance(node, ast.Import | ast.ImportFrom)]
+        modules = {getattr(node, "module", None) or node.names[0].name for node in imports}
+        self.assertIn("lab.judge.evidence", modules)
+        self.assertEqual([name for name in modules if name.startswith("lab") and not name.startswith("lab.judge")], [])
+
+    def test_reads_the_quorum_tool_of_both_versions(self):
+        device = "         1          1    A,V,NMW 10.83.0.1 (local)\n         0          1            Qdevice\n"
+        self.assertEqual(parse_quorum(quorumtool([2], ring="1/12") + device), ("1/12", {1, 2}, True))
+        self.assertEqual(parse_quorum(quorumtool([3], quorate=False)), ("1.d", {3}, False))
+        self.assertIsNone(parse_quorum("Cannot initialize CMAP service"))
