@@ -154,7 +154,9 @@ struct CorosyncConfReader {
                 "token_coefficient",
                 "token_retransmits_before_loss_const", "netmtu", "config_version":
                 break
-            case "rrp_mode", "rrp_token_expired_timeout", "rrp_problem_count_timeout", "rrp_problem_count_threshold",
+            // Beside corosync 3 it still matters to dlm_controld.
+            case "rrp_mode": break
+            case "rrp_token_expired_timeout", "rrp_problem_count_timeout", "rrp_problem_count_threshold",
                 "rrp_problem_count_mcast_threshold", "rrp_autorecovery_check_timeout", "crypto_type", "crypto_accept", "keyfile", "nodeid":
                 if generation == .corosync3 { warnIfUnknown(entry, in: "totem") }
             default: warnIfUnknown(entry, in: "totem")

@@ -89,6 +89,20 @@ import TotemWire
     }
 
     /// What has no counterpart is named with its line, once.
+    /// dlm_controld chooses SCTP or TCP by this key in cmap, even with one ring, and nodes that choose differently cannot share locks.
+    @Test(arguments: ["passive", "active", "none"], [CorosyncConversion.Transport.knet, .udpu])
+    func keepsTheRRPMode(_ mode: String, _ transport: CorosyncConversion.Transport) throws {
+        let text = OldConfiguration.text(totem: "secauth: off\ntransport: udpu\nrrp_mode: \(mode)")
+        #expect(try converted(text, to: transport)["totem.rrp_mode"]?.value == mode)
+        // A warning that the key has no effect would invite its removal.
+        let new = try CorosyncConversion(text, file: "old.conf", to: transport).text
+        #expect(try CorosyncConf(text: new, file: "new.conf").warnings.isEmpty)
+    }
+
+    @Test func addsNoRRPMode() throws {
+        #expect(try converted(OldConfiguration.text())["totem.rrp_mode"] == nil)
+    }
+
     @Test func namesWhatHasNoCounterpart() throws {
         let text = """
             compatibility: whitetank
@@ -97,7 +111,7 @@ import TotemWire
             version: 2
             transport: udpu
             transport: udpu
-            rrp_mode: none
+            rrp_problem_count_threshold: 10
             threads: 4
             }
             nodelist {

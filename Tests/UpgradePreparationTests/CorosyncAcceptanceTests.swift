@@ -31,6 +31,8 @@ import Testing
             ),
             true
         ),
+        ("rrp_mode active", OldConfiguration.text(totem: "transport: udpu\nrrp_mode: active"), true),
+        ("rrp_mode none", OldConfiguration.text(totem: "transport: udpu\nrrp_mode: none"), true),
         ("IPv6", OldConfiguration.text(totem: "transport: udpu\nip_version: ipv6", nodes: ["nodeid: 1\nring0_addr: ::1"]), true),
         ("host names", OldConfiguration.text(nodes: ["ring0_addr: localhost\nnodeid: 1"]), true),
         (

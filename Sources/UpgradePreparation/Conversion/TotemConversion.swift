@@ -3,7 +3,8 @@ import WireFormat
 
 /// The section totem, from corosync 2 over udpu to corosync 3.
 extension ConversionEditor {
-    /// Keys that corosync 3 does not read, or has no use for, and why it can do without.
+    /// Keys that corosync 3 does not read, or has no use for, and why it can do without. `rrp_mode` must stay: corosync 3 ignores it,
+    /// but dlm_controld reads it from cmap to choose between SCTP and TCP, and all nodes have to choose the same.
     private static let obsolete: [(keys: [String], reason: String)] = [
         (["nodeid"], "ids stand in the nodelist"),
         (["clear_node_high_bit"], "every node has its id in the nodelist"),
@@ -12,7 +13,7 @@ extension ConversionEditor {
         (["crypto_type"], "crypto_cipher says it"),
         (
             [
-                "rrp_mode", "rrp_token_expired_timeout", "rrp_problem_count_timeout", "rrp_problem_count_threshold",
+                "rrp_token_expired_timeout", "rrp_problem_count_timeout", "rrp_problem_count_threshold",
                 "rrp_problem_count_mcast_threshold", "rrp_autorecovery_check_timeout",
             ],
             "there are no redundant rings"
