@@ -9,9 +9,14 @@ public enum ProgramStatus: Sendable {
 
     /// The status of the program at the Unix socket `path`; throws when none answers, or not with a status.
     public static func ask(_ path: String) throws -> ProgramStatus {
-        let answer = try StatusClient.answer(at: path)
-        if let status = RelayStatusClient.read(answer) { return .relay(status) }
-        return .bridge(try StatusClient.document(in: answer, of: path))
+        do {
+            let answer = try StatusClient.answer(at: path)
+            if let status = RelayStatusClient.read(answer, guardAction: .recorded(beside: path)) { return .relay(status) }
+            return .bridge(try StatusClient.document(in: answer, of: path))
+        } catch {
+            // The usual message would advise a restart.
+            throw GuardAction.recorded(beside: path)?.failure("no answer at \(path)") ?? error
+        }
     }
 
     /// The status as lines for people. Its tables fit into `width` columns if they can.

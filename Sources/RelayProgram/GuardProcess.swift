@@ -1,5 +1,6 @@
 import Configuration
 import EngineKit
+import FoundationEssentials
 import HostRuntime
 import Logging
 
@@ -14,15 +15,21 @@ public struct GuardProcess: LoopParticipant {
         "pacemaker-schedulerd", "crmd", "lrmd", "stonithd", "cib", "attrd", "pengine", "corosync",
     ]
 
+    /// Daemons that are not killed, but whose presence means that the node must be fenced afterwards.
+    private static let (sbd, dlm) = ("sbd", "dlm_controld")
+
     /// How often it looks.
     private static let period = Interval.milliseconds(50)
+    private static let restartCheckPeriod = Interval.seconds(1)
 
     private let heartbeat: Heartbeat
     private let interceptions: [PortInterception]
     private let logger: Logger
     private var nextLook = Instant.zero
-    /// Whether it has acted upon this silence.
-    private var hasActed = false
+    private var nextRestartCheck = Instant.zero
+    private var lastKilled: Set<HostProcesses.Found> = []
+    /// What this guard or a predecessor did during this boot.
+    private var action = GuardAction.recorded()
 
     public private(set) var isFinished = false
 
@@ -61,20 +68,60 @@ public struct GuardProcess: LoopParticipant {
     public mutating func advance(to now: Instant) {
         nextLook = now + Self.period
         heartbeat.watch(at: now)
-        guard let silence = heartbeat.overdue(at: now) else {
-            hasActed = false
-            return
+        if let silence = heartbeat.overdue(at: now) {
+            killStack(after: silence)
+        } else if nextRestartCheck <= now {
+            nextRestartCheck = now + Self.restartCheckPeriod
+            clearActionIfCorosyncRestarted()
         }
-        let found = HostProcesses.named(Self.programs)
-        guard !found.isEmpty else { return }
-        HostProcesses.kill(found)
+    }
+
+    private mutating func killStack(after silence: Interval) {
+        // One scan before the kill: dlm_controld exits as soon as corosync is gone.
+        let running = HostProcesses.named(Self.programs + [Self.sbd, Self.dlm])
+        let stack = running.filter { $0.name != Self.sbd && $0.name != Self.dlm }
+        guard !stack.isEmpty else { return }
+        HostProcesses.kill(stack)
+        // A killed process may take a while to exit.
+        if !lastKilled.isSuperset(of: stack) { report(stack, among: running.map(\.name), after: silence) }
+        lastKilled = Set(stack)
         // The node may come back as an old one, which the relay's rules would cut off. A relay puts its own.
         for interception in interceptions { try? interception.end() }
-        guard !hasActed else { return }
-        hasActed = true
-        logger.error(
-            "the relay has been silent for \(silence.milliseconds) ms: ended \(found.map(\.name).joined(separator: ", ")), before others take this node for cut off; start the relay, then corosync"
+    }
+
+    private mutating func report(_ killed: [HostProcesses.Found], among running: [String], after silence: Interval) {
+        // Lockspaces outlive dlm_controld.
+        let hasLockspaces = (try? FileManager.default.contentsOfDirectory(atPath: "/sys/kernel/dlm"))?.isEmpty == false
+        var current = GuardAction(
+            time: Double(WallClock.now()) / 1e9,
+            killed: killed.map { GuardAction.Process(id: $0.id, name: $0.name) },
+            active: (running.contains(Self.sbd) ? ["SBD"] : []) + (hasLockspaces || running.contains(Self.dlm) ? ["DLM"] : [])
         )
+        // Stopping sbd in the meantime has not made the node safe.
+        if let action, action.needsFencing { current = action }
+        action = current
+        do {
+            try current.record()
+        } catch {
+            logger.error("cannot record the guard's action, so `ringbridge status` will not report it: \(error)")
+        }
+        logger.error(
+            "the relay has been silent for \(silence.milliseconds) ms: killed \(killed.map(\.name).joined(separator: ", ")) to prevent a split brain; \(current.advice)"
+        )
+    }
+
+    /// Without SBD and the DLM the record ends when a new corosync runs. Otherwise only the next boot removes it.
+    private mutating func clearActionIfCorosyncRestarted() {
+        guard let action, !action.needsFencing else { return }
+        let killed = action.killed.map(\.id)
+        guard HostProcesses.named(["corosync"]).contains(where: { !killed.contains($0.id) }) else { return }
+        self.action = nil
+        do {
+            try GuardAction.clear()
+            logger.notice("corosync is running again: cleared the record of the guard's action")
+        } catch {
+            logger.warning("corosync is running again, but the record of the guard's action cannot be removed: \(error)")
+        }
     }
 
     public mutating func stopRequested(at now: Instant) { isFinished = true }

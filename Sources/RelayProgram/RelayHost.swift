@@ -61,7 +61,7 @@ enum RelayError: Error, CustomStringConvertible {
         case .notPrivileged:
             "the relay has to speak for other nodes and to set rules of the kernel: run it as root, or with CAP_NET_ADMIN and CAP_NET_BIND_SERVICE"
         case .daemonWasCutOff:
-            "corosync runs here and was without a relay for too long: the others hold it to be dead; stop Pacemaker and corosync, and start them after the relay"
+            "corosync runs here and was without a relay for too long: the others hold it to be dead; with SBD or the DLM, \(GuardAction.fencingRemedy); without them, stop Pacemaker and corosync, and start them after the relay"
         }
     }
 }

@@ -167,6 +167,9 @@ public struct RelayProcess: LoopParticipant {
     public mutating func stopRequested(at now: Instant) {
         if !intercepts || !status.hasDaemon || isStopping { return stop(at: now) }
         isStopping = true
+        if let action = GuardAction.recorded(), action.needsFencing {
+            return logger.warning("shutdown deferred while corosync runs; \(action.notice)")
+        }
         logger.warning(
             "corosync still runs, and can say goodbye to the others only through this relay: stop it first; the relay ends then. At a second signal it ends at once, and the guard ends corosync"
         )
@@ -210,7 +213,11 @@ public struct RelayProcess: LoopParticipant {
             if intercepts { intercept(at: now) } else { release(at: now) }
             guard !isReady else { return }
             isReady = true
-            logger.info("ready: corosync can be started")
+            if let action = GuardAction.recorded() {
+                logger.warning("ready, but \(action.notice)")
+            } else {
+                logger.info("ready: corosync can be started")
+            }
             ServiceReadiness.announce()
         case .otherConfiguration(let node):
             tell(

@@ -1,6 +1,7 @@
 import ArgumentParser
 import BridgeProgram
 import Configuration
+import RelayProgram
 
 /// Which bridge or relay of this host is asked.
 struct ProgramChoice: ParsableArguments {
@@ -15,6 +16,14 @@ struct ProgramChoice: ParsableArguments {
 
     /// The Unix socket of the program.
     var socketPath: String {
-        get throws { try socket ?? config.map { try BridgeSettings(contentsOf: $0).adminSocket } ?? StatusClient.onlySocket() }
+        get throws { try socket ?? config.map { try BridgeSettings(contentsOf: $0).adminSocket } ?? Self.onlySocket() }
+    }
+
+    private static func onlySocket() throws -> String {
+        do {
+            return try StatusClient.onlySocket()
+        } catch {
+            throw GuardAction.recorded()?.failure("\(error)") ?? error
+        }
     }
 }

@@ -29,6 +29,9 @@ struct SetCIBAsideCommand: ParsableCommand {
         case .moved(let target): print("moved the CIB of this node to \(target); Pacemaker gets it from the others")
         case .kept: break
         case .keptWithoutOldNodes:
+            if let action = GuardAction.recorded(beside: socket), action.needsFencing {
+                return print("no old node is in the ring, so the CIB stays; \(action.notice)")
+            }
             print("no old node is in the ring, so the CIB stays; if some run elsewhere, stop Pacemaker here and move \(folder) away first")
         }
     }

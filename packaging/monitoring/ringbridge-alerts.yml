@@ -19,7 +19,7 @@ groups:
           severity: critical
         annotations:
           summary: "The bridge or relay of {{ $labels.instance }} does not answer, or stands still"
-          description: "Start it again. Without it, nodes of one side are lost to the other."
+          description: "Run `ringbridge status` on the node first: if the guard has acted, follow its advice. Otherwise start the program again. Without it, nodes of one side are lost to the other."
 
       - alert: RingbridgeNotQuorate
         expr: ringbridge_quorate == 0
@@ -109,7 +109,7 @@ groups:
           severity: warning
         annotations:
           summary: "corosync does not run on {{ $labels.instance }}"
-          description: "Start it, once the relay runs."
+          description: "Run `ringbridge status` on the node and follow its advice. If the guard has acted on a node with SBD or the DLM, start nothing and stop nothing: fence or power-cycle the node."
 
       - alert: RingbridgeRelayWithoutGuard
         expr: ringbridge_relay_guard_up == 0 and on (instance) ringbridge_relay_progress{status="mixed"} == 1

@@ -65,6 +65,8 @@ public struct RelayStatus: Codable, Sendable, Equatable {
     public var tokenRotation: StatusHistogram?
     /// The files with the last packets that were written last, one for each wire. A relay of an earlier version does not tell it.
     public var recordings: [String]?
+    /// What the guard did on this node, while that still matters. The client adds it; the relay does not send it.
+    public var guardAction: GuardAction?
 
     /// The age in seconds from which on a status tells that the relay hangs; a new one comes every second.
     public static let ageLimit = 5.0

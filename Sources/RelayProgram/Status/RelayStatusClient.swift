@@ -3,8 +3,8 @@ import HostRuntime
 
 /// What `ringbridge status` shows of a relay.
 public enum RelayStatusClient {
-    /// The status of a relay in `answer`; nil when it comes from another program.
-    public static func read(_ answer: [UInt8]) -> RelayStatus? {
+    /// The status of a relay in `answer`; nil when it comes from another program. `guardAction` is the guard's record on the relay's node.
+    public static func read(_ answer: [UInt8], guardAction: GuardAction? = nil) -> RelayStatus? {
         guard var status = try? JSONDecoder().decode(RelayStatus.self, from: Data(answer)), status.program == "relay" else { return nil }
         // The thread that answers runs on when the loop does not.
         let age = status.age(at: WallClock.now())
@@ -15,7 +15,20 @@ public enum RelayStatusClient {
             )
             status.nextStep = "mend this first: \(status.problems[0])"
         }
+        if let guardAction { apply(guardAction, to: &status, isHung: age > RelayStatus.ageLimit) }
         return status
+    }
+
+    /// Replaces the advice of the relay, which does not know that the guard has acted.
+    private static func apply(_ action: GuardAction, to status: inout RelayStatus, isHung: Bool) {
+        if status.time <= action.time { status.hasDaemon = false }
+        guard action.needsFencing || !status.hasDaemon else { return }
+        // The relay remembers the last ring that the killed corosync was in.
+        if !status.hasDaemon { for index in status.nodes.indices { status.nodes[index].isMember = nil } }
+        status.guardAction = action
+        // The other problems advise starting something, which must wait.
+        status.problems = [action.notice] + (isHung && !action.needsFencing ? [status.problems[0]] : [])
+        status.nextStep = action.remedy
     }
 
     /// The status as lines for people.
