@@ -103,7 +103,7 @@ let package = Package(
         module("YAMLReading", ["CLibYAML"]),
         hotModule(
             "Fixtures",
-            ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection", "YAMLReading", "WireFormat"]
+            ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection", "YAMLReading", "CZlib", "WireFormat"]
         ),
 
         // A network that is not there.
@@ -139,14 +139,18 @@ let package = Package(
         hotModule(
             "HostRuntime",
             [
-                "Configuration", "Captures", "CLinuxNet", "ClusterServices", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire",
-                "EngineKit", "WireFormat",
+                "Configuration", "Captures", "CLinuxNet", "ClusterServices", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity",
+                "TotemWire", "EngineKit", "WireFormat",
                 .product(name: "Logging", package: "swift-log"),
             ]
         ),
 
         // What other hosts say when they are asked.
         module("UpgradeSurvey", ["HostRuntime", "UpgradePreparation", "Configuration", "TotemSecurity", "EngineKit", "WireFormat"]),
+
+        // Hosts in Linux namespaces that run real daemons, and the program through which scripts control them.
+        module("Laboratory"),
+        .executableTarget(name: "ringbridge-lab", dependencies: ["Laboratory"], swiftSettings: settings),
 
         // Programs.
         hotModule(
@@ -204,6 +208,14 @@ let package = Package(
             path: "Tests/TestSupport",
             swiftSettings: settings
         ),
+        // What the suites that run programs on hosts of a laboratory share.
+        .target(
+            name: "LaboratorySupport",
+            dependencies: ["Laboratory", "TestSupport"],
+            path: "Tests/LaboratorySupport",
+            swiftSettings: settings
+        ),
+        tests("Laboratory", ["ringbridge-lab", "Laboratory", "LaboratorySupport", "TestSupport", "EngineKit"]),
         tests("WireFormat", ["WireFormat"]),
         tests("EngineKit", ["EngineKit", "WireFormat"]),
         tests("CmanWire", ["CmanWire", "TestSupport", "Captures", "WireFormat"]),
@@ -262,18 +274,21 @@ let package = Package(
                 "TotemSecurity", "TotemWire", "EngineKit", "WireFormat",
             ]
         ),
-        tests("UpgradePreparation", ["TestSupport", "UpgradePreparation", "Configuration", "TotemWire"]),
+        tests("UpgradePreparation", ["TestSupport", "UpgradePreparation", "Configuration", "TotemWire", "EngineKit"]),
         tests("UpgradeSurvey", ["UpgradeSurvey", "UpgradePreparation", "HostRuntime", "Configuration", "TotemSecurity", "WireFormat"]),
         tests("Rehearsal", ["TestSupport", "Rehearsal", "UpgradePreparation", "Configuration"]),
         tests(
             "HostRuntime",
-            ["TestSupport", "HostRuntime", "Configuration", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat"]
+            [
+                "TestSupport", "HostRuntime", "Configuration", "TotemNode", "TotemWire", "Captures", "CLinuxNet", "EngineKit", "WireFormat",
+                .product(name: "Logging", package: "swift-log"),
+            ]
         ),
         tests(
             "BridgeProgram",
             [
                 "TestSupport", "BridgeProgram", "HostRuntime", "Configuration", "Sides", "Bridging", "TotemNode", "TotemWire", "Captures",
-                "EngineKit", "WireFormat",
+                "CmanWire", "TotemSecurity", "EngineKit", "WireFormat", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         tests(
@@ -289,7 +304,7 @@ let package = Package(
             "Program",
             [
                 "ringbridge", "TestSupport", "DemoProgram", "BridgeProgram", "NodeProgram", "HostRuntime", "Configuration", "KnetNode",
-                "TotemNode", "TotemSecurity", "TotemWire", "Captures", "EngineKit", "WireFormat",
+                "Laboratory", "LaboratorySupport", "TotemNode", "TotemSecurity", "TotemWire", "Captures", "EngineKit", "WireFormat",
             ]
         ),
         // What released versions wrote, read and were told, against the program of today.
@@ -307,7 +322,7 @@ let package = Package(
         // Whole programs against real corosync in network namespaces; needs root.
         .testTarget(
             name: "InteropTests",
-            dependencies: ["ringbridge", "TestSupport", "Captures"],
+            dependencies: ["ringbridge", "Laboratory", "LaboratorySupport", "TestSupport", "Captures"],
             exclude: ["Client", "Pacemaker/Host"],
             swiftSettings: settings
         ),

@@ -1,4 +1,5 @@
 import Foundation
+import LaboratorySupport
 import TestSupport
 import Testing
 
@@ -48,8 +49,8 @@ struct BridgeFailureInteropTests {
     func frozenFileSystem() throws {
         let cluster = try MixedCluster(nodes: Self.everybody.sorted(), transport: "udpu")
         defer { cluster.end() }
-        let disk = try FreezableDisk(in: cluster.laboratory.folder)
-        cluster.bridgeFolder = disk.path
+        let disk = try FreezableDisk(in: cluster.testbed.folder)
+        try cluster.keepBridgeFiles(on: disk)
         try cluster.form(legacy: [1, 2, 3], corosync: [4, 5])
         cluster.expectHealth(of: Self.everybody, "formed")
         let (one, two) = (try #require(cluster.legacy[1]), try #require(cluster.legacy[2]))

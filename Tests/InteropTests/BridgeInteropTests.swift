@@ -1,4 +1,5 @@
 import Foundation
+import LaboratorySupport
 import TestSupport
 import Testing
 
@@ -181,9 +182,9 @@ struct BridgeInteropTests {
             #expect(isSaid, "corosync does not say \(words):\n\(cluster.report())")
         }
         for network in [1, 0] {
-            try cluster.laboratory.drop("ip saddr 10.\(77 + network).2.0/24")
+            try cluster.testbed.drop("ip saddr 10.\(77 + network).2.0/24")
             send(until: "FAULTY")
-            try cluster.laboratory.heal()
+            try cluster.testbed.heal()
             send(until: "recovered ring \(network)")
         }
         #expect(waitUntil(within: 60) { numbers(client.deliveries.map { parse($0.payload).text }, of: 1) == Array(1...sent) })

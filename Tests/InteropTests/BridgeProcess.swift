@@ -1,16 +1,17 @@
 import Foundation
+import LaboratorySupport
 
 /// A bridge, a process of `ringbridge run`, on a host of the laboratory.
 final class BridgeProcess: Sendable {
-    private let child: ChildProcess
-    private let host: Laboratory.Host
+    private let child: TestProcess
+    private let host: Testbed.Host
     private let configuration: String
     private let corosyncConfPath: String
 
     /// Starts a bridge with the two files of the cluster. It writes into the folder `files`.
     init(
-        in laboratory: Laboratory,
-        on host: Laboratory.Host,
+        in testbed: Testbed,
+        on host: Testbed.Host,
         clusterConf: String,
         corosyncConf: String,
         dialect: String,
@@ -19,7 +20,7 @@ final class BridgeProcess: Sendable {
         legacyAddresses: [UInt32: String]
     ) throws {
         self.host = host
-        let folder = laboratory.folder
+        let folder = testbed.folder
         try clusterConf.write(toFile: folder + "/cluster.conf", atomically: true, encoding: .utf8)
         corosyncConfPath = folder + "/bridge-corosync.conf"
         try corosyncConf.write(toFile: corosyncConfPath, atomically: true, encoding: .utf8)
@@ -36,9 +37,8 @@ final class BridgeProcess: Sendable {
             capture: \(files)/bridge.pcap
             """
         try settings.write(toFile: configuration, atomically: true, encoding: .utf8)
-        child = try laboratory.start(
+        child = try host.start(
             "bridge",
-            on: host,
             ServiceUnit.bridge.command(writing: folder) + [Ringbridge.program, "run", "--config", configuration]
         )
     }
@@ -51,13 +51,12 @@ final class BridgeProcess: Sendable {
 
     /// What it says of itself.
     func status() throws -> String {
-        try run(["ip", "netns", "exec", host.namespace, Ringbridge.program, "status", "--config", configuration], mayFail: true)
+        try host.run([Ringbridge.program, "status", "--config", configuration], mayFail: true)
     }
 
     /// What `ringbridge check --network` says of its files on `other`, by default on its own host.
-    func check(on other: Laboratory.Host? = nil) throws -> String {
-        let command = [Ringbridge.program, "check", "--network", "--config", configuration]
-        return try run(["ip", "netns", "exec", (other ?? host).namespace] + command, mayFail: true)
+    func check(on other: Testbed.Host? = nil) throws -> String {
+        try (other ?? host).run([Ringbridge.program, "check", "--network", "--config", configuration], mayFail: true)
     }
 
     /// SIGTERM: withdraws its proxies.

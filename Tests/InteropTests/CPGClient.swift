@@ -1,6 +1,8 @@
 import Foundation
+import Laboratory
+import LaboratorySupport
 
-/// The libcpg test client, compiled once per test run, and its line interface (Client/cpg-client.c).
+/// The libcpg test client, compiled for each test, and its line interface (Client/cpg-client.c).
 final class CPGClient: Sendable {
     /// A delivered message.
     struct Delivery: Hashable, Sendable {
@@ -10,7 +12,7 @@ final class CPGClient: Sendable {
         var payload: [UInt8]
     }
 
-    private let child: ChildProcess
+    private let child: TestProcess
     private let reading = Reading { line -> Delivery? in
         let words = line.split(separator: " ", omittingEmptySubsequences: false)
         guard words.count == 5, words[0] == "DELIVER", let node = UInt32(words[2]), let process = UInt32(words[3]) else { return nil }
@@ -18,24 +20,33 @@ final class CPGClient: Sendable {
     }
 
     /// Starts a client beside a daemon and waits until it is connected.
-    convenience init(of daemon: CorosyncDaemon, program: String) throws {
-        try self.init(daemon.client(program), ofNode: daemon.node)
+    convenience init(of daemon: CorosyncDaemon, command: [String]) throws {
+        try self.init(daemon.client(command), ofNode: daemon.node)
     }
 
     /// Waits until the client `child` is connected to the daemon of node `node`.
-    init(_ child: ChildProcess, ofNode node: UInt32) throws {
+    init(_ child: TestProcess, ofNode node: UInt32) throws {
         self.child = child
         guard waitUntil(within: 30, { child.lines.contains { $0.hasPrefix("READY") } }) else {
             throw CommandError(description: "the libcpg client of node \(node) does not connect: \(child.lines) \(child.errorLines)")
         }
     }
 
-    /// Compiles the client of an installation's daemons into `folder` and gives its path.
-    static func compile(into folder: String, for installation: DaemonInstallation = .system) throws -> String {
+    /// Compiles the client of an installation's daemons into `folder` and returns the command that starts it.
+    static func compile(into folder: String, for installation: DaemonInstallation = .system) throws -> [String] {
         let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("Client/cpg-client.c").path
-        let program = folder + "/cpg-client-\(installation.dialect.name)"
+        let directory = folder + "/client" + (installation.hostSystem == DaemonInstallation.system.hostSystem ? "" : "-of-installation")
+        try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+        let program = directory + "/cpg-client"
         try run(["cc", "-O1", "-Wall", "-o", program, source] + installation.compilerFlags + ["-lcpg"])
-        return program
+        guard installation.hostSystem.root != nil else { return [program] }
+        // The C library of another system may be older than the one that the client was linked with.
+        let libraries = sharedLibraries(of: program)
+        guard let loader = libraries.map({ URL(fileURLWithPath: $0).lastPathComponent }).first(where: { $0.hasPrefix("ld") }) else {
+            throw CommandError(description: "ldd names no dynamic loader for \(program): \(libraries)")
+        }
+        try run(["cp", "--dereference", "--target-directory", directory] + libraries)
+        return ["\(directory)/\(loader)", "--library-path", directory, program]
     }
 
     /// Joins a group and waits for the membership that contains this client.

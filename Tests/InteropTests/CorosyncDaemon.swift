@@ -1,6 +1,7 @@
 import Foundation
+import LaboratorySupport
 
-/// A real corosync daemon on a host of the laboratory, in mount and IPC namespaces of its own.
+/// A real corosync daemon on a host of the laboratory.
 final class CorosyncDaemon: Sendable {
     /// What `corosync-quorumtool` says.
     struct Quorum: Equatable, CustomStringConvertible {
@@ -52,48 +53,40 @@ final class CorosyncDaemon: Sendable {
     /// Its node id.
     let node: UInt32
 
-    private let process: ChildProcess
-    private let identifier: Int32
+    private let process: TestProcess
+    private let host: Testbed.Host
     private let configurationPath: String
     private let installation: DaemonInstallation
 
-    /// Starts a daemon with a configuration file's text; `name` is what cman calls its node. Its run-time folders are memory file systems that
-    /// nobody else sees.
+    /// Starts a daemon with a configuration file's text; `name` is what cman calls its node. The host must have booted the
+    /// installation's system.
     init(
         node: UInt32,
-        in laboratory: Laboratory,
-        on host: Laboratory.Host,
+        on host: Testbed.Host,
         configuration: String,
         name: String = "",
         of installation: DaemonInstallation = .system
     ) throws {
         self.node = node
         self.installation = installation
-        let folder = laboratory.folder + "/corosync\(node)"
-        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-        let file = installation.configurationFile
-        configurationPath = folder + "/" + file.name
+        self.host = host
+        configurationPath = host.disk + "/etc/corosync/" + installation.configurationFile
         try configuration.write(toFile: configurationPath, atomically: true, encoding: .utf8)
-        let interfaces = "OPENAIS_DEFAULT_CONFIG_IFACE=cmanconfig COROSYNC_DEFAULT_CONFIG_IFACE=xmlconfig:cmanpreconfig"
-        let script = """
-            set -e
-            mount -t tmpfs tmpfs /run
-            mkdir -p /run/corosync
-            mount -t tmpfs tmpfs /dev/shm
-            mount -t tmpfs tmpfs /var/lib/corosync
-            mkdir -p /etc/\(file.folder)
-            mount --bind '\(folder)' /etc/\(file.folder)
-            \(installation.runsCman ? "export CMAN_NODENAME=\(name) \(interfaces)" : "")
-            export OPENAIS_MAIN_CONFIG_FILE=/etc/corosync/corosync.conf OPENAIS_RUN_DIR=/run/openais
-            exec \(installation.daemon.joined(separator: " "))
-            """
-        process = try laboratory.start(
-            "corosync\(node)",
-            on: host,
-            ["unshare", "--mount", "--ipc", "--propagation", "private", "sh", "-c", script]
-        )
-        // `ip netns exec`, `unshare` and `sh` replace themselves, so the child is the daemon.
-        identifier = process.identifier
+        // Every daemon starts without a stored ring ID, as on a reinstalled node.
+        for file in try FileManager.default.contentsOfDirectory(atPath: host.disk + "/var/lib/corosync") {
+            try FileManager.default.removeItem(atPath: host.disk + "/var/lib/corosync/" + file)
+        }
+        var environment: [String] = []
+        if installation.dialect == .openais080 {
+            environment += ["OPENAIS_MAIN_CONFIG_FILE=/etc/corosync/corosync.conf", "OPENAIS_RUN_DIR=/var/lib/corosync"]
+        }
+        if installation.runsCman {
+            try host.run(["sh", "-c", "rm -rf /etc/cluster && ln -s corosync /etc/cluster"])
+            environment += [
+                "CMAN_NODENAME=\(name)", "OPENAIS_DEFAULT_CONFIG_IFACE=cmanconfig", "COROSYNC_DEFAULT_CONFIG_IFACE=xmlconfig:cmanpreconfig",
+            ]
+        }
+        process = try host.start("corosync\(node)", ["env"] + environment + installation.daemon)
     }
 
     /// Whether it still runs.
@@ -113,9 +106,7 @@ final class CorosyncDaemon: Sendable {
     }
 
     /// Runs a tool beside the daemon.
-    func tool(_ arguments: [String]) throws -> String {
-        try run(["nsenter", "-t", String(identifier), "-m", "-n", "-i"] + arguments, mayFail: true)
-    }
+    func tool(_ arguments: [String]) throws -> String { try host.run(arguments, mayFail: true) }
 
     /// What the daemon, or cman above it, says of quorum. openais alone knows none.
     func quorum() throws -> Quorum {
@@ -153,9 +144,7 @@ final class CorosyncDaemon: Sendable {
     func reload() throws { _ = try tool(installation.command("corosync-cfgtool") + ["-R"]) }
 
     /// Starts a libcpg client beside the daemon.
-    func client(_ program: String) throws -> ChildProcess {
-        try ChildProcess("client of \(node)", ["nsenter", "-t", String(identifier), "-m", "-n", "-i", program])
-    }
+    func client(_ command: [String]) throws -> TestProcess { try host.start("client of \(node)", command) }
 
     /// Orderly stop.
     func stop() {

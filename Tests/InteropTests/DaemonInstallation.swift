@@ -1,6 +1,8 @@
 import Foundation
+import Laboratory
+import LaboratorySupport
 
-/// Where the real daemons of a ring are: corosync 3 as the system has it, or an older corosync or openais in a folder of its own.
+/// Where the real daemons of a ring are: this machine's corosync 3, a corosync or openais under a prefix, or the corosync of a Debian root.
 struct DaemonInstallation: Sendable {
     /// Generations of daemons, by the first number of their versions.
     enum Dialect: Int, Sendable, Comparable {
@@ -12,34 +14,42 @@ struct DaemonInstallation: Sendable {
         static func < (one: Dialect, other: Dialect) -> Bool { one.rawValue < other.rawValue }
     }
 
-    /// The corosync 3 that is on the PATH.
-    static let system = DaemonInstallation(folder: nil, dialect: .corosync3)
+    /// The corosync 3 of this machine.
+    static let system = DaemonInstallation(hostSystem: .init(), dialect: .corosync3)
 
-    /// The daemons that rings are tested with: those under the folder that RINGBRIDGE_DAEMON names (the `--prefix` or `PREFIX` that they
-    /// were configured with), or the system's. Nil when there are none in that folder.
+    /// The daemons that rings are tested with: this machine's, or those in the directory that RINGBRIDGE_DAEMON names. That is the `--prefix`
+    /// or `PREFIX` that they were configured with, or the root of a system. Nil if the directory has no daemon.
     static let ofRings: DaemonInstallation? = {
-        guard let folder = ProcessInfo.processInfo.environment["RINGBRIDGE_DAEMON"] else { return system }
+        guard let name = ProcessInfo.processInfo.environment["RINGBRIDGE_DAEMON"] else { return system }
+        let folder = URL(fileURLWithPath: name).path
         if FileManager.default.isExecutableFile(atPath: folder + "/sbin/aisexec") {
-            return DaemonInstallation(folder: folder, dialect: .openais080)
+            return DaemonInstallation(hostSystem: .init(prefix: folder), dialect: .openais080)
         }
-        let asked = DaemonInstallation(folder: folder, dialect: .corosync3)
-        let answer = try? run(asked.command("corosync") + ["-v"])
+        let isRoot = FileManager.default.fileExists(atPath: folder + "/usr/bin/env")
+        let corosync =
+            isRoot ? ["chroot", folder, "/usr/sbin/corosync"] : ["env", "LD_LIBRARY_PATH=\(folder)/lib", folder + "/sbin/corosync"]
         // Corosync Cluster Engine, version '2.4.6'
-        guard let version = answer?.split(separator: "'").dropFirst().first?.first?.wholeNumberValue else { return nil }
-        return Dialect(rawValue: version).map { DaemonInstallation(folder: folder, dialect: $0) }
+        guard let version = (try? run(corosync + ["-v"]))?.split(separator: "'").dropFirst().first?.first?.wholeNumberValue else {
+            return nil
+        }
+        return Dialect(rawValue: version).map {
+            DaemonInstallation(hostSystem: isRoot ? .init(root: folder) : .init(prefix: folder), dialect: $0)
+        }
     }()
 
-    /// The folder, or nil for the system's own.
-    let folder: String?
+    /// What a host boots to run these daemons.
+    let hostSystem: Laboratory.System
     let dialect: Dialect
     /// Whether cman runs above the daemon and configures it.
     var runsCman = false
 
     /// Whether cman is installed too, as a service of the daemon.
-    var hasCman: Bool { folder.map { FileManager.default.fileExists(atPath: $0 + "/libexec/lcrso/service_cman.lcrso") } ?? false }
+    var hasCman: Bool {
+        hostSystem.prefix.map { FileManager.default.fileExists(atPath: $0 + "/libexec/lcrso/service_cman.lcrso") } ?? false
+    }
 
-    /// The name of its configuration file, and of the folder in /etc where that is.
-    var configurationFile: (folder: String, name: String) { runsCman ? ("cluster", "cluster.conf") : ("corosync", "corosync.conf") }
+    /// The name of its configuration file.
+    var configurationFile: String { runsCman ? "cluster.conf" : "corosync.conf" }
 
     /// The daemon in the foreground.
     var daemon: [String] { command(dialect == .openais080 ? "aisexec" : "corosync") + ["-f"] }
@@ -53,14 +63,15 @@ struct DaemonInstallation: Sendable {
         }
     }
 
-    /// How to call one of its programs.
+    /// How to call one of its programs on a host.
     func command(_ program: String) -> [String] {
-        folder.map { ["env", "LD_LIBRARY_PATH=\(libraries($0))", "\($0)/sbin/\(program)"] } ?? [program]
+        // With its path, so that this machine's program cannot stand in for one that the prefix lacks.
+        hostSystem.prefix.map { ["env", "LD_LIBRARY_PATH=\(libraries($0))", "\($0)/sbin/\(program)"] } ?? [program]
     }
 
     /// What a C compiler needs to be told about its libcpg.
     var compilerFlags: [String] {
-        guard let folder else { return [] }
+        guard let folder = hostSystem.prefix else { return [] }
         let libraries = libraries(folder)
         // Libraries of corosync 1 need others beside them, which only the older form of the path finds.
         let flags = ["-I\(folder)/include", "-L\(libraries)", "-Wl,--disable-new-dtags,-rpath,\(libraries)"]

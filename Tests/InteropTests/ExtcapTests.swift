@@ -1,21 +1,22 @@
 import Captures
 import Foundation
+import LaboratorySupport
 import TestSupport
 import Testing
 
 /// `ringbridge` as an extcap program, driven as Wireshark drives it: options alone, packets through a named pipe, SIGTERM at the end.
 @Suite(.enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct ExtcapTests {
-    private let laboratory: Laboratory
-    private let host: Laboratory.Host
+    private let testbed: Testbed
+    private let host: Testbed.Host
 
     init() throws {
-        laboratory = try Laboratory()
-        host = try laboratory.addHost(1, addresses: ["10.77.2.1"])
+        testbed = try Testbed()
+        host = try testbed.addHost(1, addresses: ["10.77.2.1"])
     }
 
     private func answer(_ arguments: [String]) throws -> [String] {
-        try run(["ip", "netns", "exec", host.namespace, Ringbridge.program] + arguments).split(separator: "\n").map(String.init)
+        try host.run([Ringbridge.program] + arguments).split(separator: "\n").map(String.init)
     }
 
     @Test func answersQuestions() throws {
@@ -30,34 +31,30 @@ struct ExtcapTests {
 
     /// What a key opens is written decrypted, and what no cluster sent is not written.
     @Test func capturesDecrypted() throws {
-        let (pipe, file) = ("\(laboratory.folder)/pipe", "\(laboratory.folder)/packets.pcap")
+        let (pipe, file) = ("\(testbed.folder)/pipe", "\(testbed.folder)/packets.pcap")
         try run(["mkfifo", pipe])
-        let reader = try ChildProcess("wireshark", ["sh", "-c", "exec cat '\(pipe)' > '\(file)'"])
-        let capture = try laboratory.start(
-            "extcap",
-            on: host,
-            [
-                Ringbridge.program, "--capture", "--extcap-interface", "ringbridge-lo", "--fifo", pipe, "--key",
-                TestSupport.path(of: "corosync/keys/authkey-256.bin"),
-            ]
-        )
+        let reader = try TestProcess("wireshark", ["sh", "-c", "exec cat '\(pipe)' > '\(file)'"])
+        let key = "\(testbed.folder)/authkey"
+        try FileManager.default.copyItem(atPath: TestSupport.path(of: "corosync/keys/authkey-256.bin"), toPath: key)
+        let command = [Ringbridge.program, "--capture", "--extcap-interface", "ringbridge-lo", "--fifo", pipe, "--key", key]
+        let capture = try host.start("extcap", command)
         func size() -> Int { (try? FileManager.default.attributesOfItem(atPath: file)[.size] as? Int) ?? 0 }
         // The header of the file is written when the capture has begun.
-        #expect(waitUntil(within: 10) { size() > 0 }, "\(capture.errorLines)")
+        #expect(waitUntil(within: 60) { size() > 0 }, "\(capture.errorLines)")
         let join = try #require(try TestSupport.datagrams(of: "corosync/needle2.4-udpu-aes256-sha1-form.pcap").first)
         for payload in [Array("no cluster says this".utf8), join.payload] {
-            let message = "\(laboratory.folder)/message"
+            let message = "\(testbed.folder)/message"
             try Data(payload).write(to: URL(fileURLWithPath: message))
             // One write makes one datagram.
-            try run(["ip", "netns", "exec", host.namespace, "bash", "-c", "cat '\(message)' > /dev/udp/127.0.0.1/5405"])
+            try host.run(["bash", "-c", "cat '\(message)' > /dev/udp/127.0.0.1/5405"])
         }
         func messages() throws -> String {
             try Ringbridge.run(["decode", file, "-Y", "not icmp", "-T", "fields", "-e", "dialect", "-e", "message"])
         }
         // Until then the file may end inside a packet.
-        #expect(waitUntil(within: 10) { (try? messages()) == "corosync-2\tjoin\n" })
+        #expect(waitUntil(within: 60) { (try? messages()) == "corosync-2\tjoin\n" })
         #expect(capture.stop())
-        #expect(waitUntil(within: 10) { !reader.isRunning })
+        #expect(waitUntil(within: 60) { !reader.isRunning })
         #expect(try messages() == "corosync-2\tjoin\n")
     }
 }

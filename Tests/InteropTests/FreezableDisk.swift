@@ -1,4 +1,5 @@
 import Foundation
+import LaboratorySupport
 
 /// A file system of its own that can be frozen, as backups of virtual machines do it.
 final class FreezableDisk: Sendable {

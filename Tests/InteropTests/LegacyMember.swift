@@ -1,4 +1,5 @@
 import Foundation
+import LaboratorySupport
 
 /// A legacy member, a process of `ringbridge node`, on a host of the laboratory.
 final class LegacyMember: Sendable {
@@ -29,21 +30,21 @@ final class LegacyMember: Sendable {
     /// Its node id.
     let node: UInt32
 
-    private let child: ChildProcess
+    private let child: TestProcess
     private let reading = Reading { line in try? JSONDecoder().decode(Event.self, from: Data(line.utf8)) }
 
     /// Starts a member that listens on `ports`.
     init(
         node: UInt32,
-        in laboratory: Laboratory,
-        on host: Laboratory.Host,
+        in testbed: Testbed,
+        on host: Testbed.Host,
         address: String,
         expectedVotes: Int,
         timers: String,
         ports: [UInt8]
     ) throws {
         self.node = node
-        let file = laboratory.folder + "/legacy\(node).yaml"
+        let file = testbed.folder + "/legacy\(node).yaml"
         let configuration = """
             protocol: cman
             cluster: \(MixedCluster.name)
@@ -55,7 +56,7 @@ final class LegacyMember: Sendable {
             timers: \(timers)
             """
         try configuration.write(toFile: file, atomically: true, encoding: .utf8)
-        child = try laboratory.start("legacy member \(node)", on: host, [Ringbridge.program, "node", "--config", file, "--json"])
+        child = try host.start("legacy member \(node)", [Ringbridge.program, "node", "--config", file, "--json"])
         for port in ports { try child.write("listen \(port)") }
     }
 

@@ -1,4 +1,5 @@
 import Foundation
+import LaboratorySupport
 import Testing
 
 /// A cluster in the middle of its upgrade: some hosts run a legacy member, some a real corosync, and one the bridge.
@@ -24,7 +25,7 @@ final class MixedCluster {
         }
     }
 
-    let laboratory: Laboratory
+    let testbed: Testbed
     let nodes: [UInt32]
     /// Nodes that only corosync.conf has.
     private var furtherNodes: [UInt32] = []
@@ -32,9 +33,9 @@ final class MixedCluster {
     /// `rrp_mode` of a ring that has 10.78.2.N, too.
     private let redundancy: String?
     private let pace: Pace
-    private var hosts: [UInt32: Laboratory.Host] = [:]
-    private let bridgeHost: Laboratory.Host
-    private let clientProgram: String
+    private var hosts: [UInt32: Testbed.Host] = [:]
+    private let bridgeHost: Testbed.Host
+    private let clientCommand: [String]
     /// The daemons of the ring: corosync 2 if RINGBRIDGE_DAEMON names one, otherwise the system's.
     private let installation: DaemonInstallation
     private(set) var legacy: [UInt32: LegacyMember] = [:]
@@ -42,7 +43,7 @@ final class MixedCluster {
     private(set) var bridge: BridgeProcess?
     private var retired: [CorosyncDaemon] = []
     /// Where the bridge keeps its state and its recording.
-    var bridgeFolder: String
+    private var bridgeFolder: String
 
     /// The hosts of `nodes`, with nothing running on them.
     init(nodes: [UInt32], transport: String, redundancy: String? = nil, pace: Pace = .quick) throws {
@@ -50,12 +51,12 @@ final class MixedCluster {
         self.nodes = nodes
         self.transport = transport
         self.pace = pace
-        laboratory = try Laboratory()
-        bridgeFolder = laboratory.folder
+        testbed = try Testbed()
+        bridgeFolder = testbed.folder
         installation = Self.installation
-        clientProgram = try CPGClient.compile(into: laboratory.folder, for: installation)
-        for node in nodes { hosts[node] = try laboratory.addHost(Int(node), addresses: []) }
-        bridgeHost = try laboratory.addHost(99, addresses: ["10.77.3.1", "10.78.3.1"])
+        clientCommand = try CPGClient.compile(into: testbed.folder, for: installation)
+        for node in nodes { hosts[node] = try testbed.addHost(Int(node), addresses: [], system: installation.hostSystem) }
+        bridgeHost = try testbed.addHost(99, addresses: ["10.77.3.1", "10.78.3.1"])
     }
 
     /// The daemons that the bridge is tested with.
@@ -69,7 +70,7 @@ final class MixedCluster {
     func legacyAddress(_ node: UInt32) -> String { "10.77.1.\(node)" }
     func totemAddresses(_ node: UInt32) -> [String] { (redundancy == nil ? [77] : [77, 78]).map { "10.\($0).2.\(node)" } }
 
-    private func host(_ node: UInt32) throws -> Laboratory.Host { try #require(hosts[node]) }
+    private func host(_ node: UInt32) throws -> Testbed.Host { try #require(hosts[node]) }
 
     /// Forms the cluster as an upgrade finds it: first the legacy members, then the bridge, then the nodes that run corosync.
     func form(legacy legacyNodes: [UInt32], corosync corosyncNodes: [UInt32]) throws {
@@ -85,10 +86,10 @@ final class MixedCluster {
 
     /// Starts the legacy member of a node, which listens on ports 11 and 13.
     func startLegacy(_ node: UInt32) throws {
-        try laboratory.add(legacyAddress(node), to: host(node))
+        try testbed.add(legacyAddress(node), to: host(node))
         legacy[node] = try LegacyMember(
             node: node,
-            in: laboratory,
+            in: testbed,
             on: host(node),
             address: legacyAddress(node),
             expectedVotes: nodes.count,
@@ -101,13 +102,13 @@ final class MixedCluster {
     func endLegacy(_ node: UInt32, _ how: (LegacyMember) throws -> Void) throws {
         guard let member = legacy.removeValue(forKey: node) else { return }
         try how(member)
-        try laboratory.remove(legacyAddress(node), from: host(node))
+        try testbed.remove(legacyAddress(node), from: host(node))
     }
 
     /// Starts the real corosync of a node.
     func startCorosync(_ node: UInt32) throws {
-        for address in totemAddresses(node) { try laboratory.add(address, to: host(node)) }
-        corosync[node] = try CorosyncDaemon(node: node, in: laboratory, on: host(node), configuration: corosyncConf, of: installation)
+        for address in totemAddresses(node) { try testbed.add(address, to: host(node)) }
+        corosync[node] = try CorosyncDaemon(node: node, on: host(node), configuration: corosyncConf, of: installation)
     }
 
     /// Ends the corosync of a node and takes its address from the host.
@@ -115,12 +116,12 @@ final class MixedCluster {
         guard let daemon = corosync.removeValue(forKey: node) else { return }
         how(daemon)
         retired.append(daemon)
-        for address in totemAddresses(node) { try laboratory.remove(address, from: host(node)) }
+        for address in totemAddresses(node) { try testbed.remove(address, from: host(node)) }
     }
 
     /// Adds a node to the running ring that the legacy cluster does not have, as an administrator does: first to everybody's corosync.conf.
     func addToRing(_ node: UInt32) throws {
-        hosts[node] = try laboratory.addHost(Int(node), addresses: [])
+        hosts[node] = try testbed.addHost(Int(node), addresses: [], system: installation.hostSystem)
         furtherNodes.append(node)
         for daemon in corosync.values { try daemon.setConfiguration(corosyncConf) }
         try bridge?.setCorosyncConf(corosyncConf)
@@ -128,10 +129,17 @@ final class MixedCluster {
         try startCorosync(node)
     }
 
+    /// Has the bridge, before it starts, keep its state and its recording on `disk`.
+    func keepBridgeFiles(on disk: FreezableDisk) throws {
+        bridgeFolder = disk.path
+        // A host sees only the file systems that were mounted when it booted.
+        try bridgeHost.reboot(into: bridgeHost.system)
+    }
+
     /// Starts the bridge.
     func startBridge() throws {
         bridge = try BridgeProcess(
-            in: laboratory,
+            in: testbed,
             on: bridgeHost,
             clusterConf: clusterConf,
             corosyncConf: corosyncConf,
@@ -144,7 +152,7 @@ final class MixedCluster {
 
     /// Starts a libcpg client beside the corosync of a node, joined to `group`. A client of libcpg is in one group at most.
     func client(_ node: UInt32, group: String) throws -> CPGClient {
-        let client = try CPGClient(of: try #require(corosync[node]), program: clientProgram)
+        let client = try CPGClient(of: try #require(corosync[node]), command: clientCommand)
         try client.join(group)
         return client
     }
@@ -261,9 +269,9 @@ final class MixedCluster {
 
     /// Nothing passes between the bridge and anybody else for `seconds`.
     func cutBridge(for seconds: UInt32) throws {
-        try laboratory.partition([bridgeHost], from: Array(hosts.values))
+        try testbed.partition([bridgeHost], from: Array(hosts.values))
         sleep(seconds)
-        try laboratory.heal()
+        try testbed.heal()
     }
 
     /// Checks that every corosync daemon synchronised and that none complained about what it heard. A log that does not even tell of the

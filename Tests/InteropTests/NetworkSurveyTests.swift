@@ -1,4 +1,5 @@
 import Foundation
+import LaboratorySupport
 import TestSupport
 import Testing
 
@@ -17,13 +18,13 @@ struct NetworkSurveyTests {
 
     /// Three nodes, of which the first one is asked, and what it finds.
     private final class Cluster {
-        let laboratory: Laboratory
-        let hosts: [Laboratory.Host]
+        let testbed: Testbed
+        let hosts: [Testbed.Host]
 
         init() throws {
-            let laboratory = try Laboratory()
-            self.laboratory = laboratory
-            hosts = try (1...3).map { try laboratory.addHost($0, addresses: ["10.77.0.\($0)"]) }
+            let testbed = try Testbed()
+            self.testbed = testbed
+            hosts = try (1...3).map { try testbed.addHost($0, addresses: ["10.77.0.\($0)"]) }
             for (name, port, transport) in [("old", 5405, "udpu"), ("new", 5406, "knet")] {
                 let nodes = (1...3).map { "node {\n nodeid: \($0)\n name: node\($0)\n ring0_addr: 10.77.0.\($0)\n }" }
                 let text = """
@@ -49,27 +50,24 @@ struct NetworkSurveyTests {
                     }
 
                     """
-                try text.write(toFile: "\(laboratory.folder)/\(name).conf", atomically: true, encoding: .utf8)
+                try text.write(toFile: "\(testbed.folder)/\(name).conf", atomically: true, encoding: .utf8)
             }
         }
 
         /// What is found about the network, by subject.
         func check(and more: [String] = []) throws -> [String: Report.Check] {
-            let files = ["old", "new"].map { "\(laboratory.folder)/\($0).conf" }
+            let files = ["old", "new"].map { "\(testbed.folder)/\($0).conf" }
             let command = ["check", "--old", files[0], "--new", files[1], "--network", "--json"]
             // Its exit status is 1 where it finds something.
-            let text = try run(["ip", "netns", "exec", hosts[0].namespace, Ringbridge.program] + command, mayFail: true)
+            let text = try hosts[0].run([Ringbridge.program] + command, mayFail: true)
             let report = try JSONDecoder().decode(Report.self, from: Data(text.utf8))
             let subjects = ["addresses", "firewall", "large packets", "clocks", "network"] + more
             return Dictionary(report.checks.filter { subjects.contains($0.subject) }.map { ($0.subject, $0) }) { first, _ in first }
         }
 
         /// Has `host` treat packets as `rule` of nftables says.
-        func filter(_ rule: String, on host: Laboratory.Host) throws {
-            let file = "\(laboratory.folder)/\(host.namespace).nft"
-            try "table inet lab { chain arriving { type filter hook prerouting priority -450; policy accept;\n\(rule)\n}\n}\n"
-                .write(toFile: file, atomically: true, encoding: .utf8)
-            try run(["ip", "netns", "exec", host.namespace, "nft", "-f", file])
+        func filter(_ rule: String, on host: Testbed.Host) throws {
+            try host.nft("table inet lab { chain arriving { type filter hook prerouting priority -450; policy accept;\n\(rule)\n}\n}")
         }
     }
 
@@ -92,7 +90,7 @@ struct NetworkSurveyTests {
 
     @Test func aHostThatTookAnAddress() throws {
         let cluster = try Cluster()
-        _ = try cluster.laboratory.addHost(9, addresses: ["10.77.0.1"])
+        _ = try cluster.testbed.addHost(9, addresses: ["10.77.0.1"])
         let checks = try cluster.check()
         #expect(checks["addresses"]?.verdict == "fail")
         #expect(checks["addresses"]?.finding.contains("02:77:00:00:00:09") == true)
@@ -102,7 +100,7 @@ struct NetworkSurveyTests {
         let cluster = try Cluster()
         // The header of a token of corosync 1, ten times a second.
         let script = #"for _ in $(seq 600); do printf '\x00\x00\x22\xff%066d' 0 > /dev/udp/10.77.0.1/5405; sleep 0.1; done"#
-        let sender = try cluster.laboratory.start("sender", on: cluster.hosts[1], ["bash", "-c", script])
+        let sender = try cluster.hosts[1].start("sender", ["bash", "-c", script])
         defer { sender.killAndWait() }
         var found: Report.Check?
         _ = waitUntil(within: 40) {
@@ -117,7 +115,7 @@ struct NetworkSurveyTests {
         defer { cluster.end() }
         try cluster.form(legacy: [1, 2, 3], corosync: [])
         let bridge = try #require(cluster.bridge)
-        func expect(_ words: String, on host: Laboratory.Host? = nil) {
+        func expect(_ words: String, on host: Testbed.Host? = nil) {
             var text = ""
             _ = waitUntil(within: 60) {
                 text = (try? bridge.check(on: host)) ?? ""
@@ -126,7 +124,7 @@ struct NetworkSurveyTests {
             #expect(text.contains(words))
         }
         expect("a process of this host uses 10.77.2.1")
-        expect("another host (02:77:00:00:00:63) has 10.77.2.1", on: try cluster.laboratory.addHost(98, addresses: ["10.77.3.2"]))
+        expect("another host (02:77:00:00:00:63) has 10.77.2.1", on: try cluster.testbed.addHost(98, addresses: ["10.77.3.2"]))
         bridge.stop()
         expect("Nothing stops the upgrade")
         try cluster.endLegacy(3) { try $0.leave() }

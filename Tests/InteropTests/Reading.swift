@@ -1,3 +1,4 @@
+import LaboratorySupport
 import Synchronization
 
 /// What a program has said, of which each line is read once, however often a test asks.
@@ -14,7 +15,7 @@ final class Reading<Entry: Sendable>: Sendable {
     init(_ parse: @escaping @Sendable (String) -> Entry?) { self.parse = parse }
 
     /// Everything that `child` has said so far, in order.
-    func entries(of child: ChildProcess) -> [Entry] {
+    func entries(of child: TestProcess) -> [Entry] {
         state.withLock { state in
             let lines = child.lines(since: state.position)
             state.position += lines.count

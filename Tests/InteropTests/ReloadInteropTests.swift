@@ -1,4 +1,5 @@
 import Foundation
+import LaboratorySupport
 import TestSupport
 import Testing
 
@@ -7,32 +8,28 @@ import Testing
 struct ReloadInteropTests {
     /// A ring to which an administrator adds a node, and from which it is taken again. Nodes 1, 2 and 4 are daemons, 3 is ours.
     private final class GrowingRing {
-        let laboratory: Laboratory
+        let testbed: Testbed
         private let transport: String
         private var daemons: [UInt32: CorosyncDaemon] = [:]
-        private let ours: ChildProcess
+        private let ours: TestProcess
         private(set) var failures: [String] = []
 
         init(transport: String) throws {
             self.transport = transport
-            laboratory = try Laboratory()
+            testbed = try Testbed()
             let text = Self.configuration([1, 2, 3], transport)
-            for node in [1, 2] as [UInt32] { daemons[node] = try Self.start(node, text, in: laboratory) }
-            let file = laboratory.folder + "/ringbridge.conf"
+            for node in [1, 2] as [UInt32] { daemons[node] = try Self.start(node, text, in: testbed) }
+            let file = testbed.folder + "/ringbridge.conf"
             try text.write(toFile: file, atomically: true, encoding: .utf8)
-            let host = try laboratory.addHost(3, addresses: [Self.address(3)])
-            ours = try laboratory.start(
-                "node 3",
-                on: host,
-                ["chrt", "--rr", "1", Ringbridge.program, "node", "--config", file, "--name", "node3"]
-            )
+            let host = try testbed.addHost(3, addresses: [Self.address(3)])
+            ours = try host.start("node 3", ["chrt", "--rr", "1", Ringbridge.program, "node", "--config", file, "--name", "node3"])
         }
 
         private static func address(_ node: UInt32) -> String { "10.77.2.\(node)" }
 
-        private static func start(_ node: UInt32, _ text: String, in laboratory: Laboratory) throws -> CorosyncDaemon {
-            let host = try laboratory.addHost(Int(node), addresses: [address(node)])
-            return try CorosyncDaemon(node: node, in: laboratory, on: host, configuration: text)
+        private static func start(_ node: UInt32, _ text: String, in testbed: Testbed) throws -> CorosyncDaemon {
+            let host = try testbed.addHost(Int(node), addresses: [address(node)])
+            return try CorosyncDaemon(node: node, on: host, configuration: text)
         }
 
         private static func configuration(_ nodes: [UInt32], _ transport: String) -> String {
@@ -64,7 +61,7 @@ struct ReloadInteropTests {
             try setNodes([1, 2, 3, 4])
             try ours.write("reread")
             expect([1, 2, 3], expectedVotes: 4, "ours has told all to read a file with node 4")
-            daemons[4] = try Self.start(4, Self.configuration([1, 2, 3, 4], transport), in: laboratory)
+            daemons[4] = try Self.start(4, Self.configuration([1, 2, 3, 4], transport), in: testbed)
             expect([1, 2, 3, 4], expectedVotes: 4, "node 4 has joined")
             daemons.removeValue(forKey: 4)?.stop()
             expect([1, 2, 3], expectedVotes: 4, "node 4 has stopped")
@@ -84,7 +81,7 @@ struct ReloadInteropTests {
         private func setNodes(_ nodes: [UInt32]) throws {
             let text = Self.configuration(nodes, transport)
             for daemon in daemons.values { try daemon.setConfiguration(text) }
-            try text.write(toFile: laboratory.folder + "/ringbridge.conf", atomically: true, encoding: .utf8)
+            try text.write(toFile: testbed.folder + "/ringbridge.conf", atomically: true, encoding: .utf8)
         }
 
         /// Waits until every node counts one vote for each of `members`, and expects `expectedVotes`.

@@ -1,18 +1,16 @@
 import Foundation
+import Laboratory
 
 /// What interop tests need of the machine. In CI all of it is there; elsewhere the tests are skipped and say why.
 enum Requirements {
     /// Why the tests cannot run here, or nil.
     static let missing: String? = {
-        guard geteuid() == 0 else { return "needs root for network namespaces" }
-        for program in ["ip", "corosync", "nft", "nsenter", "unshare", "chrt", "tcpdump", "cc"] where !isOnPath(program) {
+        if let missing = Prerequisites.missing { return missing }
+        for program in ["corosync", "nft", "chrt", "tcpdump", "cc"] where !isOnPath(program) {
             return "needs the program \(program)"
         }
         guard DaemonInstallation.ofRings != nil else { return "no daemon is under the folder that RINGBRIDGE_DAEMON names" }
         guard FileManager.default.fileExists(atPath: "/usr/include/corosync/cpg.h") else { return "needs libcpg-dev" }
-        let probe = "rbprobe\(getpid())"
-        guard (try? run(["ip", "netns", "add", probe])) != nil else { return "network namespaces cannot be made here" }
-        _ = try? run(["ip", "netns", "delete", probe])
         return nil
     }()
 

@@ -1,9 +1,12 @@
+import Foundation
+import LaboratorySupport
 import TestSupport
 
 /// The program under test.
 enum Ringbridge {
-    static let program = BuiltProgram.path
+    /// Its absolute path, which is the same on every host.
+    static let program = URL(fileURLWithPath: BuiltProgram.path).path
 
     /// Runs it to its end and gives what it printed.
-    static func run(_ arguments: [String]) throws -> String { try InteropTests.run([program] + arguments) }
+    static func run(_ arguments: [String]) throws -> String { try LaboratorySupport.run([program] + arguments) }
 }

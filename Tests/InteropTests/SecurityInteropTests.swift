@@ -1,16 +1,17 @@
 import Foundation
+import LaboratorySupport
 import TestSupport
 import Testing
 
 /// What docs/security.md says of strangers, of other users, and of what programs that root has started still may do.
 @Suite(Lanes(3), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct SecurityInteropTests {
-    private let laboratory: Laboratory
-    private let host: Laboratory.Host
+    private let testbed: Testbed
+    private let host: Testbed.Host
 
     init() throws {
-        laboratory = try Laboratory()
-        host = try laboratory.addHost(1, addresses: ["10.77.1.1"])
+        testbed = try Testbed()
+        host = try testbed.addHost(1, addresses: ["10.77.1.1"])
         try write("cluster.conf", Self.clusterConf)
         try write("corosync.conf", Self.corosyncConf(port: 5405))
         try write("new.conf", Self.corosyncConf(port: 5407))
@@ -28,7 +29,7 @@ struct SecurityInteropTests {
     }
 
     private func write(_ name: String, _ text: String) throws {
-        try text.write(toFile: "\(laboratory.folder)/\(name)", atomically: true, encoding: .utf8)
+        try text.write(toFile: "\(testbed.folder)/\(name)", atomically: true, encoding: .utf8)
     }
 
     private static let clusterConf = """
@@ -80,9 +81,9 @@ struct SecurityInteropTests {
     }
 
     /// Starts a command as root, with all that root may do, and waits until it says `sign`.
-    private func start(_ arguments: [String], sign: String) throws -> ChildProcess {
-        let folder = "RUNTIME_DIRECTORY=\(laboratory.folder)"
-        let child = try laboratory.start(arguments[0], on: host, ["env", folder, Ringbridge.program] + arguments)
+    private func start(_ arguments: [String], sign: String) throws -> TestProcess {
+        let folder = "RUNTIME_DIRECTORY=\(testbed.folder)"
+        let child = try host.start(arguments[0], ["env", folder, Ringbridge.program] + arguments)
         guard waitUntil(within: 20, { child.errorLines.contains { $0.contains(sign) } }) else {
             throw CommandError(description: "\(arguments[0]) does not say \(sign): \(child.errorLines)")
         }
@@ -90,10 +91,11 @@ struct SecurityInteropTests {
     }
 
     /// The sets of capabilities of all threads, and whether they can get others.
-    private func privileges(of child: ChildProcess) throws -> Set<String> {
+    private func privileges(of child: TestProcess) throws -> Set<String> {
         var found: Set<String> = []
-        for thread in try FileManager.default.contentsOfDirectory(atPath: "/proc/\(child.identifier)/task") {
-            let text = try String(contentsOfFile: "/proc/\(child.identifier)/task/\(thread)/status", encoding: .utf8)
+        guard let pid = child.identifier else { throw CommandError(description: "\(child.name) has ended: \(child.errorLines)") }
+        for thread in try FileManager.default.contentsOfDirectory(atPath: "/proc/\(pid)/task") {
+            let text = try String(contentsOfFile: "/proc/\(pid)/task/\(thread)/status", encoding: .utf8)
             for line in text.split(separator: "\n")
             where ["CapInh", "CapPrm", "CapEff", "CapBnd", "NoNewPrivs"].contains(line.prefix { $0 != ":" }) {
                 found.insert(String(line.replacing("\t", with: " ")))
@@ -109,12 +111,12 @@ struct SecurityInteropTests {
         ]
     }
 
-    private var relayFiles: [String] { ["--old", "\(laboratory.folder)/corosync.conf", "--new", "\(laboratory.folder)/new.conf"] }
+    private var relayFiles: [String] { ["--old", "\(testbed.folder)/corosync.conf", "--new", "\(testbed.folder)/new.conf"] }
 
     @Test func theRelayKeepsWhatItNeeds() throws {
         let relay = try start(["relay"] + relayFiles + ["--node", "node1"], sign: "ready")
         #expect(try privileges(of: relay) == expected([1, 10, 12, 13, 14, 23]))
-        let socket = "\(laboratory.folder)/relay.sock"
+        let socket = "\(testbed.folder)/relay.sock"
         #expect(try run([Ringbridge.program, "status", "--socket", socket], mayFail: true).contains("relay of node1"))
         try expectClosedToOthers(socket)
     }
@@ -123,7 +125,8 @@ struct SecurityInteropTests {
     @Test func theRelayLocksNoMoreThanItUses() throws {
         try write("new.conf", Self.corosyncConf(port: 5407).replacing("sched_rr: no", with: "sched_rr: yes"))
         let relay = try start(["relay"] + relayFiles + ["--node", "node1"], sign: "ready")
-        let status = try String(contentsOfFile: "/proc/\(relay.identifier)/status", encoding: .utf8).split(separator: "\n")
+        let pid = try #require(relay.identifier)
+        let status = try String(contentsOfFile: "/proc/\(pid)/status", encoding: .utf8).split(separator: "\n")
         func kilobytes(_ name: String) throws -> Int {
             try #require(status.first { $0.hasPrefix(name) }.flatMap { Int($0.filter(\.isNumber)) })
         }
@@ -132,9 +135,9 @@ struct SecurityInteropTests {
     }
 
     @Test func theBridgeKeepsWhatItNeeds() throws {
-        let bridge = try start(["run", "--config", "\(laboratory.folder)/bridge.yaml"], sign: "bridge of cluster alpha")
+        let bridge = try start(["run", "--config", "\(testbed.folder)/bridge.yaml"], sign: "bridge of cluster alpha")
         #expect(try privileges(of: bridge) == expected([1, 10, 12, 13, 14, 23]))
-        let socket = "\(laboratory.folder)/bridge.sock"
+        let socket = "\(testbed.folder)/bridge.sock"
         #expect(
             waitUntil(within: 10) {
                 (try? run([Ringbridge.program, "status", "--socket", socket], mayFail: true))?.contains("node2") == true
@@ -144,7 +147,7 @@ struct SecurityInteropTests {
     }
 
     @Test func whoReadsPacketsKeepsNothingOfTheNetwork() throws {
-        let decoder = try laboratory.start("decode", on: host, [Ringbridge.program, "decode", "-i", "lo"])
+        let decoder = try host.start("decode", [Ringbridge.program, "decode", "-i", "lo"])
         var last: Set<String> = []
         #expect(
             waitUntil(within: 10) {
@@ -157,30 +160,30 @@ struct SecurityInteropTests {
 
     /// The old nodes have a key. Neither who lacks it nor who has an address of his own is listened to.
     @Test func strangersAreRefused() throws {
-        let key = "\(laboratory.folder)/authkey"
+        let key = "\(testbed.folder)/authkey"
         _ = FileManager.default.createFile(atPath: key, contents: Data(repeating: 7, count: 128), attributes: [.posixPermissions: 0o400])
         try write("old.conf", Self.corosyncConf(port: 5405, network: "10.77.1", security: "crypto_cipher: aes256\n    keyfile: \(key)"))
         try write("new.conf", Self.corosyncConf(port: 5407, network: "10.77.1"))
-        let (old, new) = ("\(laboratory.folder)/old.conf", "\(laboratory.folder)/new.conf")
+        let (old, new) = ("\(testbed.folder)/old.conf", "\(testbed.folder)/new.conf")
         let relay = try start(["relay", "--old", old, "--new", new], sign: "ready")
-        let member = try laboratory.addHost(2, addresses: ["10.77.1.2"])
-        let stranger = try laboratory.addHost(9, addresses: ["10.77.1.9"])
-        func send(to port: Int, from host: Laboratory.Host) throws {
-            try run(["ip", "netns", "exec", host.namespace, "bash", "-c", "printf '%0200d' 0 > /dev/udp/10.77.1.1/\(port)"])
+        let member = try testbed.addHost(2, addresses: ["10.77.1.2"])
+        let stranger = try testbed.addHost(9, addresses: ["10.77.1.9"])
+        func send(to port: Int, from host: Testbed.Host) throws {
+            try host.run(["bash", "-c", "printf '%0200d' 0 > /dev/udp/10.77.1.1/\(port)"])
         }
         try send(to: 5405, from: member)
         #expect(waitUntil(within: 10) { relay.errorLines.contains { $0.contains("the key of the old nodes does not confirm") } })
         try send(to: 5408, from: stranger)
         #expect(waitUntil(within: 10) { relay.errorLines.contains { $0.contains("refused: a packet: it names 10.77.1.9") } })
-        let status = try run([Ringbridge.program, "status", "--socket", "\(laboratory.folder)/relay.sock"], mayFail: true)
+        let status = try run([Ringbridge.program, "status", "--socket", "\(testbed.folder)/relay.sock"], mayFail: true)
         #expect(status.contains("relay of node1"))
 
         // What was refused can be looked at, in the file that status names.
         for event in ["refused-packet", "request"] {
-            if event == "request" { kill(relay.identifier, SIGUSR1) }
+            if event == "request" { relay.kill(SIGUSR1) }
             var file: Substring?
             _ = waitUntil(within: 30) {
-                let text = try? run([Ringbridge.program, "status", "--socket", "\(laboratory.folder)/relay.sock"], mayFail: true)
+                let text = try? run([Ringbridge.program, "status", "--socket", "\(testbed.folder)/relay.sock"], mayFail: true)
                 file = text?.split(whereSeparator: \.isWhitespace).first { $0.contains("/relay-old-\(event)-") }
                 usleep(200_000)
                 return file != nil

@@ -1,51 +1,25 @@
 import BridgeProgram
 import Foundation
 import Glibc
+import Laboratory
+import LaboratorySupport
 import TestSupport
 import Testing
 
 @testable import HostRuntime
 
-/// The bridge takes and gives back addresses on a real Ethernet link: two network namespaces, a node in one, the bridge in the other.
-@Suite(Lanes(2)) struct AddressManagementTests {
-    /// Two namespaces with a veth pair; both go away with the value.
-    final class Link {
-        let bridge: String
-        let host: String
+/// The bridge takes and gives back addresses on a real Ethernet link: two hosts, a node on one, the bridge on the other.
+@Suite(Lanes(2), .needsLaboratory) struct AddressManagementTests {
+    /// Two hosts on one network, without addresses.
+    struct Link {
+        let testbed: Testbed
+        let bridge: Testbed.Host
+        let host: Testbed.Host
 
         init() throws {
-            let name = "rbt\(getpid() % 10_000)x\(UInt16.random(in: 0 ... .max))"
-            bridge = "\(name)a"
-            host = "\(name)b"
-            try Self.ip("netns", "add", bridge)
-            try Self.ip("netns", "add", host)
-            try Self.ip("link", "add", "eth0", "netns", bridge, "type", "veth", "peer", "name", "eth0", "netns", host)
-            for name in [bridge, host] {
-                try Self.ip("-n", name, "link", "set", "lo", "up")
-                try Self.ip("-n", name, "link", "set", "eth0", "up")
-            }
-        }
-
-        deinit {
-            for name in [bridge, host] { _ = try? Self.ip("netns", "del", name) }
-        }
-
-        /// Runs `ip` and returns what it prints.
-        @discardableResult
-        static func ip(_ arguments: String...) throws -> String { try ip(arguments) }
-
-        @discardableResult
-        static func ip(_ arguments: [String]) throws -> String {
-            let process = Process()
-            process.executableURL = URL(fileURLWithPath: "/usr/sbin/ip")
-            process.arguments = arguments
-            let output = Pipe()
-            process.standardOutput = output
-            try process.run()
-            let data = output.fileHandleForReading.readDataToEndOfFile()
-            process.waitUntilExit()
-            try #require(process.terminationStatus == 0, "ip \(arguments.joined(separator: " "))")
-            return String(decoding: data, as: UTF8.self)
+            testbed = try Testbed()
+            bridge = try testbed.addHost(1, addresses: [])
+            host = try testbed.addHost(2, addresses: [])
         }
     }
 
@@ -58,29 +32,23 @@ import Testing
         throw NodeUnderTest.Timeout(description: "never: \(what)")
     }
 
-    @Test(
-        .enabled(
-            if: geteuid() == 0 && access("/usr/sbin/ip", X_OK) == 0,
-            "needs root and iproute2, for network namespaces"
-        ),
-        arguments: ["10.88.0", "fd88::"]
-    )
+    @Test(arguments: ["10.88.0", "fd88::"])
     func takesAnAddressThatNobodyAnswersFor(_ totemNetwork: String) throws {
         let isIPv6 = totemNetwork.contains(":")
         func totem(_ last: Int) -> String { isIPv6 ? "\(totemNetwork)\(last)" : "\(totemNetwork).\(last)" }
         let prefix = isIPv6 ? "/64" : "/24"
         let link = try Link()
+        defer { withExtendedLifetime(link) {} }
         let folder = try TemporaryFolder()
-        try Link.ip("-n", link.bridge, "addr", "add", "10.88.0.250/24", "brd", "+", "dev", "eth0")
-        try Link.ip("-n", link.host, "addr", "add", "10.88.0.1/24", "brd", "+", "dev", "eth0")
+        try link.bridge.ip("addr", "add", "10.88.0.250/24", "brd", "+", "dev", "eth0")
+        try link.host.ip("addr", "add", "10.88.0.1/24", "brd", "+", "dev", "eth0")
         // Somebody has forgotten to remove the Totem address of node 1.
         let nodad = isIPv6 ? ["nodad"] : []
-        try Link.ip(["-n", link.host, "addr", "add", totem(101) + prefix, "dev", "eth0"] + nodad)
-        if isIPv6 { try Link.ip("-n", link.bridge, "addr", "add", totem(250) + prefix, "dev", "eth0", "nodad") }
+        try link.host.ip(["addr", "add", totem(101) + prefix, "dev", "eth0"] + nodad)
+        if isIPv6 { try link.bridge.ip("addr", "add", totem(250) + prefix, "dev", "eth0", "nodad") }
         // A killed bridge has left the address of node 2, which nobody needs now.
-        try Link.ip(["-n", link.bridge, "addr", "add", totem(102) + (isIPv6 ? "/128" : "/32"), "dev", "eth0"] + nodad)
-        let mac = try Link.ip("-n", link.host, "link", "show", "eth0").split(separator: " ").map(String.init)
-        let hardware = try #require(mac.firstIndex(of: "link/ether").map { mac[$0 + 1] })
+        try link.bridge.ip(["addr", "add", totem(102) + (isIPv6 ? "/128" : "/32"), "dev", "eth0"] + nodad)
+        let hardware = link.host.interface.hardwareAddress
 
         try folder.write(
             "cluster.conf",
@@ -122,15 +90,15 @@ import Testing
         let executable = BuiltProgram.path
         let log = "\(folder.path)/log"
         let node = try ChildProcess(
-            "/usr/sbin/ip",
-            ["netns", "exec", link.host, executable, "node", "--config", nodeFile],
+            "/usr/bin/env",
+            link.host.enterNetwork + [executable, "node", "--config", nodeFile],
             input: .pipe,
             output: .null,
             error: .file(log)
         )
         let bridge = try ChildProcess(
-            "/usr/sbin/ip",
-            ["netns", "exec", link.bridge, executable, "run", "--config", bridgeFile, "--until-input-ends"],
+            "/usr/bin/env",
+            link.bridge.enterNetwork + [executable, "run", "--config", bridgeFile, "--until-input-ends"],
             input: .pipe,
             output: .null,
             error: .file(log)
@@ -140,16 +108,16 @@ import Testing
             let holder = (try? StatusClient.ask(socket))?.totem.proxies.first { $0.id == 1 }?.addressHolder
             return holder?.hasPrefix(hardware) == true
         }
-        #expect(try !Link.ip("-n", link.bridge, "addr", "show", "eth0").contains(totem(101)))
-        #expect(try !Link.ip("-n", link.bridge, "addr", "show", "eth0").contains(totem(102)))
+        #expect(try !link.bridge.ip("addr", "show", "eth0").contains(totem(101)))
+        #expect(try !link.bridge.ip("addr", "show", "eth0").contains(totem(102)))
 
-        try Link.ip("-n", link.host, "addr", "del", totem(101) + prefix, "dev", "eth0")
+        try link.host.ip("addr", "del", totem(101) + prefix, "dev", "eth0")
         try Self.wait("the proxy is there") { (try? StatusClient.ask(socket))?.totem.proxies.first { $0.id == 1 }?.phase == "member" }
-        #expect(try Link.ip("-n", link.bridge, "addr", "show", "eth0").contains(totem(101)))
+        #expect(try link.bridge.ip("addr", "show", "eth0").contains(totem(101)))
         // A restart of the network takes away what it does not know.
-        try Link.ip("-n", link.bridge, "addr", "del", totem(101) + (isIPv6 ? "/128" : "/32"), "dev", "eth0")
+        try link.bridge.ip("addr", "del", totem(101) + (isIPv6 ? "/128" : "/32"), "dev", "eth0")
         try Self.wait("the loss is told") { (try? StatusClient.ask(socket))?.problems.contains { $0.contains(totem(101)) } == true }
-        try Self.wait("the address is back") { try Link.ip("-n", link.bridge, "addr", "show", "eth0").contains(totem(101)) }
+        try Self.wait("the address is back") { try link.bridge.ip("addr", "show", "eth0").contains(totem(101)) }
         try Self.wait("nothing is wrong with it") {
             (try? StatusClient.ask(socket))?.problems.contains { $0.contains(totem(101)) } == false
         }
@@ -159,34 +127,34 @@ import Testing
         bridge.closeInput()
         try Self.wait("the bridge has stopped") { bridge.exitStatus() != nil }
         #expect(bridge.exitStatus() == 0)
-        #expect(try !Link.ip("-n", link.bridge, "addr", "show", "eth0").contains(totem(101)))
+        #expect(try !link.bridge.ip("addr", "show", "eth0").contains(totem(101)))
         node.closeInput()
         try Self.wait("the node has stopped") { node.exitStatus() != nil }
     }
 
     /// Two hosts with one configuration: whoever comes second must leave the first alone, and say where it is.
-    @Test(.enabled(if: geteuid() == 0 && access("/usr/sbin/ip", X_OK) == 0, "needs root and iproute2, for network namespaces"))
-    func aSecondBridgeEnds() throws {
+    @Test func aSecondBridgeEnds() throws {
         let link = try Link()
+        defer { withExtendedLifetime(link) {} }
         let folder = try TemporaryFolder()
-        try Link.ip("-n", link.bridge, "addr", "add", "10.88.0.250/24", "dev", "eth0")
-        try Link.ip("-n", link.host, "addr", "add", "10.88.0.251/24", "dev", "eth0")
+        try link.bridge.ip("addr", "add", "10.88.0.250/24", "dev", "eth0")
+        try link.host.ip("addr", "add", "10.88.0.251/24", "dev", "eth0")
         // The legacy members live beside the second bridge; who they are does not matter to it.
-        for node in 1...2 { try Link.ip("-n", link.host, "addr", "add", "10.88.0.\(node)/24", "dev", "eth0") }
+        for node in 1...2 { try link.host.ip("addr", "add", "10.88.0.\(node)/24", "dev", "eth0") }
         let elements = (1...2).map { "<clusternode name=\"node\($0)\" nodeid=\"\($0)\"/>" }.joined()
         try folder.write("cluster.conf", "<cluster name=\"test\" config_version=\"1\"><clusternodes>\(elements)</clusternodes></cluster>")
         let nodes = (1...2).map { "node {\nnodeid: \($0)\nname: node\($0)\nring0_addr: 10.88.0.\(100 + $0)\n}\n" }.joined()
         try folder.write("corosync.conf", "totem {\nversion: 2\ntransport: udpu\ntoken: 1000\n}\nnodelist {\n\(nodes)}\n")
-        func start(_ name: String, _ namespace: String, _ arguments: [String]) throws -> ChildProcess {
+        func start(_ name: String, _ host: Testbed.Host, _ arguments: [String]) throws -> ChildProcess {
             try ChildProcess(
-                "/usr/sbin/ip",
-                ["netns", "exec", namespace, BuiltProgram.path] + arguments,
+                "/usr/bin/env",
+                host.enterNetwork + [BuiltProgram.path] + arguments,
                 input: .pipe,
                 output: .null,
                 error: .file("\(folder.path)/\(name).log")
             )
         }
-        func bridge(_ name: String, _ namespace: String) throws -> ChildProcess {
+        func bridge(_ name: String, _ host: Testbed.Host) throws -> ChildProcess {
             let file = try folder.write(
                 "\(name).yaml",
                 """
@@ -202,7 +170,7 @@ import Testing
                 admin: \(name).sock
                 """
             )
-            return try start(name, namespace, ["run", "--config", file, "--until-input-ends"])
+            return try start(name, host, ["run", "--config", file, "--until-input-ends"])
         }
         let members = try (1...2).map { node in
             let file = try folder.write(

@@ -96,7 +96,10 @@ import TotemWire
         // Two of three are not enough for a barrier of three.
         for node in nodes[..<2] { node.client.send("barrier start 3") }
         usleep(300_000)
-        for node in nodes { #expect(!node.client.lines.contains { $0.hasPrefix("barrier") }) }
+        for node in nodes {
+            node.client.poll()
+            #expect(!node.client.lines.contains { $0.hasPrefix("barrier") })
+        }
         nodes[2].client.send("barrier start 3")
         for node in nodes { try node.wait("the barrier") { $0.contains("barrier name=start result=completed") } }
 

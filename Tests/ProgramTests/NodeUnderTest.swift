@@ -1,4 +1,5 @@
 import Foundation
+import LaboratorySupport
 import TestSupport
 import Testing
 
@@ -11,24 +12,20 @@ final class NodeUnderTest {
     /// Its files are there as long as it is.
     private let folder: TemporaryFolder
 
-    /// Where the program for network namespaces is.
-    static let ip = ["/usr/sbin/ip", "/sbin/ip", "/usr/bin/ip"].first { FileManager.default.isExecutableFile(atPath: $0) } ?? "/bin/ip"
-
-    /// Starts it with further `options` and variables of its environment (`NAME=value`), in the network namespace `namespace` if one is named.
+    /// Starts it with further `options` and variables of its environment (`NAME=value`), in the network of `host` if one is given.
     init(
         _ name: String,
         configuration: String,
         options: [String] = [],
         environment: [String] = [],
         in folder: TemporaryFolder,
-        namespace: String? = nil
+        on host: Testbed.Host? = nil
     ) throws {
         self.name = name
         self.folder = folder
         let path = try folder.write("\(name).yaml", configuration)
-        let setting = namespace.map { [Self.ip, "netns", "exec", $0] } ?? []
-        let command = setting + ["/usr/bin/env"] + environment + [BuiltProgram.path, "node", "--config", path] + options
-        client = try NodeClient(executable: command[0], arguments: Array(command.dropFirst()), log: "\(folder.path)/\(name).log")
+        let command = environment + (host?.enterNetwork ?? []) + [BuiltProgram.path, "node", "--config", path] + options
+        client = try NodeClient(executable: "/usr/bin/env", arguments: command, log: "\(folder.path)/\(name).log")
     }
 
     var messages: [String] { client.lines.filter { $0.hasPrefix("message ") } }

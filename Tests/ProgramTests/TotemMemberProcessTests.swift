@@ -1,6 +1,7 @@
 import Captures
 import Foundation
 import HostRuntime
+import LaboratorySupport
 import NodeProgram
 import TestSupport
 import Testing
@@ -152,31 +153,6 @@ import WireFormat
 
     // MARK: A network fails
 
-    /// A network namespace with a loopback interface and nothing else.
-    private final class Namespace {
-        let name = "ringbridge-rings-\(getpid())-\(UInt32.random(in: 0...99_999))"
-
-        /// nil without the rights or the programs for it.
-        init?() {
-            guard geteuid() == 0, Self.run(["netns", "add", name]) else { return nil }
-            guard Self.run(["-n", name, "link", "set", "lo", "up"]), nft("add table inet cut") else { return nil }
-        }
-
-        deinit { _ = Self.run(["netns", "delete", name]) }
-
-        func nft(_ text: String) -> Bool { Self.run(["netns", "exec", name, "nft"] + text.split(separator: " ").map(String.init)) }
-
-        private static func run(_ arguments: [String]) -> Bool {
-            let process = Process()
-            process.executableURL = URL(fileURLWithPath: NodeUnderTest.ip)
-            process.arguments = arguments
-            process.standardError = FileHandle.nullDevice
-            guard (try? process.run()) != nil else { return false }
-            process.waitUntilExit()
-            return process.terminationStatus == 0
-        }
-    }
-
     static let failingRings = [
         Ring(dialect: .corosync2, transport: "udpu", mode: .passive, security: ", cipher: aes256, hash: sha1"),
         Ring(dialect: .corosync2, transport: "udpu", mode: .active),
@@ -186,9 +162,11 @@ import WireFormat
 
     /// The second network is cut while messages are sent: nobody leaves, every message arrives, every member finds the fault, and the
     /// network is used again when it works, in openais when somebody says so.
-    @Test(.enabled(if: geteuid() == 0, "network namespaces need root"), arguments: failingRings)
+    @Test(.needsLaboratory, arguments: failingRings)
     func theLossOfOneNetworkIsSurvived(_ ring: Ring) throws {
-        let namespace = try #require(Namespace(), "needs ip netns and nft")
+        let testbed = try Testbed()
+        defer { withExtendedLifetime(testbed) {} }
+        let host = try testbed.addHost(1, addresses: [])
         let site = try LoopbackSite()
         let folder = try TemporaryFolder()
         try writeKey(in: folder)
@@ -198,7 +176,7 @@ import WireFormat
                 // The token waits for its copy at every hop: briefly, so that the fault is found soon, and a rotation is far from the timeout.
                 configuration: configuration(ring, $0, site, folder, timers: "token: 4000, tokenRetransmit: 200, hold: 150"),
                 in: folder,
-                namespace: namespace.name
+                on: host
             )
         }
         for node in nodes { node.client.send("join g") }
@@ -208,13 +186,12 @@ import WireFormat
         let rings = nodes.map { node in node.client.lines.count { $0.hasPrefix("ring ") } }
         let second =
             ring.transport == "broadcast" ? "udp dport \(site.totemPort + 2)" : "ip daddr \(site.address(101))-\(site.address(103))"
-        #expect(namespace.nft("add chain inet cut input { type filter hook input priority 0 ; }"))
-        #expect(namespace.nft("add rule inet cut input \(second) drop"))
+        try host.nft("table inet cut { chain input { type filter hook input priority 0; \(second) drop; }; }")
         for (index, node) in nodes.enumerated() { node.client.send("burst 100 g all from\(index + 1)") }
         for node in nodes { try node.wait("300 messages") { $0.count { $0.hasPrefix("message ") } >= 300 } }
         #expect(nodes[0].messages == nodes[1].messages && nodes[1].messages == nodes[2].messages)
         for node in nodes { try node.wait("the fault") { $0.contains("network number=1 faulty=yes") } }
-        #expect(namespace.nft("flush table inet cut"))
+        try host.nft("flush table inet cut")
         if ring.dialect == .openais080 { for node in nodes { node.client.send("reenable") } }
         for node in nodes { try node.wait("the recovery") { $0.contains("network number=1 faulty=no") } }
         // Nobody left the ring for it.

@@ -1,4 +1,5 @@
 import Foundation
+import LaboratorySupport
 
 /// A cluster with Pacemaker whose nodes are upgraded, one after the other, while every node sends messages.
 final class PacemakerCluster {
@@ -6,23 +7,19 @@ final class PacemakerCluster {
     /// What went otherwise than it has to while nodes moved.
     private(set) var surprises: Set<String> = []
 
-    private let laboratory: Laboratory
-    private let shared: String
+    private let testbed: Testbed
     private let voters: Int
     private let quorumServer: QuorumServer?
 
     /// Starts the old cluster and waits until its resources run.
     init(_ configuration: PacemakerConfiguration) throws {
-        laboratory = try Laboratory()
-        shared = laboratory.folder + "/shared"
-        try FileManager.default.createDirectory(atPath: shared, withIntermediateDirectories: true)
-        let client = try CPGClient.compile(into: laboratory.folder)
-        try FileManager.default.copyItem(atPath: client, toPath: shared + "/cpg-client")
-        try configuration.resources.write(toFile: shared + "/resources.xml", atomically: true, encoding: .utf8)
+        testbed = try Testbed()
+        let client = try CPGClient.compile(into: testbed.folder)
+        try configuration.resources.write(toFile: testbed.sharedFolder + "/resources.xml", atomically: true, encoding: .utf8)
         voters = configuration.voters
-        quorumServer = configuration.hasQuorumDevice ? try QuorumServer(of: configuration, in: laboratory, shared: shared) : nil
-        nodes = try (1...configuration.nodes).map { [laboratory, shared] in
-            try PacemakerNode($0, of: configuration, in: laboratory, shared: shared)
+        quorumServer = configuration.hasQuorumDevice ? try QuorumServer(of: configuration, in: testbed) : nil
+        nodes = try (1...configuration.nodes).map { [testbed] in
+            try PacemakerNode($0, of: configuration, in: testbed, client: client)
         }
         for node in nodes { try node.startCorosync() }
         try wait("a ring of all", for: nodes) { try self.isWhole() }
@@ -41,13 +38,11 @@ final class PacemakerCluster {
         try wait("the resources", for: nodes) { try self.isSettled() }
     }
 
-    deinit {
-        for node in nodes { node.cutPower() }
-    }
-
     /// Who was fenced by whom, in order.
     var fencing: [String] {
-        ((try? String(contentsOfFile: shared + "/fencing.log", encoding: .utf8)) ?? "").split(separator: "\n").map(String.init)
+        ((try? String(contentsOfFile: testbed.sharedFolder + "/fencing.log", encoding: .utf8)) ?? "").split(separator: "\n").map(
+            String.init
+        )
     }
 
     /// Upgrades `node` as an operator does, and waits until it is back and everything runs.
@@ -63,10 +58,10 @@ final class PacemakerCluster {
         // Names of processes have 15 characters.
         for daemon in ["pacemakerd"] + (quorumServer == nil ? [] : ["corosync-qdevic"]) + ["corosync"] {
             if daemon == "corosync" { node.leave() }
-            try node.stop(daemon)
+            node.stop(daemon)
             try wait("the end of \(daemon) on \(node.name)", for: [node]) {
                 try watch()
-                return try !node.runs(daemon)
+                return !node.runs(daemon)
             }
         }
         try node.upgrade()

@@ -65,7 +65,7 @@ struct PacemakerConfiguration: Sendable {
     }
 
     /// Whether nodes have Pacemaker 1.1 at first, to which a clone with a promoted instance is something else.
-    private static let isOld = DebianSystem.way.old == .pacemaker1
+    private static let isOld = PacemakerSystems.pacemaker1 != nil
     private static let format = isOld ? (features: "3.0.14", schema: "2.10") : (features: "3.16.1", schema: "3.9")
 
     /// The cluster information base with which the old Pacemaker starts. A new cluster waits for nodes that may come: not for long here.

@@ -1,8 +1,9 @@
+import LaboratorySupport
 import TestSupport
 import Testing
 
 /// Clusters with Pacemaker and fencing, which are upgraded from Debian 12 to Debian 13 through relays (docs/interop.md#pacemaker).
-@Suite(Lanes(2), .enabled(if: DebianSystem.missing == nil, Comment(rawValue: DebianSystem.missing ?? "")))
+@Suite(Lanes(2), .enabled(if: PacemakerSystems.missing == nil, Comment(rawValue: PacemakerSystems.missing ?? "")))
 struct PacemakerInteropTests {
     /// Nobody is fenced, quorum is never lost, and resources leave only the node that moves.
     @Test func upgradesNodeByNode() throws {
@@ -36,7 +37,7 @@ struct PacemakerInteropTests {
         upgraded.leave()
         upgraded.relay?.killAndWait()
         try cluster.wait("the fencing of \(upgraded.name)", for: [old]) { !cluster.fencing.isEmpty }
-        #expect(try !upgraded.runs("corosync") && !upgraded.runs("pacemakerd"))
+        #expect(!upgraded.runs("corosync") && !upgraded.runs("pacemakerd"))
         try cluster.wait("all resources on \(old.name)", for: [old]) {
             let places = try old.picture().places
             return Set(places.keys) == PacemakerConfiguration.single && places.values.allSatisfy { $0 == old.name }
@@ -56,5 +57,5 @@ struct PacemakerInteropTests {
 }
 
 @Test func pacemakerIsNotSkippedInCI() {
-    #expect(!Requirements.mustRun || DebianSystem.missing == nil)
+    #expect(!Requirements.mustRun || PacemakerSystems.missing == nil)
 }

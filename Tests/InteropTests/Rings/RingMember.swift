@@ -1,4 +1,5 @@
 import Foundation
+import LaboratorySupport
 
 /// A node of a ring under test with one process in the group, whatever it runs.
 protocol RingMember: AnyObject {
@@ -53,30 +54,27 @@ struct RingView: Equatable, CustomStringConvertible {
 /// A real daemon and its libcpg client.
 final class CorosyncMember: RingMember {
     private let daemon: CorosyncDaemon
-    private let client: ChildProcess
+    private let client: TestProcess
     private var reader = LogReader()
 
     init(
         node: UInt32,
-        in laboratory: Laboratory,
-        on host: Laboratory.Host,
+        on host: Testbed.Host,
         configuration: RingConfiguration,
         of installation: DaemonInstallation,
-        client program: String
+        client command: [String]
     ) throws {
         daemon = try CorosyncDaemon(
             node: node,
-            in: laboratory,
             on: host,
             configuration: configuration.text(Int(node)),
             name: configuration.address(Int(node)),
             of: installation
         )
-        // Before it tells of its services, it may not have entered its namespaces.
         guard waitUntil(within: 20, { [daemon] in daemon.log.contains { $0.contains(installation.readySign) } }) else {
             throw CommandError(description: "corosync \(node) does not start: \(daemon.log.suffix(5))")
         }
-        client = try daemon.client(program)
+        client = try daemon.client(command)
         try client.write("digest")
         try client.write("join \(RingUnderTest.group)")
     }
@@ -115,6 +113,9 @@ final class CorosyncMember: RingMember {
     /// The id of the daemon's ring.
     func ringID() throws -> String { try daemon.quorum().ring }
 
+    /// How often the daemon has seen a knet link go up or down.
+    var linkChanges: Int { daemon.log.count { $0.contains(/link: \d+ is (up|down)/) } }
+
     /// Whether the daemon still runs.
     var isRunning: Bool { daemon.isRunning }
 
@@ -144,23 +145,21 @@ final class RingbridgeMember: RingMember {
     let node: UInt32
     private let hasQuorum: Bool
     private let isOverKnet: Bool
-    private let child: ChildProcess
+    private let child: TestProcess
     private var reader = LogReader()
 
-    init(node: UInt32, in laboratory: Laboratory, on host: Laboratory.Host, configuration: RingConfiguration) throws {
+    init(node: UInt32, in testbed: Testbed, on host: Testbed.Host, configuration: RingConfiguration) throws {
         self.node = node
         hasQuorum = configuration.hasQuorum
         isOverKnet = configuration.scenario.network.isKnet
-        var file = laboratory.folder + "/ringbridge\(node).conf"
+        var file = testbed.folder + "/ringbridge\(node).conf"
         try configuration.text(Int(node)).write(toFile: file, atomically: true, encoding: .utf8)
         if let nodes = configuration.nodes(for: Int(node), besides: file) {
-            file = laboratory.folder + "/ringbridge\(node).yaml"
+            file = testbed.folder + "/ringbridge\(node).yaml"
             try nodes.write(toFile: file, atomically: true, encoding: .utf8)
         }
-        child = try laboratory.start(
-            "node \(node)",
-            on: host,
-            // Real-time priority, which the daemons give themselves: nobody's work may make it miss the token.
+        child = try host.start(
+            "node \(node)",  // Real-time priority, which the daemons give themselves: nobody's work may make it miss the token.
             ["chrt", "--rr", "1", Ringbridge.program, "node", "--config", file, "--name", "node\(node)"]
                 + ["--dialect", configuration.dialect.name]
         )
@@ -249,7 +248,7 @@ private struct LogReader {
     private(set) var log = DeliveryLog()
     private var position = 0
 
-    mutating func take(_ child: ChildProcess, _ parse: (String) -> DeliveryLog.Entry?) {
+    mutating func take(_ child: TestProcess, _ parse: (String) -> DeliveryLog.Entry?) {
         let lines = child.lines(since: position)
         position += lines.count
         for line in lines {

@@ -8,7 +8,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         case corosync = "c"
         /// `ringbridge node`.
         case ringbridge = "r"
-        /// An old node of an upgrade: corosync 2 if RINGBRIDGE_DAEMON names one, or `ringbridge node` in its place.
+        /// An old node of an upgrade: a real daemon over udp or udpu, unless ``RingScenario/emulatesOldNodes(with:)``.
         case old = "o"
         /// An upgraded node: corosync 3 and a relay.
         case upgraded = "n"
@@ -160,6 +160,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
     var reversesAddresses = false
     /// What the nodes of an upgrade have before it: how packets travel, and what is beyond plain packets over one network.
     private var old: (network: Network, extra: Extra) = (.udpu, .none)
+    /// Whether the old nodes must send the packets of corosync 2, although corosync 3 could run with their configuration.
+    private var insistsOnCorosync2 = false
     /// What happens after all but the nodes that `start` brings first have formed a ring.
     var steps: [Step]
 
@@ -181,7 +183,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         steps = rule.steps
     }
 
-    /// Nodes of corosync 2 over `old` that become nodes of corosync 3 over `network`. Where that is encrypted, old nodes with one network are,
+    /// Old nodes over `old` that become nodes of corosync 3 over `network`. Where that is encrypted, old nodes with one network are,
     /// too.
     init(
         _ upgrade: UpgradeProcedure,
@@ -207,6 +209,22 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         return old
     }
 
+    /// Whether corosync 3 can play the old nodes. Over udp and udpu it has neither encryption nor redundant rings, and it elects the
+    /// representative by node ID where corosync 2 does so by address.
+    private var allowsCorosync3: Bool { old.extra == .none && !reversesAddresses && !insistsOnCorosync2 }
+
+    /// The same upgrade with old nodes that send the packets of corosync 2, which relays have to translate.
+    var fromCorosync2: RingScenario {
+        var scenario = self
+        scenario.insistsOnCorosync2 = true
+        return scenario
+    }
+
+    /// Whether `ringbridge node` plays corosync 2 on the old nodes, because the real daemons of `installation` cannot.
+    func emulatesOldNodes(with installation: DaemonInstallation) -> Bool {
+        isUpgrade && installation.dialect != .corosync2 && !(installation.dialect == .corosync3 && allowsCorosync3)
+    }
+
     /// `token` of corosync.conf, in milliseconds. Where steps take a part of it, it is long enough for a busy machine to keep to that.
     var token: Int { name == UpgradeProcedure.slowRelay.rawValue ? 6000 : 1000 }
 
@@ -214,7 +232,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
     var isUpgrade: Bool { kinds.contains { $0 == .old || $0 == .upgraded } }
 
     var testDescription: String {
-        let before = isUpgrade ? "\(old.network)\(old.extra == .none ? "" : " \(old.extra.rawValue)") to " : ""
+        let emulation = emulatesOldNodes(with: DaemonInstallation.ofRings ?? .system) ? "emulated " : ""
+        let before = isUpgrade ? "\(emulation)\(old.network)\(old.extra == .none ? "" : " \(old.extra.rawValue)") to " : ""
         return "\(name) \(String(kinds.map(\.rawValue))) \(before)\(network)\(extra == .none ? "" : " \(extra.rawValue)")"
     }
 
@@ -326,8 +345,11 @@ extension RingScenario {
         RingScenario(.upgrade, "ooo", from: .udp, to: .knet),
         RingScenario(.networkFailures, "oooo", from: .udpu, .passive, to: .knet, .passive),
         RingScenario(.upgradeFromFirst, "ooo", from: .udpu, .active, to: .udpu),
-        RingScenario(.upgrade, "ooo", from: .udpu6, to: .knet6),
-        RingScenario(.half, "oooonnnn", to: .knet),
+        RingScenario(.upgradeFromFirst, "ooo", from: .udpu6, to: .knet6),
+        RingScenario(.half, "nnoooonn", to: .knet),
+        RingScenario(.relays, "ooo", from: .udp, to: .knet).fromCorosync2,
+        RingScenario(.upgrade, "ooo", from: .udpu6, to: .knet6).fromCorosync2,
+        RingScenario(.half, "oooonnnn", to: .knet).fromCorosync2,
         RingScenario(.kill, "crc", .knet),
         RingScenario(.form, "rcc", .knet, .zstd),
         RingScenario(.burst, "rcc", .knet, .knetAES256),
@@ -368,6 +390,7 @@ extension RingScenario {
                     }
                 }
             }
-        return rings + upgrades + rules.flatMap { rule in rule.rings.map { RingScenario(rule, $0, .udpu) } }
+        let emulated = upgrades.filter { dialect == .corosync3 && $0.allowsCorosync3 }.map(\.fromCorosync2)
+        return rings + upgrades + emulated + rules.flatMap { rule in rule.rings.map { RingScenario(rule, $0, .udpu) } }
     }
 }

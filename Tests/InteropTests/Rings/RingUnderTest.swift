@@ -1,4 +1,6 @@
 import Foundation
+import Laboratory
+import LaboratorySupport
 
 /// Runs one scenario and says what was wrong.
 ///
@@ -11,14 +13,14 @@ final class RingUnderTest {
     private let scenario: RingScenario
     private let installation: DaemonInstallation
     private let configuration: RingConfiguration
-    private let laboratory: Laboratory
-    private let clientProgram: String
+    private let testbed: Testbed
+    private let clientCommand: [String]
     /// What upgraded nodes read, where there are any.
     private let upgradedConfiguration: RingConfiguration
-    private let upgradedClientProgram: String
+    private let upgradedClientCommand: [String]
     /// What runs on each node.
     private var kinds: [RingScenario.Kind]
-    private var hosts: [Int: Laboratory.Host] = [:]
+    private var hosts: [Int: Testbed.Host] = [:]
     private var members: [Int: any RingMember] = [:]
     private var retired: [any RingMember] = []
     private var parts: [[Int]] = []
@@ -35,29 +37,29 @@ final class RingUnderTest {
         var installation = installation
         installation.runsCman = scenario.extra == .cman
         self.installation = installation
-        laboratory = try Laboratory()
-        clientProgram = try CPGClient.compile(into: laboratory.folder, for: installation)
-        let keyFile = laboratory.folder + "/authkey"
+        testbed = try Testbed()
+        clientCommand = try CPGClient.compile(into: testbed.folder, for: installation)
+        let keyFile = testbed.folder + "/authkey"
         // As long as corosync-keygen makes them for the oldest.
         let key = Data((0..<128).map { UInt8($0) &* 37 &+ 11 })
         _ = FileManager.default.createFile(atPath: keyFile, contents: key, attributes: [.posixPermissions: 0o400])
         kinds = scenario.kinds
         configuration = RingConfiguration(
             scenario: scenario.isUpgrade ? scenario.beforeUpgrade : scenario,
-            dialect: scenario.isUpgrade ? .corosync2 : installation.dialect,
+            dialect: scenario.emulatesOldNodes(with: installation) ? .corosync2 : installation.dialect,
             keyFile: keyFile
         )
         upgradedConfiguration = RingConfiguration(scenario: scenario, dialect: .corosync3, keyFile: keyFile, port: 5407)
-        upgradedClientProgram =
-            installation.folder == nil || !scenario.isUpgrade ? clientProgram : try CPGClient.compile(into: laboratory.folder, for: .system)
+        let needsOwnClient = scenario.isUpgrade && installation.hostSystem != DaemonInstallation.system.hostSystem
+        upgradedClientCommand = needsOwnClient ? try CPGClient.compile(into: testbed.folder, for: .system) : clientCommand
         for node in 1...scenario.kinds.count {
-            hosts[node] = try laboratory.addHost(node, addresses: configuration.addresses(node))
+            hosts[node] = try testbed.addHost(node, addresses: configuration.addresses(node), system: system(of: node))
         }
     }
 
     /// Runs every step. Stops at the first that fails.
     func run() throws {
-        let recorder = try laboratory.record("ring.pcap")
+        let capture = try testbed.capture(to: "ring.pcap")
         defer { end() }
         try settle(after: nil) { for node in scenario.initialNodes { try start(node) } }
         for step in scenario.steps where failures.isEmpty {
@@ -66,11 +68,9 @@ final class RingUnderTest {
         checkRelays()
         try checkSecrets()
         end()
-        // The kernel hands packets to the recorder once a second.
-        usleep(1_200_000)
-        recorder.stop()
         checkLogs()
-        if failures.isEmpty { try checkRecording(recorder) }
+        do { try capture.finish() } catch { fail("\(error)") }
+        if failures.isEmpty { try checkRecording(capture.file) }
     }
 
     // MARK: Steps
@@ -93,25 +93,25 @@ final class RingUnderTest {
             members[node]?.thaw()
         case .part(let groups):
             parts = groups
-            try laboratory.partition(groups[0].compactMap { hosts[$0] }, from: groups[1].compactMap { hosts[$0] })
+            try testbed.partition(groups[0].compactMap { hosts[$0] }, from: groups[1].compactMap { hosts[$0] })
         case .heal:
             parts = []
-            try laboratory.heal()
+            try testbed.heal()
         case .fail(let network):
             failedNetworks = [network]
-            try laboratory.cut(77 + network)
+            try testbed.cut(77 + network)
         case .mend:
             // In openais an administrator has to say so.
             if installation.dialect > .openais080 { failedNetworks = [] }
-            try laboratory.heal()
+            try testbed.heal()
         case .lose(let percent):
-            try laboratory.lose(percent)
+            try testbed.lose(percent)
             if step.mayBreakTheRing {
                 usleep(5_000_000)
             } else {
                 try sendAndAwait(Load(tag: "lossy\(percent)", count: 100, size: 1000), by: Array(members.keys))
             }
-            try laboratory.heal()
+            try testbed.heal()
             // Links that are down then end the ring later, after the token's timeout and the consensus.
             if step.mayBreakTheRing, scenario.network.isKnet { usleep(8_000_000) }
         case .burst(let count, let bytes):
@@ -131,28 +131,36 @@ final class RingUnderTest {
         if !isAgreed { fail("\(quorum) is wanted, and nodes say \(views.sorted { $0.key < $1.key })") }
     }
 
+    /// Whether a node runs a daemon of `installation`, with no relay.
+    private func runsInstallation(_ node: Int) -> Bool {
+        kinds[node - 1] == .corosync || kinds[node - 1] == .old && !scenario.emulatesOldNodes(with: installation)
+    }
+
+    private func system(of node: Int) -> Laboratory.System { (runsInstallation(node) ? installation : .system).hostSystem }
+
     private func start(_ node: Int) throws {
         guard let host = hosts[node] else { return }
+        // A host that keeps its system also keeps whatever an earlier relay has left behind.
+        if host.system != system(of: node) { try host.reboot(into: system(of: node)) }
         switch kinds[node - 1] {
-        case .old where installation.dialect == .corosync2, .corosync:
+        case .old where runsInstallation(node), .corosync:
             members[node] = try CorosyncMember(
                 node: UInt32(node),
-                in: laboratory,
                 on: host,
                 configuration: configuration,
                 of: installation,
-                client: clientProgram
+                client: clientCommand
             )
         case .ringbridge, .old:
-            members[node] = try RingbridgeMember(node: UInt32(node), in: laboratory, on: host, configuration: configuration)
+            members[node] = try RingbridgeMember(node: UInt32(node), in: testbed, on: host, configuration: configuration)
         case .upgraded:
             members[node] = try UpgradedMember(
                 node: UInt32(node),
-                in: laboratory,
+                in: testbed,
                 on: host,
                 old: configuration,
                 new: upgradedConfiguration,
-                client: upgradedClientProgram
+                client: upgradedClientCommand
             )
         }
         marks[node] = 0
@@ -314,7 +322,7 @@ final class RingUnderTest {
     /// The ring's key stands in no file but its own, and in nothing that relays have said, as it is or in digits.
     private func checkSecrets() throws {
         let key = try Data(contentsOf: URL(fileURLWithPath: configuration.keyFile)).prefix(24)
-        let files = try FileManager.default.subpathsOfDirectory(atPath: laboratory.folder).map { "\(laboratory.folder)/\($0)" }
+        let files = try FileManager.default.subpathsOfDirectory(atPath: testbed.folder).map { "\(testbed.folder)/\($0)" }
         for file in files where file != configuration.keyFile {
             if let content = FileManager.default.contents(atPath: file), content.range(of: key) != nil { fail("the key stands in \(file)") }
         }
@@ -335,16 +343,14 @@ final class RingUnderTest {
 
     private func note(_ complaints: [String], of member: any RingMember) {
         // Who was elsewhere when a message began cannot have it.
-        let complaints = complaints.filter { !scenario.mayLoseBeginnings || !$0.contains("do not fit together") }
+        var complaints = complaints.filter { !scenario.mayLoseBeginnings || !$0.contains("do not fit together") }
+        // The next relay on that node rightly warns of what the guard has done.
+        if scenario.steps.contains(.loseRelay(Int(member.node))) { complaints.removeAll { $0.contains("ready, but the guard killed") } }
         if !complaints.isEmpty { fail("\(member.node) complains: \(complaints.prefix(5).joined(separator: "; "))") }
     }
 
     /// Our own decoder must find nothing wrong in what was recorded, and every message that everyone received.
-    private func checkRecording(_ recorder: ChildProcess) throws {
-        let file = laboratory.folder + "/ring.pcap"
-        if let line = recorder.errorLines.first(where: { $0.contains("dropped by kernel") }), !line.hasPrefix("0 ") {
-            fail("the recorder lost packets: \(line)")
-        }
+    private func checkRecording(_ file: String) throws {
         let key = ["--key", configuration.keyFile]
         let wrong = try Ringbridge.run(["decode", file, "-Y", "problems", "-c", "5"] + key)
         if !wrong.isEmpty { fail("the decoder finds faults: \(wrong)") }

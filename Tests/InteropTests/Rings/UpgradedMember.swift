@@ -1,39 +1,39 @@
 import Foundation
+import LaboratorySupport
 
 /// A real corosync 3 behind a relay, with the guard that watches it.
 final class UpgradedMember: RingMember {
     private let daemon: CorosyncMember
-    private let watcher: ChildProcess
-    private let host: Laboratory.Host
-    private let startRelay: () throws -> ChildProcess
-    private var relays: [ChildProcess] = []
+    private let watcher: TestProcess
+    private let host: Testbed.Host
+    private let startRelay: () throws -> TestProcess
+    private var relays: [TestProcess] = []
     /// What went wrong beyond what the programs say.
     private var failures: [String] = []
+    /// The number of link changes when the links were last known to be more than ten seconds old.
+    private var agedAtLinkChange: Int?
 
     private static let ready = "ready"
 
     /// Starts guard and relay, and the daemon when they are ready; `old` is what the old nodes read.
     init(
         node: UInt32,
-        in laboratory: Laboratory,
-        on host: Laboratory.Host,
+        in testbed: Testbed,
+        on host: Testbed.Host,
         old: RingConfiguration,
         new: RingConfiguration,
-        client program: String
+        client command: [String]
     ) throws {
         self.host = host
-        let files = ["old", "new"].map { laboratory.folder + "/relay\(node)-\($0).conf" }
+        let files = ["old", "new"].map { testbed.folder + "/relay\(node)-\($0).conf" }
         for (file, configuration) in zip(files, [old, new]) {
             try configuration.text(Int(node)).write(toFile: file, atomically: true, encoding: .utf8)
         }
-        // Hosts of the laboratory share their files.
-        let start = { (command: String, unit: ServiceUnit) in
-            try laboratory.start(
-                "\(command)\(node)",
-                on: host,
-                // Real-time daemons of many hosts would keep them from starting in time.
-                ["chrt", "--rr", "99", "env", "RUNTIME_DIRECTORY=\(laboratory.folder)/relay\(node)"]
-                    + unit.command(writing: laboratory.folder) + [Ringbridge.program, command, "--old", files[0], "--new", files[1]]
+        let start = { (role: String, unit: ServiceUnit) in
+            try host.start(
+                "\(role)\(node)",  // Real-time daemons of many hosts would keep them from starting in time.
+                ["chrt", "--rr", "99", "env", "RUNTIME_DIRECTORY=\(testbed.folder)/relay\(node)"]
+                    + unit.command(writing: testbed.folder) + [Ringbridge.program, role, "--old", files[0], "--new", files[1]]
             )
         }
         watcher = try start("guard", .guardian)
@@ -42,9 +42,9 @@ final class UpgradedMember: RingMember {
         guard waitUntil(within: 20, { [relays] in relays[0].errorLines.contains { $0.contains(Self.ready) } }) else {
             throw CommandError(description: "the relay of \(node) does not start: \(relays[0].errorLines.suffix(5))")
         }
-        daemon = try CorosyncMember(node: node, in: laboratory, on: host, configuration: new, of: .system, client: program)
+        daemon = try CorosyncMember(node: node, on: host, configuration: new, of: .system, client: command)
         token = new.token
-        socket = "\(laboratory.folder)/relay\(node)/relay.sock"
+        socket = "\(testbed.folder)/relay\(node)/relay.sock"
     }
 
     /// Seconds after which the others lose the token.
@@ -61,11 +61,11 @@ final class UpgradedMember: RingMember {
     func expect(votes: Int) throws { try daemon.expect(votes: votes) }
 
     /// What the relay says of the upgrade, as lines for people.
-    func status() throws -> String { try InteropTests.run([Ringbridge.program, "status", "--socket", socket], mayFail: true) }
+    func status() throws -> String { try LaboratorySupport.run([Ringbridge.program, "status", "--socket", socket], mayFail: true) }
 
     /// All that relay and guard have written, and what the relay answers to programs.
     var said: [String] {
-        let answer = try? InteropTests.run([Ringbridge.program, "status", "--json", "--socket", socket], mayFail: true)
+        let answer = try? LaboratorySupport.run([Ringbridge.program, "status", "--json", "--socket", socket], mayFail: true)
         return relays.flatMap(\.errorLines) + watcher.errorLines + [answer ?? ""]
     }
 
@@ -90,8 +90,11 @@ final class UpgradedMember: RingMember {
 
     /// Its relay is away for a third of the token timeout, which costs knet a ping or two: dead, or else stopped. The ring has to stay.
     func delayRelay(isKilled: Bool) throws {
-        // For its first ten seconds libknet gives a link more time (`threads_heartbeat.c:194@kn125`).
-        sleep(11)
+        // For its first ten seconds libknet gives a link more time (`threads_heartbeat.c:194@kn125`), and reports nothing when they are over.
+        if agedAtLinkChange != daemon.linkChanges {
+            sleep(11)
+            agedAtLinkChange = daemon.linkChanges
+        }
         let ring = try daemon.ringID()
         if isKilled { relays.last?.killAndWait() } else { relays.last?.kill(SIGSTOP) }
         Thread.sleep(forTimeInterval: token / 3)
@@ -103,7 +106,7 @@ final class UpgradedMember: RingMember {
     /// Somebody removes the rules that lead the daemon's packets to the relay: it puts them back.
     func loseRules() throws {
         let before = relays.last?.errorLines.count ?? 0
-        try InteropTests.run(["ip", "netns", "exec", host.namespace, "ip", "rule", "del", "priority", "5400"])
+        try host.ip("rule", "del", "priority", "5400")
         let isMended = waitUntil(within: 5) { [relays] in
             relays.last?.errorLines.dropFirst(before).contains { $0.contains(Self.mended) } ?? false
         }

@@ -1,8 +1,9 @@
 import Foundation
+import Laboratory
 import Synchronization
 
 /// A program that a test started: lines go in, lines come out, and it ends with the test.
-final class ChildProcess: Sendable {
+package final class TestProcess: Sendable {
     /// What the program writes to one of its streams, line by line.
     private final class Output: Sendable {
         private let written = Mutex<[String]>([])
@@ -32,16 +33,25 @@ final class ChildProcess: Sendable {
     }
 
     /// What the test calls it in messages.
-    let name: String
+    package let name: String
 
+    private let isInNamespaces: Bool
     private let process = Process()
     private let standardInput: FileHandle
     private let output = Output()
     private let errors = Output()
 
     /// Starts `arguments[0]`, found on the PATH, with the rest as its arguments.
-    init(_ name: String, _ arguments: [String]) throws {
+    package convenience init(_ name: String, _ arguments: [String]) throws { try self.init(name, arguments, isInNamespaces: false) }
+
+    /// Starts a program with a command prefix of the laboratory, which leaves a parent process outside the namespaces.
+    package convenience init(_ name: String, _ arguments: [String], entering prefix: [String]) throws {
+        try self.init(name, prefix + arguments, isInNamespaces: true)
+    }
+
+    private init(_ name: String, _ arguments: [String], isInNamespaces: Bool) throws {
         self.name = name
+        self.isInNamespaces = isInNamespaces
         process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
         process.arguments = arguments
         let input = Pipe()
@@ -61,79 +71,55 @@ final class ChildProcess: Sendable {
         try? standardInput.close()
     }
 
-    /// Its process id.
-    var identifier: Int32 { process.processIdentifier }
+    /// The process ID of the program on this machine, or nil when it has ended.
+    package var identifier: Int32? {
+        guard isInNamespaces else { return isRunning ? process.processIdentifier : nil }
+        var program: HostProcess?
+        _ = waitUntil(within: 10) {
+            guard isRunning else { return true }
+            program = HostProcess.started(by: process.processIdentifier)
+            return program != nil
+        }
+        return program?.pid
+    }
 
     /// Whether it still runs.
-    var isRunning: Bool { process.isRunning }
+    package var isRunning: Bool { process.isRunning }
 
     /// Everything it wrote to standard output.
-    var lines: [String] { output.lines }
+    package var lines: [String] { output.lines }
 
     /// What it wrote to standard output behind the first `count` lines.
-    func lines(since count: Int) -> ArraySlice<String> { output.lines.dropFirst(count) }
+    package func lines(since count: Int) -> ArraySlice<String> { output.lines.dropFirst(count) }
 
     /// Everything it wrote to standard error.
-    var errorLines: [String] { errors.lines }
+    package var errorLines: [String] { errors.lines }
 
     /// Gives it a line.
-    func write(_ line: String) throws {
+    package func write(_ line: String) throws {
         try standardInput.write(contentsOf: Data((line + "\n").utf8))
     }
 
+    /// Ends its input.
+    package func closeInput() throws { try standardInput.close() }
+
     /// Sends it a signal.
-    func kill(_ signal: Int32) {
-        guard process.isRunning else { return }
-        _ = Foundation.kill(process.processIdentifier, signal)
+    package func kill(_ signal: Int32) {
+        if let identifier { _ = Foundation.kill(identifier, signal) }
     }
 
     /// Ends it at once, and waits until it is gone.
-    func killAndWait() {
+    package func killAndWait() {
         kill(SIGKILL)
         while isRunning { usleep(5000) }
     }
 
     /// Asks it to end, and waits; after `seconds` it is killed, and the answer is false.
     @discardableResult
-    func stop(within seconds: Double = 10) -> Bool {
+    package func stop(within seconds: Double = 10) -> Bool {
         kill(SIGTERM)
         if waitUntil(within: seconds, { !isRunning }) { return true }
         killAndWait()
         return false
     }
-}
-
-/// Asks `condition` every few milliseconds until it holds; false when it does not within `seconds`.
-func waitUntil(within seconds: Double, _ condition: () throws -> Bool) rethrows -> Bool {
-    let deadline = ContinuousClock.now + .milliseconds(Int64(seconds * 1000))
-    while true {
-        if try condition() { return true }
-        guard ContinuousClock.now < deadline else { return false }
-        usleep(20_000)
-    }
-}
-
-/// A command that failed.
-struct CommandError: Error, CustomStringConvertible {
-    var description: String
-}
-
-/// Runs a command to its end and gives what it printed.
-@discardableResult
-func run(_ arguments: [String], mayFail: Bool = false) throws -> String {
-    let process = Process()
-    process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-    process.arguments = arguments
-    let output = Pipe()
-    process.standardOutput = output
-    process.standardError = output
-    process.standardInput = FileHandle.nullDevice
-    try process.run()
-    let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-    try? output.fileHandleForReading.close()
-    process.waitUntilExit()
-    guard process.terminationStatus == 0 || mayFail else {
-        throw CommandError(description: "`\(arguments.joined(separator: " "))` exited with \(process.terminationStatus): \(text)")
-    }
-    return text
 }
