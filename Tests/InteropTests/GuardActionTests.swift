@@ -1,0 +1,137 @@
+import Foundation
+import Laboratory
+import LaboratorySupport
+import TestSupport
+import Testing
+
+/// What the guard, the relay and `ringbridge status` tell the operator after the guard has killed the cluster stack. The guard knows
+/// processes only by name, so idle processes stand in for the daemons, and nothing here can reset a host.
+@Suite(.needsLaboratory, Lanes(3)) struct GuardActionTests {
+    private static let notice = "the guard killed the cluster stack"
+    private static let fencing = "start nothing and stop nothing on this node; fence it from another node, or power-cycle it"
+
+    /// An upgraded node with a working relay and guard.
+    private final class Node {
+        let testbed: Testbed
+        let host: Testbed.Host
+        var guardProcess: TestProcess
+        var relay: TestProcess
+        private let files: [String]
+
+        init() throws {
+            let testbed = try Testbed()
+            let host = try testbed.addHost(1, addresses: ["10.77.1.1"])
+            let nodes = (1...2).map { "node {\nnodeid: \($0)\nname: node\($0)\nring0_addr: 10.77.1.\($0)\n}\n" }.joined()
+            let files = try [("old", 5405), ("new", 5406)].flatMap { name, port in
+                let totem = "version: 2\ntransport: udpu\nsecauth: off\ntoken: 3000\ninterface {\nmcastport: \(port)\n}\n"
+                let path = "\(testbed.folder)/\(name).conf"
+                try "totem {\n\(totem)}\nnodelist {\n\(nodes)}\nsystem {\nsched_rr: no\n}\n"
+                    .write(toFile: path, atomically: false, encoding: .utf8)
+                return ["--\(name)", path]
+            }
+            (self.testbed, self.host, self.files) = (testbed, host, files)
+            guardProcess = try Self.start("guard", files, on: host, until: "guard of node 1")
+            relay = try Self.start("relay", files, on: host, until: "ready")
+        }
+
+        private static func start(_ command: String, _ files: [String], on host: Testbed.Host, until text: String) throws -> TestProcess {
+            let process = try host.start(command, [BuiltProgram.path, command] + files)
+            _ = try line(of: process, with: text)
+            return process
+        }
+
+        func restartGuard() throws {
+            guardProcess.killAndWait()
+            guardProcess = try Self.start("guard", files, on: host, until: "guard of node 1")
+        }
+
+        func restartRelay() throws {
+            relay.killAndWait()
+            relay = try Self.start("relay", files, on: host, until: "ready")
+        }
+
+        /// Starts an idle process called `name`.
+        func startDaemon(_ name: String) throws -> TestProcess {
+            try host.run(["ln", "-sf", "/bin/sleep", "/tmp/\(name)"])
+            let daemon = try host.start(name, ["/tmp/\(name)", "infinity"])
+            try #require(waitUntil(within: 40) { !daemon.isRunning || host.processes.contains { $0.name == name } })
+            return daemon
+        }
+
+        /// The output of `ringbridge status`, with its exit status as the last line.
+        func status() throws -> String {
+            try host.run(["sh", "-c", "\"$0\" status 2>&1; printf 'exit %s' $?", BuiltProgram.path])
+        }
+
+        /// The status as soon as the relay answers.
+        func statusOfRunningRelay() throws -> String {
+            var text = ""
+            try #require(
+                waitUntil(within: 40) {
+                    text = (try? status()) ?? ""
+                    return text.hasSuffix("exit 1")
+                },
+                "\(text)"
+            )
+            return text
+        }
+    }
+
+    /// Waits for a line of the log that contains `text`.
+    private static func line(of process: TestProcess, with text: String) throws -> String {
+        _ = waitUntil(within: 40) { process.errorLines.contains { $0.contains(text) } }
+        return try #require(process.errorLines.first { $0.contains(text) }, "\(process.errorLines)")
+    }
+
+    @Test(arguments: [("sbd", "SBD"), ("dlm_controld", "DLM"), ("lockspace", "DLM")])
+    func withSharedStorageOnlyFencingIsAdvised(_ evidence: String, _ name: String) throws {
+        let node = try Node()
+        let bystander = evidence == "lockspace" ? nil : try node.startDaemon(evidence)
+        if bystander == nil { try node.host.run(["sh", "-ec", "mount -t tmpfs tmpfs /sys/kernel; mkdir -p /sys/kernel/dlm/shared"]) }
+        let corosync = try node.startDaemon("corosync")
+        node.relay.killAndWait()
+
+        let advice = "\(name) active: \(Self.fencing)"
+        let logged = try Self.line(of: node.guardProcess, with: "the relay has been silent")
+        #expect(logged.contains(advice) && logged.contains("never run `reboot`"))
+        #expect(waitUntil(within: 40) { !corosync.isRunning })
+        #expect(bystander?.isRunning != false)
+        let unanswered = try node.status()
+        #expect(unanswered.contains(Self.notice) && unanswered.contains(advice) && unanswered.hasSuffix("exit 2"), "\(unanswered)")
+
+        // Against that advice the operator stops the daemon, restarts the guard and starts corosync. The node still is not safe.
+        bystander?.killAndWait()
+        try node.restartGuard()
+        let second = try node.startDaemon("corosync")
+        #expect(try Self.line(of: node.guardProcess, with: "the relay has been silent").contains(advice))
+        #expect(waitUntil(within: 40) { !second.isRunning })
+
+        try node.restartRelay()
+        #expect(try Self.line(of: node.relay, with: "ready").contains(advice))
+        let answered = try node.statusOfRunningRelay()
+        #expect(answered.contains("next step: \(Self.fencing)") && !answered.contains("start it"), "\(answered)")
+
+        // A relay that stops cleanly removes its socket.
+        #expect(node.relay.stop())
+        let withoutSocket = try node.status()
+        #expect(withoutSocket.contains(advice) && withoutSocket.hasSuffix("exit 2"), "\(withoutSocket)")
+    }
+
+    @Test func withoutSharedStorageTheNoticeEndsWhenCorosyncRunsAgain() throws {
+        let node = try Node()
+        #expect(try !node.statusOfRunningRelay().contains(Self.notice))
+        let corosync = try node.startDaemon("corosync")
+        node.relay.kill(SIGSTOP)
+        #expect(try Self.line(of: node.guardProcess, with: "the relay has been silent").contains("then start corosync and Pacemaker"))
+        #expect(waitUntil(within: 40) { !corosync.isRunning })
+        node.relay.kill(SIGCONT)
+        let status = try node.statusOfRunningRelay()
+        #expect(status.contains(Self.notice) && !status.contains(Self.fencing), "\(status)")
+
+        try node.restartGuard()
+        let restarted = try node.startDaemon("corosync")
+        _ = try Self.line(of: node.guardProcess, with: "corosync is running again")
+        #expect(try !node.statusOfRunningRelay().contains(Self.notice))
+        #expect(restarted.isRunning)
+    }
+}
