@@ -6,18 +6,29 @@
 RELEASE := --manifest-cache none -c release -Xswiftc -cross-module-optimization -Xswiftc -enforce-exclusivity=unchecked \
 	-Xswiftc -Xllvm -Xswiftc -swiftmergefunc-threshold=0
 
-# Suites that take long, or need programs and namespaces: `make check` leaves them to `make test`.
-LONG := Compatibility|Dissection|Fixtures|Interop|Program|Sides|Simulation|WiresharkPlugin
-# Suites that run the program on the loopback interface.
-PROGRAMS := Compatibility|Program
+# Suites by the target that runs them. `make test` runs every suite that is not named here, so a new one cannot be left out.
+# `make test-long`: those that compute for half a minute or more, and those that run programs against real timers.
+LONG := Fixtures|Simulation|WiresharkPlugin
+PROGRAMS := Laboratory|Program
+# `make check` does not optimise and installs no programs, so it skips these as well.
+NOT_IN_CHECK := Compatibility|Dissection|Sides
 
 RUN_TESTS := RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --skip-build
 
-.PHONY: help build build-tests demo check test fuzz sanitize lint package bench bench-decode clean
+.PHONY: help imports build build-tests demo check test test-long test-interop test-all campaign test-machines fuzz sanitize lint package \
+	bench bench-decode clean
+# Suites must not overlap: those that compute take all processors, and real daemons have real-time priority. Beside either, programs miss
+# their timers.
+.NOTPARALLEL:
 
 help:
 	@echo "make demo   build, and upgrade a small cluster on the loopback interface"
-	@echo "make test   build, and run every test; TESTS=NAME runs those whose names match"
+	@echo "make test   build, and run the quick suites; TESTS=NAME runs the matching Swift tests of any suite instead"
+	@echo "make test-long  the simulator, the fixture library, the Wireshark plugin and whole programs"
+	@echo "make test-interop  real corosync and Pacemaker in namespaces (root)"
+	@echo "make test-all  test, test-long and test-interop"
+	@echo "make campaign  seeded faults on real daemons (root); SEEDS=a..b, OPTIONS=..."
+	@echo "make test-machines  the package on guests with SBD, the DLM and GFS2 (root); SCENARIOS=..."
 	@echo "make check  debug build of what changed, the quick unit tests, formatting"
 	@echo "make build  the program: .build/release/ringbridge"
 	@echo "make package  one static executable, and packages of it, in dist/"
@@ -27,8 +38,11 @@ help:
 	@echo "make bench  the benchmarks"
 	@echo "make bench-decode  the decoder against tshark and tcpdump"
 
-build:
+imports:
 	@scripts/setup build
+	@scripts/check-imports
+
+build: imports
 	swift build $(RELEASE) $(FLAGS) --product ringbridge
 
 # Not optimised: built in a third of the time, and fast enough for six nodes.
@@ -40,23 +54,37 @@ demo:
 # A debug build, with all its checks, whose hot modules are optimised (Package.swift).
 build-tests:
 	@scripts/setup test
+	@scripts/check-imports
 	RINGBRIDGE_OPTIMISED=1 swift build --scratch-path .build-test --build-tests
 
-# One kind after the other: tests that compute take all processors, and real daemons have real-time priority. Beside either, programs miss
-# their timers.
 test: build-tests
 ifdef TESTS
 	$(RUN_TESTS) --filter '$(TESTS)'
 else
-	$(RUN_TESTS) --skip '^($(PROGRAMS)|Interop)Tests\.'
-	$(RUN_TESTS) --filter '^($(PROGRAMS))Tests\.'
-	$(RUN_TESTS) --filter '^InteropTests\.'
+	$(RUN_TESTS) --skip '^($(LONG)|$(PROGRAMS)|Compatibility|Interop)Tests\.'
+	$(RUN_TESTS) --filter '^CompatibilityTests\.'
+	python3 -m unittest discover -s lab/tests -t .
 endif
 
-check:
-	@scripts/setup build
+test-long: build-tests
+	$(RUN_TESTS) --filter '^($(LONG))Tests\.'
+	$(RUN_TESTS) --filter '^($(PROGRAMS))Tests\.'
+
+test-interop: build-tests
+	$(RUN_TESTS) --filter '^InteropTests\.'
+
+test-all: test test-long test-interop
+
+campaign: build-tests
+	python3 -m lab.campaign $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS)
+
+# The guests' switch comes from ringbridge-lab, which is part of the test build.
+test-machines: build-tests package
+	python3 -m lab.machines $(SCENARIOS)
+
+check: imports
 	swift build --build-tests
-	swift test --skip-build --skip '^($(LONG))Tests\.'
+	swift test --skip-build --skip '^($(LONG)|$(PROGRAMS)|$(NOT_IN_CHECK)|Interop)Tests\.'
 	@$(MAKE) --no-print-directory lint
 
 MINUTES ?= 12
