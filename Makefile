@@ -51,11 +51,12 @@ demo:
 	swift build --product ringbridge
 	.build/debug/ringbridge demo
 
-# A debug build, with all its checks, whose hot modules are optimised (Package.swift).
+# A debug build, with all its checks, whose hot modules are optimised (Package.swift). Line tables are enough for backtraces; `make check`
+# builds with all debug information.
 build-tests:
 	@scripts/setup test
 	@scripts/check-imports
-	RINGBRIDGE_OPTIMISED=1 swift build --scratch-path .build-test --build-tests
+	RINGBRIDGE_OPTIMISED=1 swift build --scratch-path .build-test --build-tests -debug-info-format none -Xswiftc -gline-tables-only
 
 test: build-tests
 ifdef TESTS

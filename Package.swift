@@ -97,7 +97,7 @@ let package = Package(
             name: "Analysis",
             dependencies: ["Pages", "CmanWire", "TotemWire", "Captures", "Dissection", "WireFormat"],
             resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
-            swiftSettings: settings + optimised
+            swiftSettings: settings
         ),
         .systemLibrary(name: "CLibYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
         module("YAMLReading", ["CLibYAML"]),
@@ -133,7 +133,7 @@ let package = Package(
                 "TotemNode", "TotemWire", "EngineKit", "WireFormat",
             ],
             resources: [.embedInCode("Report/rehearsal.css")],
-            swiftSettings: settings + optimised
+            swiftSettings: settings
         ),
         .target(name: "CLinuxNet"),
         hotModule(
