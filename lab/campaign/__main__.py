@@ -72,10 +72,7 @@ def _jobs(options: argparse.Namespace) -> Iterator[Job]:
         if unknown := set(options.expected) - failures.keys():
             raise ScriptError(f"{expected.LIST} has no {', '.join(sorted(unknown))}")
         for name in options.expected or failures:
-            if failures[name].needs_corosync2 and not has_corosync2:
-                print(f"{name}: skipped; it needs RINGBRIDGE_DAEMON")
-            else:
-                yield Job(name, failures[name].plan, Stack.RINGBRIDGE)
+            yield Job(name, failures[name].plan, Stack.RINGBRIDGE)
     else:
         for seed in options.seeds:
             yield Job(f"seed-{seed}" + "-stock" * bool(options.without_ringbridge), draw(seed, has_corosync2), stack(seed))

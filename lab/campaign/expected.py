@@ -22,7 +22,6 @@ class ExpectedFailure:
     """Each must match the start of a line in the finding's history, in this order."""
     plan: Plan
     """Shows the fault."""
-    needs_corosync2: bool
 
     def explains(self, finding: Finding) -> bool:
         """Whether the finding is this fault."""
@@ -33,7 +32,7 @@ class ExpectedFailure:
 def load() -> list[ExpectedFailure]:
     """The list, in its order."""
     return [
-        ExpectedFailure(name, entry["finding"], tuple(entry.get("after", ())), parse(entry["script"]), entry.get("corosync2", False))
+        ExpectedFailure(name, entry["finding"], tuple(entry.get("after", ())), parse(entry["script"]))
         for name, entry in tomllib.loads(LIST.read_text()).items()
     ]
 

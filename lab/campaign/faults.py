@@ -19,10 +19,13 @@ class Faults:
         self.procedure = procedure
         self.repairs: list[Callable[[], None]] = []
         """Undo the faults that survive a boot."""
+        self.is_in_doubt = False
+        """Whether a doubtful fault lasts beyond the next checkpoint."""
 
-    def _doubt(self) -> None:
-        """From now on the stock stack may lose any node, so only a control can tell whether a loss is ours."""
-        self.cluster.journal.record("doubt")
+    def _doubt(self, is_lasting: bool = True) -> None:
+        """The stock stack may lose any node to this fault, so only a control can tell whether a loss is ours."""
+        self.is_in_doubt |= is_lasting
+        self.cluster.journal.record("doubt", value=True)
 
     def _interrupt(self, node: Node, tokens: float) -> None:
         """Totem survives a silence below the token timeout. knet takes a link down at half of it, and needs two pongs to raise it."""
@@ -91,7 +94,7 @@ class Faults:
         """Restarts the network. The stock stack does not always survive that."""
         with self.cluster.power:
             if node.host.is_on:
-                self._doubt()
+                self._doubt(is_lasting=False)
                 node.host.replug()
 
     def remove_address(self, node: Node, network: int) -> None:

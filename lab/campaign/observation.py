@@ -10,6 +10,7 @@ from lab.campaign.procedure import Procedure
 
 STATUS_DELAY = 1.3
 """The relay renews its status once a second."""
+RECOVERY = 40
 
 
 def settle(cluster: Cluster, procedure: Procedure) -> None:
@@ -28,10 +29,21 @@ def settle(cluster: Cluster, procedure: Procedure) -> None:
         wait_until(are_calm, cluster.recovery_time)
 
 
-def observe(cluster: Cluster) -> None:
-    """Records a checkpoint."""
-    nodes = {node.number: _ask(node) for node in cluster.nodes.values() if node.host.is_on}
-    cluster.journal.record("checkpoint", nodes=nodes)
+def observe(cluster: Cluster, event: str = "checkpoint") -> None:
+    """Records what every running host says."""
+    cluster.journal.record(event, nodes={node.number: _ask(node) for node in cluster.nodes.values() if node.host.is_on})
+
+
+def observe_recovery(cluster: Cluster) -> None:
+    """Gives a broken ring time to form again by itself. A stock stack that stumbles and recovers does not excuse a ring that stays broken."""
+    healthy = {node.number for node in cluster.healthy}
+
+    def is_whole(node: Node) -> bool:
+        view = node.view
+        return view.members >= healthy and view.delivered > max(time.time() - 1, view.changed + 2 * cluster.token)
+
+    wait_until(lambda: all(map(is_whole, cluster.healthy)), RECOVERY + cluster.recovery_time)
+    observe(cluster, "recovery")
 
 
 def observe_absence(cluster: Cluster, away: Node) -> None:

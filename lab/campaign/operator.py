@@ -71,7 +71,7 @@ class Operator:
         with cluster.power:
             for undo in [*self.faults.repairs, *(undo for node in cluster.nodes.values() for undo in node.repairs)]:
                 undo()
-            self.faults.repairs = []
+            self.faults.repairs, self.faults.is_in_doubt = [], False
             for node in cluster.nodes.values():
                 node.repairs, node.lacks_names = [], False
         if suffered:
@@ -115,7 +115,9 @@ class Operator:
             return [step("restart", node.number, "guard")]
         if "power-cycle" in text:
             return [step("crash", node.number), step("repair")]
-        if "corosync does not run" in text:
+        if "wait until this node is fenced" in text and cluster.shape.pacemaker:
+            return []
+        if "corosync does not run" in text or "then start corosync" in text:
             return [step("restart", node.number, "corosync")]
         if NOTHING_TO_DO.search(text):
             return []

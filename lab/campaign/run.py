@@ -8,12 +8,12 @@ from lab.campaign.cluster import Cluster, RefusedError, Stack
 from lab.campaign.faults import Faults
 from lab.campaign.installation import Installation
 from lab.campaign.journal import Journal
-from lab.campaign.observation import observe, observe_absence, settle
+from lab.campaign.observation import observe, observe_absence, observe_recovery, settle
 from lab.campaign.operator import Operator
 from lab.campaign.plan import NETWORKS, NODE, PROCEDURE, TOKENS, VERBS, Plan, Step
 from lab.campaign.procedure import Procedure
 from lab.harness import Laboratory, LaboratoryError
-from lab.judge import Verdict, judge
+from lab.judge import Kind, Verdict, judge
 
 
 @dataclass(frozen=True)
@@ -72,7 +72,10 @@ class _Performance:
                 is_observed = False
             if steps and (step.verb not in PROCEDURE or self._has_lost_a_node()):
                 is_observed = True
-                if self._checkpoint().is_harmed:
+                verdict = self._checkpoint()
+                if not self.faults.is_in_doubt and any(finding.kind is Kind.DOUBT for finding in verdict.findings):
+                    observe_recovery(self.cluster)
+                if verdict.is_harmed:
                     return
         if not is_observed:
             self._checkpoint()
@@ -103,4 +106,5 @@ class _Performance:
     def _checkpoint(self) -> Verdict:
         settle(self.cluster, self.procedure)
         observe(self.cluster)
+        self.cluster.journal.record("doubt", value=self.faults.is_in_doubt)
         return judge(self.directory)

@@ -2,6 +2,7 @@
 
 import itertools
 from collections.abc import Iterator
+from dataclasses import replace
 from xml.etree import ElementTree
 
 from lab.judge.evidence import Event, Evidence, Finding, Kind, parse_quorum
@@ -13,9 +14,15 @@ def check(evidence: Evidence) -> Iterator[Finding]:
         yield evidence.finding("configuration-refused", Kind.CLAIM, event["time"], event["text"])
     yield from _departures(evidence)
     for checkpoint in evidence.events("checkpoint"):
-        healthy = {int(node): seen for node, seen in checkpoint["nodes"].items() if evidence.is_healthy(int(node), checkpoint["time"])}
-        yield from _membership(evidence, checkpoint["time"], healthy)
-        yield from _service(evidence, checkpoint["time"], healthy)
+        yield from _membership(evidence, checkpoint["time"], _healthy(evidence, checkpoint))
+        yield from _service(evidence, checkpoint["time"], _healthy(evidence, checkpoint))
+    for checkpoint in evidence.events("recovery"):
+        for finding in _membership(evidence, checkpoint["time"], _healthy(evidence, checkpoint)):
+            yield replace(finding, check="no-recovery", kind=Kind.DOUBT)
+
+
+def _healthy(evidence: Evidence, checkpoint: Event) -> dict[int, Event]:
+    return {int(node): seen for node, seen in checkpoint["nodes"].items() if evidence.is_healthy(int(node), checkpoint["time"])}
 
 
 def _departures(evidence: Evidence) -> Iterator[Finding]:

@@ -73,8 +73,9 @@ def _contradictions(evidence: Evidence, node: int, seen: Event) -> Iterator[tupl
 
 
 def _trouble(evidence: Evidence, node: int, seen: Event, quorum: Quorum | None) -> str | None:
-    if seconds := silence(evidence, node, seen["asked"]):
-        return f"the ring has delivered nothing for {seconds:.0f} s"
+    for member in sorted(quorum.members) if quorum else [node]:
+        if seconds := silence(evidence, member, seen["asked"]):
+            return f"the ring has delivered nothing to node{member} for {seconds:.0f} s"
     if not quorum:
         return "corosync does not answer"
     if not quorum.is_quorate:

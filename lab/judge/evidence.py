@@ -9,6 +9,8 @@ from typing import Any, NamedTuple
 
 Event = dict[str, Any]
 
+NEVER_IN_DOUBT = ("message-damaged", "message-order", "message-lost", "write-after-fencing", "split-brain")
+
 
 class Kind(Enum):
     """How far a finding can be trusted by itself."""
@@ -123,11 +125,12 @@ class Evidence:
         return bool(self.latest("wanted", time, node).get("value") and not self.latest("impaired", time, node).get("value"))
 
     def finding(self, check: str, kind: Kind, time: float, text: str) -> Finding:
-        """A finding with its history. Harm is doubtful once the laboratory has said so."""
-        steps = [event for event in self.events("step") if event["time"] <= time]
+        """A finding with its history. A loss of availability is doubtful while the laboratory says so."""
+        steps = [event for event in self.events("step") if event["time"] < time]
         history = [f"{e['text']} [{' '.join(filter(None, (e['target'], 'complete' if e['complete'] else 'mixed')))}]" for e in steps]
         shape = " ".join(["cluster", *(word for event in self.events("begin") for word in event["shape"])])
-        return Finding(check, Kind.DOUBT if kind is Kind.HARM and self.latest("doubt", time) else kind, time, text, (shape, *history))
+        is_doubtful = kind is Kind.HARM and check not in NEVER_IN_DOUBT and self.latest("doubt", time - 0.001).get("value")
+        return Finding(check, Kind.DOUBT if is_doubtful else kind, time, text, (shape, *history))
 
 
 def read(directory: Path) -> Evidence:

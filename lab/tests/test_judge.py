@@ -89,7 +89,8 @@ class MessageTests(JudgeCase):
 
     def test_a_damaged_message_is_found(self):
         self.logs[2].append("29 damaged")
-        self.assert_finds("message-damaged")
+        self.event(24, "doubt", value=True)
+        self.assertEqual([(finding.check, finding.kind) for finding in self.verdict().findings], [("message-damaged", Kind.HARM)])
 
     def test_a_node_that_left_the_group_may_miss_messages(self):
         for leaver, members in ((1, "1,3"), (2, "2,3")):
@@ -105,7 +106,7 @@ class AvailabilityTests(JudgeCase):
         self.isolate_node3()
         self.code, self.status["nodes"] = 1, []
         self.assertEqual([(finding.check, finding.kind) for finding in self.verdict().findings], [("healthy-node-lost", Kind.HARM)])
-        self.event(24, "doubt")
+        self.event(24, "doubt", value=True)
         self.assertEqual([finding.kind for finding in self.verdict().findings], [Kind.DOUBT])
         self.event(24, "impaired", node=3, value=True)
         self.assert_finds()
@@ -113,6 +114,12 @@ class AvailabilityTests(JudgeCase):
     def test_a_loss_between_checkpoints_is_found(self):
         self.logs[1] += ["20 ring 8 1,2", "21 ring 12 1,2,3"]
         self.assert_finds("healthy-node-lost")
+
+    def test_a_ring_that_stays_broken_is_found(self):
+        self.event(30.5, "recovery", nodes={1: self.seen[1], 2: self.seen[2]})
+        self.assert_finds()
+        self.event(31, "recovery", nodes={1: {**self.seen[1], "quorum": quorumtool([1])}, 2: self.seen[2]})
+        self.assert_finds("no-recovery")
 
     def test_a_ring_that_delivers_nothing_is_found(self):
         self.logs = {node: log[:18] for node, log in self.logs.items()}
