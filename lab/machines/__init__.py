@@ -1,0 +1,1 @@
+"""Cluster tests on guests that have their own kernel. docs/machines.md is the manual."""

@@ -1,0 +1,182 @@
+"""Builds and caches the guests' disk images from Debian's packages."""
+
+import fcntl
+import hashlib
+import os
+import platform
+import re
+import subprocess
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+from lab.harness import REPOSITORY
+from lab.machines.errors import SetupError
+
+HERE = Path(__file__).resolve().parent
+CACHE = REPOSITORY / ".build/machines"
+LIBRARIES = "usr/lib/x86_64-linux-gnu"
+COROSYNC2_SHIM = REPOSITORY / "lab/corosync2.c"
+COROSYNC2_DROP_IN = HERE / "corosync2.conf"
+
+OLD_SUITE = "bookworm"
+NEW_SUITE = "trixie"
+
+HOST_PACKAGES = ("mmdebstrap", "debian-archive-keyring", "e2fsprogs", "iproute2", "util-linux", "gcc", "libc6-dev")
+GUEST_PACKAGES = (
+    *("user-mode-linux", "systemd-sysv", "udev", "dbus", "kmod", "iproute2", "procps", "psmisc", "python3"),
+    *("corosync", "pacemaker", "pacemaker-cli-utils", "pacemaker-resource-agents", "resource-agents"),
+    *("sbd", "dlm-controld", "gfs2-utils", "lvm2", "lvm2-lockd"),
+)
+FENCE_SBD_PACKAGE = {OLD_SUITE: "fence-agents", NEW_SUITE: "fence-agents-sbd"}
+EXCLUDED_PATHS = (
+    "/usr/share/man/*",
+    "/usr/share/locale/*",
+    # Hundreds of megabytes that only the fence agents of cloud providers read.
+    "/usr/lib/python3/dist-packages/botocore/data/*",
+    "/usr/lib/python3/dist-packages/googleapiclient/discovery_cache/documents/*",
+)
+
+# The scenarios start these. sbd stays enabled, as Debian ships it, and so starts with corosync.
+DISABLED_UNITS = ("corosync", "pacemaker", "dlm", "lvmlockd", "lvmlocks")
+# Starting a process is expensive under user-mode Linux, so nothing runs that the cluster does not need.
+MASKED_UNITS = (
+    *("getty.target", "timers.target", "logd", "ldconfig", "lvm2-monitor", "blk-availability", "modprobe@", "kmod-static-nodes"),
+    *("dev-hugepages.mount", "dev-mqueue.mount", "proc-sys-fs-binfmt_misc.automount", "sys-fs-fuse-connections.mount"),
+    *("sys-kernel-config.mount", "sys-kernel-debug.mount", "sys-kernel-tracing.mount"),
+    *("systemd-binfmt", "systemd-firstboot", "systemd-hwdb-update", "systemd-journal-catalog-update", "systemd-journal-flush"),
+    *("systemd-logind", "systemd-modules-load", "systemd-pstore", "systemd-random-seed", "systemd-remount-fs", "systemd-sysusers"),
+    *("systemd-tmpfiles-setup-dev", "systemd-tmpfiles-setup-dev-early", "systemd-udev-trigger", "systemd-udev-load-credentials"),
+    *("systemd-update-done", "systemd-update-utmp", "systemd-update-utmp-runlevel", "systemd-user-sessions"),
+)
+
+
+@dataclass(frozen=True)
+class Image:
+    """A bootable system. The kernel is a program in `tree`, and is linked against that tree's libraries."""
+
+    name: str
+    tree: Path
+    disk: Path
+
+
+def prepare_host() -> None:
+    """Checks that this host can run guests, and installs the packages that it lacks."""
+    if platform.machine() != "x86_64":
+        raise SetupError("user-mode Linux needs an x86-64 host")
+    if os.geteuid() != 0:
+        raise SetupError("building images and creating tap devices needs root; run this with sudo")
+    if re.search(r"[\s,:]", str(CACHE)):
+        raise SetupError(f"a guest's kernel cannot parse the path {CACHE}; move the checkout to a path without spaces, commas or colons")
+    missing = [package for package in HOST_PACKAGES if not _is_installed(package)]
+    if missing:
+        print(f"installing {', '.join(missing)}", flush=True)
+        _run("apt-get", "update", "-q")
+        _run("env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "-qy", "--no-install-recommends", *missing)
+
+
+def image(suite: str, corosync2: Path | None = None) -> Image:
+    """Returns the image of a Debian release, in which the corosync 2 under the given prefix replaces Debian's corosync."""
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(CACHE / "lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        options = [f"--include={','.join((*GUEST_PACKAGES, FENCE_SBD_PACKAGE[suite]))}"]
+        options += [f"--dpkgopt=path-exclude={path}" for path in EXCLUDED_PATHS]
+        tree = _cached(f"{suite}.tree", _digest(options), lambda target: _bootstrap(suite, options, target))
+
+        name = f"{suite}-corosync2" if corosync2 else suite
+        sources = [Path(__file__), *(HERE / "guest").rglob("*")]
+        if corosync2:
+            sources += [COROSYNC2_SHIM, COROSYNC2_DROP_IN, *_corosync2_files(corosync2)]
+        contents = [f"{path.name} {hashlib.sha256(path.read_bytes()).hexdigest()}" for path in sorted(sources) if path.is_file()]
+        disk = _cached(f"{name}.disk", _digest([tree.name, *contents]), lambda target: _make_disk(tree, corosync2, target))
+    return Image(name, tree, disk)
+
+
+def _cached(name: str, digest: str, build: Callable[[Path], None]) -> Path:
+    """Builds a cache entry unless it exists, and removes the versions of it that were built from other inputs."""
+    entry = CACHE / f"{name}.{digest}"
+    if not entry.exists():
+        print(f"building {entry}", flush=True)
+        work = CACHE / "work"
+        # A build that was killed leaves this directory behind.
+        _remove(work)
+        work.mkdir()
+        try:
+            build(work / name)
+            _remove(*CACHE.glob(f"{name}.*"))
+            (work / name).rename(entry)
+        finally:
+            _remove(work)
+    return entry
+
+
+def _bootstrap(suite: str, options: list[str], target: Path) -> None:
+    mirror = _run(REPOSITORY / "scripts/debian-mirror").strip()
+    # mmdebstrap mounts /dev and /sys in the tree. In a namespace, these mounts cannot outlive it.
+    _run("unshare", "--mount", "mmdebstrap", "--mode=root", "--variant=apt", "--format=directory", *options, suite, target, mirror)
+
+
+def _make_disk(tree: Path, corosync2: Path | None, target: Path) -> None:
+    root = target.with_name("root")
+    _run("cp", "--archive", "--reflink=auto", tree, root)
+    _run("cp", "--recursive", "--no-target-directory", HERE / "guest", root)
+
+    for pattern in ("etc/hostname", "etc/resolv.conf", "etc/init.d/*", "usr/lib/systemd/system-generators/*"):
+        for path in root.glob(pattern):
+            path.unlink()
+    # Without an id systemd assumes a first boot, and enables every unit again.
+    (root / "etc/machine-id").write_text(f"{1:032x}\n")
+    for directory in ("lab", "srv/shared", "usr/lib/modules"):
+        (root / directory).mkdir(exist_ok=True)
+    for modules in (root / "usr/lib/uml/modules").iterdir():
+        (root / "usr/lib/modules" / modules.name).symlink_to(f"../uml/modules/{modules.name}")
+        _run("chroot", root, "depmod", modules.name)
+    for verb, units in (("disable", DISABLED_UNITS), ("mask", MASKED_UNITS), ("enable", ("lab-boot", "lab-agent"))):
+        _run("chroot", root, "systemctl", "--root=/", verb, *units)
+
+    if corosync2:
+        _install_corosync2(corosync2, root)
+    _run("mke2fs", "-q", "-t", "ext4", "-O", "^has_journal", "-E", "lazy_itable_init=0", "-d", root, target, "2G")
+
+
+def _corosync2_files(prefix: Path) -> list[Path]:
+    if not (prefix / "sbin/corosync").is_file():
+        raise SetupError(f"{prefix}/sbin/corosync does not exist; set RINGBRIDGE_DAEMON to the prefix of a corosync 2.4, or unset it")
+    return [*prefix.glob("sbin/corosync*"), *prefix.glob("lib/*.so.*")]
+
+
+def _install_corosync2(prefix: Path, root: Path) -> None:
+    for path in _corosync2_files(prefix):
+        _run("cp", "--archive", "--remove-destination", path, root / ("usr/sbin" if path.parent.name == "sbin" else LIBRARIES))
+    try:
+        version = _run("chroot", root, "corosync", "-v")
+    except SetupError as error:
+        raise SetupError(f"the corosync in {prefix} does not run on Debian {OLD_SUITE}; build it for that release\n{error}") from None
+    if "version '2." not in version:
+        raise SetupError(f"{prefix} does not hold a corosync 2; set RINGBRIDGE_DAEMON to the prefix of a corosync 2.4, or unset it")
+
+    shim = "usr/local/lib/corosync2-shim.so"
+    _run("gcc", "-O2", "-Wall", "-Werror", "-shared", "-fPIC", "-o", root / shim, COROSYNC2_SHIM)
+    (root / "etc/ld.so.preload").write_text(f"/{shim}\n")
+    _run("install", "-D", "-m", "644", COROSYNC2_DROP_IN, root / "etc/systemd/system/corosync.service.d/corosync2.conf")
+
+
+def _remove(*paths: Path) -> None:
+    _run("rm", "-rf", "--one-file-system", *paths)
+
+
+def _digest(parts: Iterable[str]) -> str:
+    return hashlib.sha256("\n".join(parts).encode()).hexdigest()[:12]
+
+
+def _is_installed(package: str) -> bool:
+    return "install ok installed" in subprocess.run(["dpkg-query", "-W", "-f", "${Status}", package], capture_output=True, text=True).stdout
+
+
+def _run(*command: str | Path) -> str:
+    result = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace")
+    if result.returncode != 0:
+        output = "\n".join((result.stdout + result.stderr).splitlines()[-20:])
+        raise SetupError(f"{' '.join(map(str, command))} exited with status {result.returncode}:\n{output}")
+    return result.stdout

@@ -1,0 +1,132 @@
+"""The scenarios: the shape of the cluster, and what happens to it."""
+
+import random
+from dataclasses import dataclass, replace
+from enum import StrEnum
+from typing import Any, Literal
+
+from lab.machines.errors import SetupError
+
+# corosync's token timeout in seconds. Shorter ones expire while a guest starts its daemons.
+TOKEN = 10
+
+
+class Sbd(StrEnum):
+    DISK = "disk"
+    WATCHDOG = "watchdog"
+
+
+class Fault(StrEnum):
+    RELAY_HANGS = "relay-hangs"
+    RELAY_DIES = "relay-dies"
+    COROSYNC_KILLED = "corosync-killed"
+
+
+# What an operator types on the faulty node when its corosync has ended.
+FOLLOW_UPS = {
+    "none": None,
+    "stop": "systemctl stop pacemaker corosync",
+    "start": "systemctl start corosync pacemaker",
+    "restart": "systemctl restart corosync pacemaker",
+    "reboot": "systemctl start --no-block reboot.target",
+}
+
+
+class Cue(StrEnum):
+    GUARD = "guard"  # as soon as the guard has ended corosync
+    FENCING = "fencing"  # as soon as the other nodes have begun to fence the node
+    NEVER = "never"
+
+
+# When the relay returns: at a cue, or so many seconds after the fault.
+Moment = Cue | float
+
+
+@dataclass(frozen=True)
+class Plan:
+    nodes: int
+    # How many nodes are upgraded, from the highest id down: "all" includes the preflight checks and the end of the upgrade.
+    upgrade: Literal["none", "one", "all"]
+    sbd: Sbd = Sbd.DISK
+    rings: int = 1
+    lvm: bool = False
+    # The fault strikes the node with the highest id.
+    fault: Fault | None = None
+    relay_returns: Moment = Cue.NEVER
+    follow_up: str = "none"
+
+    @property
+    def watchdog(self) -> int:
+        """SBD's watchdog timeout in seconds.
+
+        A real host restarts the cluster stack within its watchdog timeout, and a stack that is back in time feeds the watchdog again.
+        Without a disk that race decides the outcome, so the timeout must also be longer than the restart in a guest.
+        """
+        return 15 if self.sbd is Sbd.DISK else 45
+
+    @property
+    def self_fencing(self) -> int:
+        """Seconds after which the other nodes assume that SBD has reset a node: msgwait, or stonith-watchdog-timeout."""
+        return 2 * self.watchdog
+
+    @property
+    def stall_limit(self) -> int:
+        """Seconds that a writer may pause: enough for a lost token and the new membership after it."""
+        return 3 * TOKEN
+
+    @property
+    def fencing_limit(self) -> int:
+        """Seconds from a fault to completed fencing: the new membership, the election of a new DC, and the wait for SBD."""
+        return 2 * self.stall_limit + self.self_fencing
+
+    def check(self, has_corosync2: bool) -> None:
+        """Raises SetupError if the plan cannot be run."""
+        if self.sbd is Sbd.WATCHDOG and self.nodes < 3:
+            raise SetupError("SBD without a disk needs real quorum; use --nodes 3 or --sbd disk")
+        if self.rings > 1 and not has_corosync2:
+            raise SetupError("corosync 3 over udpu has one ring only; set RINGBRIDGE_DAEMON to the prefix of a corosync 2.4")
+        relay_fails = self.fault in (Fault.RELAY_HANGS, Fault.RELAY_DIES)
+        if relay_fails and self.upgrade != "one":
+            raise SetupError(f"--fault {self.fault} needs a running relay; use the scenario relay-failure")
+        if self.relay_returns is not Cue.NEVER and not relay_fails:
+            raise SetupError("--relay-returns needs a relay that fails; use the scenario relay-failure")
+        if self.follow_up != "none" and self.fault is None:
+            raise SetupError("--follow-up needs a fault; use the scenario relay-failure or control")
+
+    def __str__(self) -> str:
+        text = f"{self.nodes} nodes, {self.rings} ring{'s' * (self.rings > 1)}, SBD with a {self.sbd}, GFS2{' on lvmlockd' * self.lvm}"
+        text += f"; nodes to upgrade: {self.upgrade}"
+        if self.fault:
+            text += f"; fault: {self.fault}, relay returns: {self.relay_returns}, follow-up: {self.follow_up}"
+        return text
+
+
+FIXED_SCENARIOS = {
+    "upgrade": Plan(nodes=3, upgrade="all", lvm=True),
+    "two-rings": Plan(nodes=2, upgrade="one", rings=2),
+    "restart-after-guard": Plan(nodes=3, upgrade="one", sbd=Sbd.WATCHDOG, fault=Fault.RELAY_DIES, relay_returns=Cue.FENCING),
+    "stop-after-guard": Plan(nodes=2, upgrade="one", fault=Fault.RELAY_HANGS, follow_up="stop"),
+    "control": Plan(nodes=2, upgrade="none", fault=Fault.COROSYNC_KILLED),
+}
+SEEDED_SCENARIO = "relay-failure"
+
+
+def plan_of(scenario: str, seed: int, overrides: dict[str, Any]) -> Plan:
+    """The plan of a scenario, with the fields replaced that the command line names."""
+    if scenario != SEEDED_SCENARIO:
+        return replace(FIXED_SCENARIOS[scenario], **overrides)
+
+    # Every draw is made whatever the overrides are, so that an override does not change the other choices of a seed.
+    draw = random.Random(seed)
+    nodes, sbd = draw.choice([2, 3]), draw.choice(list(Sbd))
+    fault, follow_up = draw.choice([Fault.RELAY_HANGS, Fault.RELAY_DIES]), draw.choice(list(FOLLOW_UPS))
+    # From before the guard acts until after the other nodes have formed a new membership.
+    moments: list[Moment] = [*Cue, *(round(draw.uniform(0, 3 * TOKEN), 1) for _ in Cue)]
+    relay_returns = draw.choice(moments)
+    if overrides.get("nodes") == 2:
+        sbd = Sbd.DISK
+    if overrides.get("sbd", sbd) is Sbd.WATCHDOG:
+        nodes = 3
+    if overrides.get("fault") is Fault.COROSYNC_KILLED:
+        relay_returns = Cue.NEVER
+    return replace(Plan(nodes, "one", sbd, fault=fault, relay_returns=relay_returns, follow_up=follow_up), **overrides)

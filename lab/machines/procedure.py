@@ -1,0 +1,92 @@
+"""The rolling upgrade of docs/rolling-upgrade.md, with the Debian package.
+
+crm_attribute and cibadmin stand in for crmsh, which is slow to start in a guest.
+"""
+
+import shutil
+from pathlib import Path
+
+from lab.machines.cluster import Cluster
+from lab.machines.evidence import CLUSTER, Kind
+from lab.machines.images import Image
+from lab.machines.machine import Machine
+from lab.machines.plan import TOKEN
+
+_INSTALL = "dpkg -i /lab/ringbridge.deb"
+_FILES = "--old /lab/upgrade/corosync-old.conf --new /lab/upgrade/corosync.conf"
+_RING_ID = "corosync-quorumtool | grep '^Ring ID:'"
+
+
+async def prepare(cluster: Cluster, package: Path) -> None:
+    """Converts corosync.conf on the first node. /lab/upgrade stands for the directory that the operator copies to every node."""
+    cluster.recorder.event(CLUSTER, Kind.NOTE, f"converting corosync.conf with {package}")
+    shutil.copyfile(package, cluster.share / "ringbridge.deb")
+    await cluster.nodes[0].run(
+        f"{_INSTALL}; mkdir /lab/upgrade; cd /lab/upgrade; cp /etc/corosync/corosync.conf corosync-old.conf; cp -p /etc/corosync/authkey .;"
+        "ringbridge convert corosync-old.conf --output corosync.conf"
+    )
+
+
+async def preflight(cluster: Cluster) -> None:
+    cluster.recorder.event(CLUSTER, Kind.NOTE, "preflight checks")
+    await cluster.on_all(lambda node: node.run(_INSTALL), cluster.nodes[1:])
+    await cluster.on_all(lambda node: node.run(f"ringbridge check {_FILES} --network"))
+    await cluster.nodes[0].run(f"nice ringbridge rehearse {_FILES} --seeds 1")
+
+
+async def upgrade(cluster: Cluster, node: Machine, image: Image) -> None:
+    await _leave(cluster, node)
+    await node.shut_down()
+    await cluster.install_system(node, image)
+    await _install_relay(node)
+    await _join(cluster, node)
+
+
+async def finish(cluster: Cluster) -> None:
+    """Removes Ringbridge once the relays are bypassed, which must not change the membership."""
+    cluster.recorder.event(CLUSTER, Kind.NOTE, "removing Ringbridge")
+    await cluster.on_all(lambda node: node.retry("""ringbridge status --json | grep '"progress":"aside"'"""))
+    await cluster.on_all(lambda node: node.retry("corosync-cfgtool -s > /run/links; cat /run/links; ! grep -q disconnected /run/links"))
+    await cluster.on_all(cluster.wait_for_membership)
+    ring = (await cluster.nodes[0].run(_RING_ID)).strip()
+    await cluster.on_all(lambda node: node.run("rm /etc/systemd/system/*.service.d/*-ringbridge.conf; systemctl daemon-reload"))
+    await cluster.on_all(lambda node: node.run("systemctl disable --now ringbridge-guard; systemctl disable --now ringbridge-relay"))
+    await cluster.on_all(lambda node: node.run("dpkg --purge ringbridge; rm /etc/corosync/corosync-old.conf"))
+    await cluster.nodes[0].run("cibadmin --upgrade --force")
+    # Had the relays still been needed, corosync would lose the token in this time.
+    await cluster.on_all(lambda node: cluster.wait_for_records(node, 2 * cluster.plan.stall_limit, count=TOKEN))
+    await cluster.nodes[0].run(f"{_RING_ID} | grep -Fx '{ring}'")
+
+
+async def _leave(cluster: Cluster, node: Machine) -> None:
+    cluster.recorder.event(node.name, Kind.RELEASED)
+    await node.run(_standby(node, "on"))
+    await node.retry("! pidof dlm_controld")
+    await node.run("systemctl stop pacemaker; systemctl stop corosync; systemctl --no-reload mask corosync pacemaker")
+
+
+async def _install_relay(node: Machine) -> None:
+    await node.run(
+        f"{_INSTALL}; cd /lab/upgrade; install -m 644 corosync-old.conf corosync.conf /etc/corosync/;"
+        "install -m 400 authkey /etc/corosync/; for unit in corosync pacemaker; do"
+        ' install -D -m 644 -t /etc/systemd/system/$unit.service.d "$(dpkg -L ringbridge | grep /$unit-ringbridge.conf)"; done;'
+        "systemctl daemon-reload"
+    )
+
+
+async def _join(cluster: Cluster, node: Machine) -> None:
+    cluster.recorder.event(node.name, Kind.NOTE, "starting the relay and corosync")
+    await node.run("systemctl start corosync")
+    await cluster.wait_for_membership(node)
+    await node.retry("ringbridge status")
+
+    cluster.recorder.event(node.name, Kind.NOTE, "starting Pacemaker")
+    await node.run("systemctl start pacemaker")
+    await node.retry(f"""cibadmin --query --xpath "//node_state[@uname='{node.name}'][@join='member']" --no-children""")
+    await node.run(_standby(node, "off"))
+    await cluster.wait_for_records(node, 2 * cluster.plan.stall_limit)
+    cluster.recorder.event(node.name, Kind.WRITING)
+
+
+def _standby(node: Machine, value: str) -> str:
+    return f"crm_attribute --node {node.name} --lifetime forever --name standby --update {value}"

@@ -1,0 +1,83 @@
+"""Runs one plan from the first boot to the inspection of the file system."""
+
+import asyncio
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+
+from lab.harness import Laboratory, LaboratoryError
+from lab.machines import faults, procedure
+from lab.machines.cluster import Cluster
+from lab.machines.errors import StepError
+from lab.machines.evidence import CLUSTER, Evidence, Kind, Recorder
+from lab.machines.images import Image
+from lab.machines.plan import TOKEN, Plan
+
+
+@dataclass(frozen=True)
+class Systems:
+    old: Image
+    is_corosync2: bool
+    new: Image
+    # None if no node is upgraded.
+    package: Path | None
+
+
+def run(plan: Plan, systems: Systems, directory: Path) -> Evidence:
+    recorder = Recorder(directory)
+    recorder.event(CLUSTER, Kind.NOTE, str(plan))
+    recorder.event(CLUSTER, Kind.STALL_LIMIT, str(plan.stall_limit))
+    recorder.event(CLUSTER, Kind.FENCING_LIMIT, str(plan.fencing_limit))
+    try:
+        with Laboratory(directory / "switch", networks=plan.rings) as laboratory:
+            asyncio.run(_run(Cluster(plan, directory, recorder, laboratory.switch), systems))
+    except LaboratoryError as error:
+        recorder.event(CLUSTER, Kind.SPOILED, str(error))
+    finally:
+        for path in (*directory.glob("*.root"), directory / "inspected.disk", directory / "share/ringbridge.deb"):
+            path.unlink(missing_ok=True)
+        shutil.rmtree(directory / "uml", ignore_errors=True)
+    return recorder.evidence
+
+
+async def _run(cluster: Cluster, systems: Systems) -> None:
+    watcher = asyncio.create_task(_watch_host(cluster.recorder))
+    try:
+        try:
+            await cluster.create(systems.old, systems.is_corosync2)
+        except StepError as error:
+            raise LaboratoryError(f"the old cluster did not start: {error}") from None
+        try:
+            await _play(cluster, systems)
+        except StepError as error:
+            cluster.recorder.event(CLUSTER, Kind.STEP_FAILED, str(error))
+        watcher.cancel()
+        await cluster.power_off()
+        await cluster.inspect(systems.new)
+    finally:
+        await cluster.power_off()
+
+
+async def _play(cluster: Cluster, systems: Systems) -> None:
+    plan = cluster.plan
+    if systems.package and plan.upgrade != "none":
+        await procedure.prepare(cluster, systems.package)
+        if plan.upgrade == "all":
+            await procedure.preflight(cluster)
+            for node in reversed(cluster.nodes):
+                await procedure.upgrade(cluster, node, systems.new)
+            await procedure.finish(cluster)
+        else:
+            await procedure.upgrade(cluster, cluster.nodes[-1], systems.new)
+    if plan.fault:
+        await faults.inject(cluster, cluster.nodes[-1])
+    await cluster.unmount()
+
+
+async def _watch_host(recorder: Recorder) -> None:
+    """Records when the host does not run this process, and so probably not the guests, for long enough to matter to corosync."""
+    while True:
+        before = recorder.now()
+        await asyncio.sleep(0.5)
+        if (elapsed := recorder.now() - before) > TOKEN / 4:
+            recorder.event(CLUSTER, Kind.STARVED, f"the laboratory was not scheduled for {elapsed:.1f} s")
