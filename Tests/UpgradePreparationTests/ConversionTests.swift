@@ -88,7 +88,6 @@ import TotemWire
         #expect(try notes(text, .toDo, to: .udpu).contains { $0.text.contains("without encryption") })
     }
 
-    /// What has no counterpart is named with its line, once.
     /// dlm_controld chooses SCTP or TCP by this key in cmap, even with one ring, and nodes that choose differently cannot share locks.
     @Test(arguments: ["passive", "active", "none"], [CorosyncConversion.Transport.knet, .udpu])
     func keepsTheRRPMode(_ mode: String, _ transport: CorosyncConversion.Transport) throws {
@@ -103,6 +102,15 @@ import TotemWire
         #expect(try converted(OldConfiguration.text())["totem.rrp_mode"] == nil)
     }
 
+    /// Without the key corosync 2 resolves host names to IPv4, and corosync 3 prefers IPv6.
+    @Test(arguments: [("", "ipv4"), ("ip_version: ipv4", "ipv4"), ("ip_version: ipv6", "ipv6")])
+    func keepsTheAddressFamilyOfHostNames(_ line: String, _ version: String) throws {
+        let nodes = (1...2).map { "ring0_addr: node\($0)\nnodeid: \($0)" }
+        let text = OldConfiguration.text(totem: "secauth: off\ntransport: udpu\n\(line)", nodes: nodes)
+        #expect(try converted(text)["totem.ip_version"]?.value == version)
+    }
+
+    /// What has no counterpart is named with its line, once.
     @Test func namesWhatHasNoCounterpart() throws {
         let text = """
             compatibility: whitetank

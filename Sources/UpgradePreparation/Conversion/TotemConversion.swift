@@ -32,7 +32,7 @@ extension ConversionEditor {
         }
         convertToken(ring, nodes: nodes.count)
         convertMTU(ring, for: transport)
-        if nodes.contains(where: { IPAddress($0.address) == nil }) {
+        if settings["totem.ip_version"] == nil, nodes.contains(where: { IPAddress($0.address) == nil }) {
             set("ip_version", "ipv4", because: "corosync 3 would ask for the IPv6 addresses of host names first")
         }
         for section in settings.interfaces.filter({ $0.key > 0 }).values.flatMap(\.sections) { lines.remove(section) }
