@@ -11,6 +11,9 @@ from typing import Any, Self
 
 REPOSITORY = Path(__file__).resolve().parent.parent
 BUILD = REPOSITORY / ".build-test" / "debug"
+ANSWER_TIMEOUT = 120
+TIMED_OUT = (124, 137)
+"""The exit statuses of timeout(1)."""
 
 
 class LaboratoryError(Exception):
@@ -85,12 +88,16 @@ class Laboratory:
     def ask(self, operation: str, **arguments: object) -> dict[str, Any]:
         """Sends one request to the harness."""
         assert self._server.stdin and self._server.stdout
+        deadline = threading.Timer(ANSWER_TIMEOUT, self._server.kill)
         with self._lock:
             try:
+                deadline.start()
                 print(json.dumps({"op": operation, **arguments}, default=str), file=self._server.stdin, flush=True)
                 answer: dict[str, Any] = json.loads(self._server.stdout.readline())
             except (OSError, ValueError) as error:
                 raise LaboratoryError(f"the harness did not answer `{operation}`: {error}") from error
+            finally:
+                deadline.cancel()
         if "error" in answer:
             raise LaboratoryError(f"{operation}: {answer['error']}")
         return answer
@@ -154,7 +161,7 @@ class Host:
         return Path(f"/proc/{self._init}/root{inside}")
 
     def run(self, *arguments: str, timeout: float = 10) -> Output:
-        """Runs a program of the host's system. The exit status is 124 or 137 after a timeout."""
+        """Runs a program of the host's system. After a timeout, the exit status is in TIMED_OUT."""
         if not self.is_on:
             return Output(255, "", f"{self.name} is switched off")
         return run([*self.enter, "timeout", "-k", "1", str(timeout), *arguments])

@@ -11,6 +11,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
+from concurrent.futures import BrokenExecutor
 from pathlib import Path
 
 from lab.campaign import campaign, expected
@@ -91,9 +92,7 @@ def _conduct(options: argparse.Namespace) -> dict[str, Result]:
         print(f"old nodes run {f'corosync 2 from {installation.corosync2}' if installation.corosync2 else 'corosync 3 over udpu or udp'}")
         budget = options.shrink if options.shrink is not None else 12 * has_seeds
         trial = Trial(installation, expected.load(), budget, options.keep)
-        if options.again:
-            (output / "results.ndjson").unlink(missing_ok=True)
-        results = Results(output / "results.ndjson", installation.fingerprint) if has_seeds else None
+        results = Results(output / "results.ndjson", installation.fingerprint, reuses=not options.again) if has_seeds else None
         words = [f"RINGBRIDGE_DAEMON={shlex.quote(str(installation.corosync2))}"] if installation.corosync2 else []
         words += ["python3 -m lab.campaign", *([f"--package {shlex.quote(str(options.package))}"] if options.package else [])]
         return campaign.conduct(_jobs(options), trial, options.lanes, output, results, " ".join(words))
@@ -112,7 +111,7 @@ def main() -> int:
                 print(f"{job.name}: {job.plan}")
             return 0
         results = _conduct(options)
-    except (LaboratoryError, ScriptError, OSError) as error:
+    except (LaboratoryError, ScriptError, OSError, BrokenExecutor) as error:
         print(f"campaign: {error}", file=sys.stderr)
         return 2
     except KeyboardInterrupt:

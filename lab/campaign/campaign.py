@@ -34,14 +34,14 @@ class Job:
 class Results:
     """results.ndjson. A result counts again only for the same plan, product and laboratory, and never if it is spoiled."""
 
-    def __init__(self, path: Path, fingerprint: str) -> None:
+    def __init__(self, path: Path, fingerprint: str, reuses: bool = True) -> None:
         self._path = path
         self._fingerprint = fingerprint
         self._known: dict[str, Result] = {}
         # A line without its end was cut off by an interruption.
         lines = path.read_text().split("\n")[:-1] if path.exists() else []
         path.write_text("".join(f"{line}\n" for line in lines))
-        for entry in map(json.loads, lines):
+        for entry in map(json.loads, lines if reuses else []):
             result = entry["result"]
             self._known[entry["key"]] = Result(**{**result, "outcome": Outcome(result["outcome"])})
 
@@ -73,6 +73,7 @@ def _pool(lanes: int) -> Iterator[ProcessPoolExecutor]:
 
 def _end_with_parent() -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 
 

@@ -13,9 +13,9 @@ from pathlib import Path
 from lab.campaign import configuration
 from lab.campaign.installation import Installation
 from lab.campaign.journal import Journal
-from lab.campaign.node import Node
+from lab.campaign.node import Excuse, Node
 from lab.campaign.plan import Shape
-from lab.harness import Laboratory, LaboratoryError
+from lab.harness import TIMED_OUT, Laboratory, LaboratoryError
 
 
 class Stack(Enum):
@@ -69,6 +69,8 @@ class Cluster:
     def add_node(self, number: int) -> Node:
         """Adds a host that is switched off."""
         self.nodes[number] = self._host(number)
+        votes = {node: configuration.votes(self.shape, node) for node in self.nodes}
+        self.journal.record("votes", nodes=votes, device=configuration.votes(self.shape, configuration.QUORUM_SERVER))
         return self.nodes[number]
 
     def _host(self, number: int) -> Node:
@@ -88,7 +90,7 @@ class Cluster:
     @property
     def healthy(self) -> list[Node]:
         """The nodes that should be members."""
-        return [node for node in self.nodes.values() if node.is_wanted and not node.is_impaired]
+        return [node for node in self.nodes.values() if node.is_wanted and not node.excuse]
 
     @property
     def is_on_knet(self) -> bool:
@@ -115,6 +117,8 @@ class Cluster:
         node = self.nodes[1]
         node.write("/tmp/old.conf", old)
         output = node.host.run("ringbridge", "convert", "/tmp/old.conf", "--output", "/tmp/new.conf")
+        if output.code in TIMED_OUT:
+            raise LaboratoryError("convert timed out")
         if output.code:
             raise RefusedError(f"convert: {output.errors.strip()}")
         self.files["new"] = node.host.path("/tmp/new.conf").read_text() + configuration.NO_REAL_TIME
@@ -176,6 +180,6 @@ class Cluster:
                 sender, target = (self.nodes[int(name.removeprefix("node"))] for name in request.name.split("-")[:2])
                 with self.power:
                     self.journal.record("fence", node=target.number, by=sender.number)
-                    target.impair()
+                    target.impair(Excuse.UNTIL_RESTART)
                     target.power_off()
                 request.unlink()

@@ -45,10 +45,17 @@ def section(name: str, *lines: str) -> str:
     return f"{name} {{\n{body}}}\n"
 
 
+def votes(shape: Shape, voter: int) -> int:
+    """The votes of a node, or of the quorum device: one with ffsplit, and all but one of the nodes' with lms."""
+    if voter == QUORUM_SERVER:
+        return shape.qdevice * (shape.nodes - 1 if shape.nodes % 2 else 1)
+    return 2 if shape.uneven and voter == 1 else 1
+
+
 def node_section(shape: Shape, node: int) -> str:
     """A node's entry in the nodelist."""
     rings = [f"ring{n}_addr: {_ring_name(node, n) if shape.names else address(shape, node, n)}" for n in range(shape.rings)]
-    return section("node", *rings, f"name: node{node}", f"nodeid: {node}", "quorum_votes: 2" if shape.uneven and node == 1 else "")
+    return section("node", *rings, f"name: node{node}", f"nodeid: {node}", f"quorum_votes: {votes(shape, node)}" * shape.uneven)
 
 
 @dataclass(frozen=True)

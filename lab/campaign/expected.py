@@ -18,21 +18,20 @@ class ExpectedFailure:
     name: str
     finding: str
     """Must match the start of `check: text`."""
-    after: tuple[str, ...]
-    """Each must match the start of a line in the finding's history, in this order."""
+    history: str
+    """Must occur in the finding's history."""
     plan: Plan
     """Shows the fault."""
 
     def explains(self, finding: Finding) -> bool:
         """Whether the finding is this fault."""
-        history = iter(finding.history)
-        return bool(re.match(self.finding, str(finding))) and all(any(re.match(p, line) for line in history) for p in self.after)
+        return bool(re.match(self.finding, str(finding)) and re.search(self.history, "; ".join(finding.history)))
 
 
 def load() -> list[ExpectedFailure]:
     """The list, in its order."""
     return [
-        ExpectedFailure(name, entry["finding"], tuple(entry.get("after", ())), parse(entry["script"]))
+        ExpectedFailure(name, entry["finding"], entry["history"], parse(entry["script"]))
         for name, entry in tomllib.loads(LIST.read_text()).items()
     ]
 

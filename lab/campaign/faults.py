@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from lab.campaign import configuration
 from lab.campaign.cluster import Cluster, Stack
-from lab.campaign.node import SERVICES, Node
+from lab.campaign.node import SERVICES, Excuse, Node
 from lab.campaign.procedure import Procedure
 
 
@@ -30,10 +30,10 @@ class Faults:
     def _interrupt(self, node: Node, tokens: float) -> None:
         """Totem survives a silence below the token timeout. knet takes a link down at half of it, and needs two pongs to raise it."""
         if tokens > (0.3 if self.cluster.is_on_knet else 0.75):
-            self._isolate(node)
+            self._isolate(node, Excuse.UNTIL_RECOVERY)
 
-    def _isolate(self, node: Node) -> None:
-        node.impair()
+    def _isolate(self, node: Node, excuse: Excuse) -> None:
+        node.impair(excuse)
         # With two nodes the isolated one may keep quorum, and win the fence race.
         if len(self.cluster.nodes) == 2 and self.cluster.shape.pacemaker:
             self._doubt()
@@ -41,7 +41,7 @@ class Faults:
     def kill(self, node: Node, process: str) -> None:
         """kill -9"""
         if process in ("corosync", "pacemaker") and node.runs(process):
-            node.impair()
+            node.impair(Excuse.UNTIL_RESTART)
         node.services.signal(SERVICES[process], signal.SIGKILL)
 
     def hang(self, node: Node, process: str, tokens: float) -> None:
@@ -68,12 +68,12 @@ class Faults:
 
     def crash(self, node: Node) -> None:
         """Cuts the power."""
-        node.impair()
+        node.impair(Excuse.UNTIL_RESTART)
         node.power_off()
 
     def _lose_network(self, node: Node) -> None:
         if self.cluster.shape.rings == 1:
-            self._isolate(node)
+            self._isolate(node, Excuse.UNTIL_REPAIR)
         else:
             self._doubt()
 
@@ -114,7 +114,7 @@ class Faults:
 
         def close(node: Node) -> None:
             if is_used:
-                node.impair()
+                node.impair(Excuse.UNTIL_REPAIR)
                 self._doubt()
             if is_used or cluster.stack is Stack.RINGBRIDGE:
                 number = cluster.ports[port] if cluster.stack is Stack.RINGBRIDGE else configuration.OLD_PORT
@@ -142,7 +142,7 @@ class Faults:
 
     def firewall(self, node: Node, direction: str) -> None:
         """Drops everything in one direction."""
-        node.impair()
+        node.impair(Excuse.UNTIL_REPAIR)
         self._doubt()
         self._filter(node, {"input": "iif != lo"} if direction == "in" else {"postrouting": "oif != lo"})
 
@@ -213,9 +213,9 @@ class Faults:
     def reload(self, change: str) -> None:
         """Edits corosync.conf on every node, and has corosync reload it."""
         cluster = self.cluster
-        if len(cluster.healthy) < len(cluster.nodes) or any(node.lacks_names for node in cluster.nodes.values()):
-            return
-        if change == "node" and len(cluster.nodes) > cluster.shape.nodes:
+        is_unwell = len(cluster.healthy) < len(cluster.nodes) or any(node.lacks_names for node in cluster.nodes.values())
+        if is_unwell or (change == "node" and len(cluster.nodes) > cluster.shape.nodes):
+            cluster.journal.record("skipped")
             return
         token = int(re.findall(r"\btoken: (\d+)", cluster.files["old"])[0])
         if change == "token":

@@ -75,7 +75,8 @@ def install(directory: Path, package: Path | None) -> Installation:
 
 
 def _fingerprint(directory: Path, corosync2: Path | None) -> str:
-    sources = [path for part in ("campaign", "judge") for path in (REPOSITORY / "lab" / part).glob("*.py")]
+    sources = [path for part in ("campaign", "judge") for path in (REPOSITORY / "lab" / part).glob("*.*")]
+    sources += [REPOSITORY / "lab" / "harness.py", harness_program()]
     installed = [path for path in (directory / "layer").rglob("*") if path.is_file() and not path.is_symlink()]
     digest = hashlib.sha256(str(corosync2).encode())
     for path in [*sorted(sources), *sorted(installed), directory / "program" / "ringbridge"]:

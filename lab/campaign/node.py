@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable
+from enum import IntEnum
 from pathlib import Path
 
 from lab.campaign.installation import DROP_INS, SHIM
@@ -16,6 +17,16 @@ SERVICES = {
     "pacemaker": "pacemaker",
     "qdevice": "corosync-qdevice",
 }
+
+
+class Excuse(IntEnum):
+    """For how long a fault may cost a node its membership, as it would without Ringbridge."""
+
+    NONE = 0
+    UNTIL_RECOVERY = 1
+    """The fault passes, and the node should come back by itself."""
+    UNTIL_RESTART = 2
+    UNTIL_REPAIR = 3
 
 
 class WitnessView:
@@ -65,7 +76,7 @@ class Node:
         """Whether the drop-ins are installed."""
         self.is_wanted = False
         """Whether the operator wants its cluster stack to run."""
-        self.is_impaired = False
+        self.excuse = Excuse.NONE
         self.lacks_names = False
         self.repairs: list[Callable[[], None]] = []
         """Undo the faults that last until the next boot."""
@@ -121,8 +132,19 @@ class Node:
         """Tells the judge whether the node should be a member from now on."""
         self.is_wanted = is_wanted
         self._journal.record("wanted", node=self.number, value=is_wanted)
+        if not is_wanted:
+            self.manage(False)
 
-    def impair(self, is_impaired: bool = True) -> None:
-        """Tells the judge that a fault may cost this node its membership, as it would without Ringbridge; or no longer."""
-        self.is_impaired = is_impaired
-        self._journal.record("impaired", node=self.number, value=is_impaired)
+    def manage(self, is_managed: bool) -> None:
+        """Tells the judge whether Pacemaker should be online on the node from now on."""
+        self._journal.record("managed", node=self.number, value=is_managed)
+
+    def impair(self, excuse: Excuse) -> None:
+        """Tells the judge that the node may be lost."""
+        self.excuse = max(self.excuse, excuse)
+        self._journal.record("impaired", node=self.number, value=True)
+
+    def recover(self) -> None:
+        """Tells the judge that the node has no excuse any more."""
+        self.excuse = Excuse.NONE
+        self._journal.record("impaired", node=self.number, value=False)

@@ -5,7 +5,7 @@ import time
 from dataclasses import asdict
 
 from lab.campaign.cluster import Cluster, wait_until
-from lab.campaign.node import Node
+from lab.campaign.node import Excuse, Node
 from lab.campaign.procedure import Procedure
 
 STATUS_DELAY = 1.3
@@ -27,6 +27,9 @@ def settle(cluster: Cluster, procedure: Procedure) -> None:
     if wait_until(are_calm, 1.2 * cluster.token + cluster.recovery_time) and cluster.shape.pacemaker:
         procedure.await_pacemaker()
         wait_until(are_calm, cluster.recovery_time)
+    if any(node.excuse is Excuse.UNTIL_RECOVERY for node in cluster.nodes.values()):
+        procedure.await_returns()
+        wait_until(are_calm, cluster.recovery_time)
 
 
 def observe(cluster: Cluster, event: str = "checkpoint") -> None:
@@ -35,7 +38,7 @@ def observe(cluster: Cluster, event: str = "checkpoint") -> None:
 
 
 def observe_recovery(cluster: Cluster) -> None:
-    """Gives a broken ring time to form again by itself. A stock stack that stumbles and recovers does not excuse a ring that stays broken."""
+    """Gives a broken ring time to form again: a stock stack that stumbles and recovers is no excuse for a ring that stays broken."""
     healthy = {node.number for node in cluster.healthy}
 
     def is_whole(node: Node) -> bool:

@@ -5,10 +5,9 @@ import re
 
 from lab.campaign.cluster import Cluster, Stack, wait_until
 from lab.campaign.faults import Faults
-from lab.campaign.node import SERVICES, Node
+from lab.campaign.node import SERVICES, Excuse, Node
 from lab.campaign.plan import Step, step
 from lab.campaign.procedure import PACEMAKER_TIME, Procedure
-from lab.harness import LaboratoryError
 
 NOTHING_TO_DO = re.compile(r"^wait|^ask corosync-quorumtool|^no node can leave|not in the ring")
 """Advice that names no command."""
@@ -30,7 +29,7 @@ class Operator:
             had_pacemaker = node.runs("pacemaker")
             self.procedure.stop_stack(node)
             if node.lacks_names:
-                node.impair()
+                node.impair(Excuse.UNTIL_REPAIR)
             self.procedure.start_corosync(node)
             if had_pacemaker:
                 self.procedure.start_pacemaker(node)
@@ -45,7 +44,7 @@ class Operator:
         if process == "corosync":
             self.procedure.stop_stack(node)
         elif process == "pacemaker":
-            self.cluster.journal.record("managed", node=node.number, value=False)
+            node.manage(False)
             node.services.stop("pacemaker", PACEMAKER_TIME)
         else:
             node.services.stop(SERVICES[process], patience=1)
@@ -64,7 +63,7 @@ class Operator:
     def repair(self) -> None:
         """Undoes every fault, and power-cycles the nodes that may have suffered."""
         cluster = self.cluster
-        suffered = [node for node in cluster.nodes.values() if node.is_impaired]
+        suffered = [node for node in cluster.nodes.values() if node.excuse]
         for node in suffered:
             node.want(False)
             node.power_off()
@@ -82,7 +81,9 @@ class Operator:
         for node in suffered:
             self.procedure.start_pacemaker(node)
         for node in suffered:
-            node.impair(not node.host.is_on)
+            node.recover()
+            if not node.host.is_on:
+                node.impair(Excuse.UNTIL_RESTART)
 
     def _await_recovery(self, lost: set[int]) -> None:
         cluster = self.cluster
@@ -95,17 +96,17 @@ class Operator:
         if cluster.stack is not Stack.RINGBRIDGE:
             old = [node for node in cluster.healthy if not node.upgraded]
             return [step("upgrade", old[0].number)] if old and len(cluster.healthy) == len(cluster.nodes) else []
-        for node in sorted(cluster.nodes.values(), key=lambda node: (not node.is_impaired, node.number)):
-            if node.runs("relay") and (output := node.host.run("ringbridge", "status", "--json")).text.startswith("{"):
-                text = json.loads(output.text)["nextStep"]
+        for node in sorted(cluster.nodes.values(), key=lambda node: (not node.excuse, node.number)):
+            if node.runs("relay") and (text := _next_step(node)):
                 steps = self._interpret(node, text)
-                cluster.journal.record("advice", node=node.number, text=text, steps=list(map(str, steps)))
-                return steps
+                cluster.journal.record("advice", node=node.number, text=text, steps=None if steps is None else list(map(str, steps)))
+                return steps or []
         return []
 
-    def _interpret(self, node: Node, text: str) -> list[Step]:
+    def _interpret(self, node: Node, text: str) -> list[Step] | None:
+        """None for advice that this operator does not understand."""
         cluster = self.cluster
-        if named := re.search(r"\bupgrade node(\d)", text):
+        if (named := re.search(r"\bupgrade node(\d)", text)) and int(named[1]) in cluster.nodes:
             # The advice holds only when Pacemaker has every node online.
             is_ready = not cluster.shape.pacemaker or self.procedure.is_managed(node, list(cluster.nodes.values()))
             return [step("upgrade", named[1])] if is_ready else []
@@ -119,6 +120,12 @@ class Operator:
             return []
         if "corosync does not run" in text or "then start corosync" in text:
             return [step("restart", node.number, "corosync")]
-        if NOTHING_TO_DO.search(text):
-            return []
-        raise LaboratoryError(f"lab/campaign/operator.py cannot follow this advice of `status`: {text!r}")
+        return [] if NOTHING_TO_DO.search(text) else None
+
+
+def _next_step(node: Node) -> str | None:
+    """Whether the output is malformed is for the judge to say."""
+    try:
+        return str(json.loads(node.host.run("ringbridge", "status", "--json").text)["nextStep"])
+    except (ValueError, KeyError, TypeError):
+        return None

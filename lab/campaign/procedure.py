@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lab.campaign import configuration
 from lab.campaign.cluster import Cluster, Stack, wait_until
-from lab.campaign.node import SERVICES, Node
+from lab.campaign.node import SERVICES, Excuse, Node
 from lab.harness import LaboratoryError
 
 PACEMAKER_TIME = 30
@@ -36,7 +36,7 @@ class Procedure:
                 raise LaboratoryError("Pacemaker does not start in the old cluster")
         for node in nodes:
             node.want(True)
-            cluster.journal.record("managed", node=node.number, value=cluster.shape.pacemaker)
+            node.manage(cluster.shape.pacemaker)
 
     def upgrade(self, node: Node) -> None:
         """Moves a node to the new system."""
@@ -54,9 +54,8 @@ class Procedure:
     def stop_stack(self, node: Node) -> None:
         """Stops Pacemaker and corosync. A node on which that hangs is switched off."""
         node.want(False)
-        self.cluster.journal.record("managed", node=node.number, value=False)
         if not node.services.stop("corosync", PACEMAKER_TIME + self.cluster.token):
-            node.impair()
+            node.impair(Excuse.UNTIL_RESTART)
             node.power_off()
         wait_until(lambda: all(node.number not in other.view.ring for other in self.cluster.healthy), self.cluster.recovery_time)
 
@@ -93,6 +92,8 @@ class Procedure:
         """Starts corosync, and waits until the node has joined."""
         cluster = self.cluster
         cluster.is_complete = all(other.upgraded for other in cluster.nodes.values())
+        if node.excuse is Excuse.UNTIL_RESTART and node.host.is_on:
+            node.excuse = Excuse.UNTIL_RECOVERY
         if self._start_daemons(node):
             wait_until(lambda: self._are_together([node, *cluster.healthy]) or not node.runs("corosync"), cluster.recovery_time)
         if node.host.is_on:
@@ -104,7 +105,7 @@ class Procedure:
             return
         if node.services.start("pacemaker"):
             wait_until(lambda: not node.runs("pacemaker") or self.is_managed(node, [node]), PACEMAKER_TIME, period=0.7)
-        self.cluster.journal.record("managed", node=node.number, value=True)
+        node.manage(True)
 
     def retire_relay(self, node: Node) -> None:
         """Stops guard and relay, once `status` says that the relays are bypassed."""
@@ -121,11 +122,27 @@ class Procedure:
             for drop_in in node.host.path("/etc/systemd/system").glob("*/ringbridge.conf"):
                 drop_in.unlink()
 
+    def await_returns(self) -> None:
+        """Ends the excuse of nodes whose fault has passed, once they had time to come back. Pacemaker may fence them instead."""
+        cluster = self.cluster
+
+        def is_due(node: Node) -> bool:
+            return node.excuse is Excuse.UNTIL_RECOVERY and node.is_wanted
+
+        def is_back(node: Node) -> bool:
+            return self._are_together([node, *cluster.healthy])
+
+        nodes = cluster.nodes.values()
+        wait_until(lambda: all(is_back(node) for node in nodes if is_due(node) and node.runs("corosync")), cluster.recovery_time)
+        for node in filter(is_due, nodes):
+            if not cluster.shape.pacemaker or (is_back(node) and self.is_managed(node, [node])):
+                node.recover()
+
     def await_pacemaker(self) -> None:
         """Waits until Pacemaker has recovered from whatever happened, as the healthy nodes see it."""
 
         def has_recovered() -> bool:
-            return all(self.is_managed(node, []) for node in [node for node in self.cluster.healthy if node.runs("pacemaker")][:1])
+            return all(self.is_managed(node, [node]) for node in self.cluster.healthy if node.runs("pacemaker"))
 
         wait_until(has_recovered, PACEMAKER_TIME, period=0.7)
 

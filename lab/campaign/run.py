@@ -1,6 +1,7 @@
 """Runs one plan on one stack, and leaves the evidence in a directory."""
 
 import shutil
+import threading
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -27,21 +28,22 @@ class Run:
     """The stock stack whose wire protocol carried the ring when the last step began."""
 
 
-def run(plan: Plan, stack: Stack, installation: Installation, directory: Path) -> Run:
-    """The run ends early when the cluster has suffered harm, because all that follows would be a consequence."""
+def run(plan: Plan, stack: Stack, installation: Installation, directory: Path, is_control: bool = False) -> Run:
+    """A run ends early when the cluster has suffered harm, because all that follows would be a consequence. A control takes every step."""
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)
     (directory / "script").write_text(str(plan).replace("; ", "\n") + "\n")
     steps: list[Step] = []
     wire = Stack.OLD
     with Journal(directory) as journal:
+        threading.excepthook = lambda failure: journal.record("spoiled", text=f"a thread failed: {failure.exc_value!r}")
         journal.record("begin", stack=stack.value, shape=plan.shape.words())
         try:
             with Laboratory(directory, plan.shape.rings) as laboratory:
                 cluster = Cluster(plan.shape, stack, installation, laboratory, journal)
                 with cluster.running(directory):
                     performance = _Performance(cluster, directory, steps)
-                    performance.perform(plan)
+                    performance.perform(plan, is_control)
                     wire = performance.wire
                     journal.record("end")
         except RefusedError as error:
@@ -61,24 +63,24 @@ class _Performance:
         self.faults = Faults(cluster, self.procedure)
         self.operator = Operator(cluster, self.procedure, self.faults)
 
-    def perform(self, plan: Plan) -> None:
+    def perform(self, plan: Plan, is_control: bool) -> None:
         moved = [node for step in plan.steps if step.verb in ("upgrade", "boot-new") for node in step.nodes]
         self.procedure.create(survivor=next(node for node in self.cluster.nodes if node not in moved[:1]))
+        first_fault = next((index for index, step in enumerate(plan.steps) if step.verb not in PROCEDURE), 0)
         is_observed = False
-        for step in plan.steps:
+        for index, step in enumerate(plan.steps, start=1):
             steps = self.operator.advice() if step.verb == "follow-advice" else [step]
             for taken in steps:
                 self._take(taken, is_advised=step.verb == "follow-advice")
                 is_observed = False
-            if steps and (step.verb not in PROCEDURE or self._has_lost_a_node()):
+            # What `status` says before the first fault is a claim too.
+            is_due = step.verb not in PROCEDURE or self._has_lost_a_node() or (index == first_fault and not is_control)
+            if steps and is_due:
                 is_observed = True
-                verdict = self._checkpoint()
-                if not self.faults.is_in_doubt and any(finding.kind is Kind.DOUBT for finding in verdict.findings):
-                    observe_recovery(self.cluster)
-                if verdict.is_harmed:
+                if self._checkpoint(may_be_last=not is_control or index == len(plan.steps)) and not is_control:
                     return
         if not is_observed:
-            self._checkpoint()
+            self._checkpoint(may_be_last=True)
 
     def _has_lost_a_node(self) -> bool:
         healthy = self.cluster.healthy
@@ -90,7 +92,9 @@ class _Performance:
         self.wire = Stack.KNET if cluster.is_on_knet else Stack.OLD
         targets = [cluster.nodes[number] for number in step.nodes]
         state = "" if not targets else "upgraded" if targets[0].upgraded else "old"
-        cluster.journal.record("step", text=str(step), target=state, complete=cluster.is_complete, advised=is_advised)
+        cluster.journal.record(
+            "step", text=str(step), target=state, complete=cluster.is_complete, advised=is_advised, planned=step.verb in PROCEDURE
+        )
         if is_advised and step.verb == "upgrade":
             # Advice to take a node away is a claim that the cluster can do without it.
             self.procedure.stop_stack(targets[0])
@@ -103,8 +107,13 @@ class _Performance:
         actor = next(actor for actor in (self.procedure, self.faults, self.operator) if hasattr(actor, method))
         getattr(actor, method)(*arguments)
 
-    def _checkpoint(self) -> Verdict:
+    def _checkpoint(self, may_be_last: bool) -> bool:
+        """Whether the cluster has suffered."""
         settle(self.cluster, self.procedure)
         observe(self.cluster)
-        self.cluster.journal.record("doubt", value=self.faults.is_in_doubt)
-        return judge(self.directory)
+        verdict = judge(self.directory)
+        if not verdict.is_harmed and not self.faults.is_in_doubt:
+            self.cluster.journal.record("doubt", value=False)
+        if may_be_last and not self.faults.is_in_doubt and any(finding.kind is Kind.DOUBT for finding in verdict.findings):
+            observe_recovery(self.cluster)
+        return verdict.is_harmed

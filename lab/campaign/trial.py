@@ -1,6 +1,7 @@
 """Takes one plan to a result: runs it, repeats harm without Ringbridge, recognises known faults, and shrinks the rest."""
 
 import shutil
+import traceback
 from dataclasses import dataclass, field
 from enum import StrEnum
 from pathlib import Path
@@ -53,23 +54,27 @@ class Trial:
     def conduct(self, plan: Plan, stack: Stack, directory: Path) -> Result:
         """Keeps the evidence in `directory`, unless there is nothing in it to look at."""
         shutil.rmtree(directory, ignore_errors=True)
-        result = self._conduct(plan, stack, directory)
+        try:
+            result = self._conduct(plan, stack, directory)
+        except Exception:  # One broken run must not end a campaign.
+            result = Result(Outcome.SPOILED, traceback.format_exc().splitlines())
         if result.outcome not in (Outcome.FAIL, Outcome.SPOILED) and not self.keeps_everything:
             shutil.rmtree(directory)
         return result
 
     def _conduct(self, plan: Plan, stack: Stack, directory: Path) -> Result:
         first = run(plan, stack, self.installation, directory / "run")
-        if first.verdict.spoiled:
-            return Result(Outcome.SPOILED, [first.verdict.spoiled])
-        if stack is Stack.RINGBRIDGE:
+        ours, spoiled = list(first.verdict.findings), first.verdict.spoiled
+        if stack is not Stack.RINGBRIDGE:
+            ours = [finding for finding in ours if finding.kind is not Kind.DOUBT]
+        elif not spoiled:
             ours, spoiled = self._worse_than_stock(first, directory)
-            if spoiled:
-                return Result(Outcome.SPOILED, [f"control: {spoiled}"])
-        else:
-            ours = [finding for finding in first.verdict.findings if finding.kind is not Kind.DOUBT]
+        if spoiled and not any(finding.kind is Kind.DAMAGE for finding in ours):
+            return Result(Outcome.SPOILED, [spoiled, *map(str, first.verdict.findings)])
         names = {finding: explain(finding, self.expected) if stack is Stack.RINGBRIDGE else None for finding in ours}
-        lines = [f"{finding} ({names.get(finding, 'as in the stock stack') or 'NEW'})" for finding in first.verdict.findings]
+        remarks = {finding: names.get(finding, "as in the stock stack") or "NEW" for finding in first.verdict.findings}
+        firsts = {(finding.check, remark): finding for finding, remark in reversed(remarks.items())}
+        lines = [f"{finding} ({remark})" for finding, remark in remarks.items() if firsts[finding.check, remark] is finding]
         known = sorted({name for name in names.values() if name})
         if new := [finding for finding in ours if not names[finding]]:
             return Result(Outcome.FAIL, lines, known, str(self._shrink(plan, stack, new[0], directory)))
@@ -84,20 +89,20 @@ class Trial:
         other = Stack.KNET if first.wire is Stack.OLD else Stack.OLD
         for stack, kinds in ((first.wire, (Kind.HARM, Kind.DOUBT)), (other, (Kind.DOUBT,))):
             if any(finding.kind in kinds for finding in ours):
-                control = run(first.performed, stack, self.installation, directory / f"control-{stack.value}").verdict
+                control = run(first.performed, stack, self.installation, directory / f"control-{stack.value}", is_control=True).verdict
                 if control.spoiled:
-                    return ours, control.spoiled
-                ours = [f for f in ours if f.kind not in kinds or not any(is_same_harm(f, theirs) for theirs in control.findings)]
+                    return ours, f"control: {control.spoiled}"
+                ours = [f for f in ours if f.kind not in kinds or not any(_excuses(theirs, f) for theirs in control.findings)]
         return ours, None
 
     def _shrink(self, plan: Plan, stack: Stack, finding: Finding, directory: Path) -> Plan:
         def still_fails(candidate: Plan) -> bool:
             attempt = directory / "attempt"
             again = run(candidate, stack, self.installation, attempt / "run")
-            fails = not again.verdict.spoiled and any(is_same_harm(finding, other) for other in again.verdict.findings)
+            fails = not again.verdict.spoiled and any(_is_same_harm(finding, other) for other in again.verdict.findings)
             if fails and stack is Stack.RINGBRIDGE:
                 ours, spoiled = self._worse_than_stock(again, attempt)
-                fails = not spoiled and any(is_same_harm(finding, other) and not explain(other, self.expected) for other in ours)
+                fails = not spoiled and any(_is_same_harm(finding, other) and not explain(other, self.expected) for other in ours)
             if fails:
                 shutil.rmtree(directory / "shrunk", ignore_errors=True)
                 attempt.rename(directory / "shrunk")
@@ -107,6 +112,11 @@ class Trial:
         return shrink(plan, still_fails, self.shrink_budget)
 
 
-def is_same_harm(one: Finding, other: Finding) -> bool:
+def _excuses(control: Finding, ours: Finding) -> bool:
+    """Harm from which the stock stack had recovered by the step that harmed us is no excuse."""
+    return _is_same_harm(control, ours) and len(control.history) >= len(ours.history)
+
+
+def _is_same_harm(one: Finding, other: Finding) -> bool:
     """Whether two findings say the same of two runs."""
     return one.check == other.check or any({one.check, other.check} <= checks for checks in SAME_HARM)

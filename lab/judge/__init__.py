@@ -1,5 +1,6 @@
 """The judge of campaigns. It reads only the files of a run, and shares no code with the product or with the rest of the laboratory."""
 
+import re
 from pathlib import Path
 
 from lab.judge import availability, claims, fencing, messages
@@ -9,16 +10,19 @@ __all__ = ["Finding", "Kind", "Verdict", "judge"]
 
 
 def judge(directory: Path) -> Verdict:
-    """The first finding of each check, in the order in which they happened."""
+    """The findings in the order in which they happened. Of those that differ only in numbers, each step keeps its first."""
     evidence = read(directory)
     findings = [finding for checks in (messages, fencing, availability, claims) for finding in checks.check(evidence)]
-    first = {finding.check: finding for finding in sorted(findings, key=lambda finding: finding.time, reverse=True)}
+    first = {(re.sub(r"\d", "", str(f)), f.history): f for f in sorted(findings, key=lambda finding: finding.time, reverse=True)}
     return Verdict(tuple(sorted(first.values(), key=lambda finding: finding.time)), _spoiled(evidence))
 
 
 def _spoiled(evidence: Evidence) -> str | None:
     for event in evidence.events("spoiled"):
         return str(event["text"])
+    for event in evidence.events("service"):
+        if event["unit"] == "witness" and event["text"] != "started":
+            return f"the witness of node{event['node']} {event['text']}"
     for event in evidence.events("late"):
         # The longest fault that a cluster must survive leaves a quarter of the token timeout.
         if event["seconds"] > evidence.token(event["time"]) / 4:

@@ -56,18 +56,28 @@ def _membership(evidence: Evidence, time: float, healthy: dict[int, Event]) -> I
             yield evidence.finding("healthy-node-lost", Kind.HARM, time, f"corosync does not answer on node{node}")
         elif missing := sorted(healthy.keys() - quorum.members):
             yield evidence.finding("healthy-node-lost", Kind.HARM, time, f"the ring of node{node} lacks node{missing[0]}")
+        elif not quorum.is_quorate and _has_majority(evidence.latest("votes", time), quorum.members):
+            yield evidence.finding("quorum-lost", Kind.HARM, time, f"node{node} has no quorum with {sorted(quorum.members)}")
+
+
+def _has_majority(votes: Event, members: frozenset[int]) -> bool:
+    """Enough for quorum even without the quorum device's votes, or `two_node`."""
+    return bool(2 * sum(votes["nodes"][str(member)] for member in members) > sum(votes["nodes"].values()) + votes["device"])
 
 
 def _service(evidence: Evidence, time: float, healthy: dict[int, Event]) -> Iterator[Finding]:
     """Different Pacemaker versions can stop the service without Ringbridge too, so a control always decides."""
     for node, seen in healthy.items():
+        if not evidence.latest("managed", time, node).get("value"):
+            continue
         try:
             report = ElementTree.fromstring(seen.get("crm_mon", ""))
         except ElementTree.ParseError:
-            continue
-        if report.find("summary/current_dc[@present='true'][@with_quorum='true']") is None:
-            continue
-        if not any(seen["asked"] - 2 < written <= time for written, _, _ in evidence.records):
+            report = ElementTree.Element("unknown")
+        dc = report.find("summary/current_dc[@present='true']")
+        if dc is None or report.find(f"nodes/node[@name='node{node}'][@online='true']") is None:
+            yield evidence.finding("pacemaker-down", Kind.DOUBT, time, f"Pacemaker is not online on node{node}, or has no DC")
+        elif dc.get("with_quorum") == "true" and not any(seen["asked"] - 2 < written <= time for written, _, _ in evidence.records):
             has_service = report.find("resources/resource[@id='writer']") is not None
             check, text = ("service-down", "the service does not run") if has_service else ("cib-lost", "the CIB has no resources")
             yield evidence.finding(check, Kind.DOUBT, time, f"node{node} has quorum and a DC, but {text}")

@@ -20,7 +20,10 @@ def check(evidence: Evidence) -> Iterator[Finding]:
             for violated, text in _contradictions(evidence, int(name), seen):
                 yield evidence.finding(violated, Kind.CLAIM, seen["asked"], f"status on node{name} {text}")
     for event in evidence.events("advice"):
-        for verb, node, *_ in (step.split() for step in event["steps"] if " " in step):
+        if event["steps"] is None:
+            text = f"lab/campaign/operator.py cannot follow this advice: {event['text']!r}"
+            yield evidence.finding("advice-unknown", Kind.CLAIM, event["time"], text)
+        for verb, node, *_ in (step.split() for step in event["steps"] or () if " " in step):
             if verb == "upgrade" and evidence.latest("boot", event["time"], int(node))["upgraded"]:
                 text = f"status on node{event['node']} advises upgrading node{node}, which is upgraded"
                 yield evidence.finding("advice-already-done", Kind.CLAIM, event["time"], text)
@@ -49,27 +52,40 @@ def _contradictions(evidence: Evidence, node: int, seen: Event) -> Iterator[tupl
         return
     try:
         status = json.loads(seen["status"]["text"])
-        nodes = {entry["id"]: entry for entry in status["nodes"]}
+        yield from _wrong_values(evidence, seen, status, quorum)
     except (ValueError, KeyError, TypeError):
-        if code != 2:
-            yield "status-malformed", f"exits with {code} and prints no status"
+        if code != 2 or _runs(seen, "ringbridge", "relay"):
+            yield "status-malformed", f"exits with {code} and prints no valid status"
         return
+    trouble = _trouble(evidence, node, seen, quorum)
+    if code == 0 and trouble:
+        yield "status-hides-trouble", f"exits with 0, but {trouble}"
+    if code != 0 and not trouble and all(step["planned"] for step in evidence.steps(seen["asked"])):
+        yield "status-false-alarm", f"exits with {code}, although the cluster is whole and had no fault"
+
+
+def _wrong_values(evidence: Evidence, seen: Event, status: Event, quorum: Quorum | None) -> Iterator[tuple[str, str]]:
     for key, command in (("hasDaemon", ["corosync"]), ("hasGuard", ["ringbridge", "guard"])):
         if status[key] != _runs(seen, *command):
             yield "status-wrong-process", f"has {key}: {json.dumps(status[key])}, but the process list disagrees"
+    nodes = {entry["id"]: entry for entry in status["nodes"]}
     members = quorum.members if quorum else frozenset()
     # A corosync that runs but does not answer leaves the truth unknown.
-    if quorum or not _runs(seen, "corosync"):
-        wrong = [number for number, entry in nodes.items() if entry.get("isMember") not in (None, number in members)]
-        if wrong:
-            claim = "in" if nodes[wrong[0]]["isMember"] else "out of"
-            yield "status-wrong-members", f"has node{wrong[0]} {claim} the ring; corosync has {sorted(members) or 'stopped'}"
-    for number in members & nodes.keys():
+    for number, entry in nodes.items() if quorum or not _runs(seen, "corosync") else ():
+        if entry.get("isMember") not in (None, number in members):
+            claim = "in" if entry["isMember"] else "out of"
+            yield "status-wrong-members", f"has node{number} {claim} the ring; corosync has {sorted(members) or 'stopped'}"
+    for number in sorted(members):
+        if number not in nodes:
+            yield "status-wrong-members", f"does not list node{number}, which is a member"
+            continue
         truth = "upgraded" if evidence.latest("boot", seen["asked"], number)["upgraded"] else "old"
         if nodes[number]["standing"] in {"old", "upgraded"} - {truth}:
             yield "status-wrong-version", f"calls node{number} {nodes[number]['standing']}; it is {truth}"
-    if code == 0 and (trouble := _trouble(evidence, node, seen, quorum)):
-        yield "status-hides-trouble", f"exits with 0, but {trouble}"
+        if truth == "old" and status["progress"] != "mixed":
+            yield "status-wrong-version", f"has progress: {status['progress']}, but node{number} is old"
+        if nodes[number]["votes"] != evidence.latest("votes", seen["asked"])["nodes"][str(number)]:
+            yield "status-wrong-votes", f"gives node{number} {nodes[number]['votes']} votes"
 
 
 def _trouble(evidence: Evidence, node: int, seen: Event, quorum: Quorum | None) -> str | None:
@@ -78,7 +94,6 @@ def _trouble(evidence: Evidence, node: int, seen: Event, quorum: Quorum | None) 
             return f"the ring has delivered nothing to node{member} for {seconds:.0f} s"
     if not quorum:
         return "corosync does not answer"
-    if not quorum.is_quorate:
-        return "the node has no quorum"
-    absent = sorted({event["node"] for event in evidence.events("boot") if event["time"] < seen["asked"]} - quorum.members)
-    return f"node{absent[0]} is not a member" if absent else None
+    if absent := sorted({event["node"] for event in evidence.events("boot") if event["time"] < seen["asked"]} - quorum.members):
+        return f"node{absent[0]} is not a member"
+    return None if quorum.is_quorate else "the node has no quorum"

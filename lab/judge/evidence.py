@@ -9,14 +9,14 @@ from typing import Any, NamedTuple
 
 Event = dict[str, Any]
 
-NEVER_IN_DOUBT = ("message-damaged", "message-order", "message-lost", "write-after-fencing", "split-brain")
-
 
 class Kind(Enum):
     """How far a finding can be trusted by itself."""
 
     CLAIM = "claim"
     """`status` said something untrue. There is no control, since the stock stack has no `status`."""
+    DAMAGE = "damage"
+    """Data is at risk. Neither a control nor a spoiled run excuses that."""
     HARM = "harm"
     """The cluster suffered what the stock stack should not have."""
     DOUBT = "doubt"
@@ -124,13 +124,26 @@ class Evidence:
         """Whether the operator wanted the node in the cluster, and no fault excused its absence."""
         return bool(self.latest("wanted", time, node).get("value") and not self.latest("impaired", time, node).get("value"))
 
+    def is_in_doubt(self, time: float) -> bool:
+        """Whether a fault was at work under which the stock stack can lose any node."""
+        return bool(self.latest("doubt", time - 0.001).get("value"))
+
+    def steps(self, time: float) -> list[Event]:
+        """The steps that had begun by `time`."""
+        return [event for event in self.events("step") if event["time"] < time]
+
     def finding(self, check: str, kind: Kind, time: float, text: str) -> Finding:
         """A finding with its history. A loss of availability is doubtful while the laboratory says so."""
-        steps = [event for event in self.events("step") if event["time"] < time]
-        history = [f"{e['text']} [{' '.join(filter(None, (e['target'], 'complete' if e['complete'] else 'mixed')))}]" for e in steps]
+        skipped = [self.latest("step", event["time"]) for event in self.events("skipped")]
+        history = ["skipped" if step in skipped else _with_state(step) for step in self.steps(time)]
         shape = " ".join(["cluster", *(word for event in self.events("begin") for word in event["shape"])])
-        is_doubtful = kind is Kind.HARM and check not in NEVER_IN_DOUBT and self.latest("doubt", time - 0.001).get("value")
+        is_doubtful = kind is Kind.HARM and self.is_in_doubt(time)
         return Finding(check, Kind.DOUBT if is_doubtful else kind, time, text, (shape, *history))
+
+
+def _with_state(step: Event) -> str:
+    state = [step["target"], "complete" if step["complete"] else "mixed"]
+    return f"{step['text']} [{' '.join(filter(None, state))}]"
 
 
 def read(directory: Path) -> Evidence:

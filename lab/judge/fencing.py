@@ -16,13 +16,13 @@ def check(evidence: Evidence) -> Iterator[Finding]:
         for time, node, started in evidence.records:
             if node == target and started < fenced < time:
                 text = f"node{node} wrote {time - fenced:.1f} s after it counted as fenced"
-                yield evidence.finding("write-after-fencing", Kind.HARM, time, text)
+                yield evidence.finding("write-after-fencing", Kind.DAMAGE, time, text)
                 break
     newest = (0.0, 0)
     for time, node, started in evidence.records:
         if (started, node) < newest and node != newest[1]:
             yield evidence.finding(
-                "split-brain", Kind.HARM, time, f"the service wrote on node{node} after it had started on node{newest[1]}"
+                "split-brain", Kind.DAMAGE, time, f"the service wrote on node{node} after it had started on node{newest[1]}"
             )
             break
         newest = max(newest, (started, node))

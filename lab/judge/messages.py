@@ -7,10 +7,10 @@ from lab.judge.evidence import Evidence, Finding, Kind, Life
 
 
 def check(evidence: Evidence) -> Iterator[Finding]:
-    """All violations. No fault excuses one."""
+    """All violations."""
     for life in evidence.lives:
         for time in life.damaged:
-            yield evidence.finding("message-damaged", Kind.HARM, time, f"node{life.node} received a damaged message")
+            yield evidence.finding("message-damaged", Kind.DAMAGE, time, f"node{life.node} received a damaged message")
         yield from _repeated(evidence, life)
     for one, other in itertools.combinations(evidence.lives, 2):
         yield from _disordered(evidence, one, other)
@@ -23,7 +23,7 @@ def _repeated(evidence: Evidence, life: Life) -> Iterator[Finding]:
     for time, sender, number in life.deliveries:
         if number <= last.get(sender, -1):
             text = f"node{life.node} received message {number} of {sender} after message {last[sender]}"
-            yield evidence.finding("message-order", Kind.HARM, time, text)
+            yield evidence.finding("message-order", Kind.DAMAGE, time, text)
             return
         last[sender] = number
 
@@ -35,7 +35,7 @@ def _disordered(evidence: Evidence, one: Life, other: Life) -> Iterator[Finding]
         position = positions.get((sender, number), furthest)
         if position < furthest:
             text = f"node{one.node} and node{other.node} received message {number} of {sender} in different orders"
-            yield evidence.finding("message-order", Kind.HARM, time, text)
+            yield evidence.finding("message-order", Kind.DAMAGE, time, text)
             return
         furthest = position
 
@@ -70,6 +70,7 @@ def _lost(evidence: Evidence, sender: Life, receiver: Life) -> Iterator[Finding]
             continue
         if missing and previous == (at_sender[key], at_receiver[key]):
             text = f"node{receiver.node} never received message {missing[0]} of {name}, although neither node left the group"
-            yield evidence.finding("message-lost", Kind.HARM, time, text)
+            # CPG does not report a ring that breaks again before it is synchronised, so stock daemons can part unnoticed.
+            yield evidence.finding("message-lost", Kind.DOUBT if evidence.is_in_doubt(time) else Kind.DAMAGE, time, text)
             return
         previous, missing = (at_sender[key], at_receiver[key]), []

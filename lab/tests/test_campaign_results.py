@@ -2,6 +2,7 @@
 
 import tempfile
 import unittest
+from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
@@ -19,7 +20,7 @@ PLAN = parse("cluster; upgrade 3; pause 3 0.7")
 HISTORY = ("cluster nodes=3", "upgrade 3 [old mixed]", "pause 3 0.7 [upgraded mixed]")
 LOST, DOUBTFUL = (Finding("healthy-node-lost", kind, 1, "node1 lost node3", HISTORY) for kind in (Kind.HARM, Kind.DOUBT))
 CLAIM = Finding("status-wrong-members", Kind.CLAIM, 1, "has node1 in the ring", HISTORY)
-KNOWN = ExpectedFailure("known", "healthy-node-lost", ("upgrade", "pause"), PLAN)
+KNOWN = ExpectedFailure("known", "healthy-node-lost", "upgrade.*; pause[^;]*$", PLAN)
 
 
 class TrialTests(unittest.TestCase):
@@ -27,10 +28,12 @@ class TrialTests(unittest.TestCase):
         """`verdicts` has findings, or a reason for being spoiled, for each stack that must run."""
         pending = dict(verdicts)
 
-        def run(plan, stack, _, directory):
+        def run(plan, stack, _, directory, is_control=False):
             directory.mkdir(parents=True)
             verdict = pending.pop(stack)
-            return Run(Verdict((), verdict) if isinstance(verdict, str) else Verdict(verdict, None), plan, Stack.OLD)
+            if not isinstance(verdict, Verdict):
+                verdict = Verdict((), verdict) if isinstance(verdict, str) else Verdict(verdict, None)
+            return Run(verdict, plan, Stack.OLD)
 
         with tempfile.TemporaryDirectory() as directory, mock.patch("lab.campaign.trial.run", run):
             result = Trial(None, list(known), shrink_budget=0, keeps_everything=False).conduct(PLAN, stack, Path(directory, "seed"))
@@ -51,6 +54,18 @@ class TrialTests(unittest.TestCase):
     def test_a_control_excuses_no_other_finding(self):
         self.assertIs(self.conduct({Stack.RINGBRIDGE: (LOST, CLAIM), Stack.OLD: (LOST,)}), Outcome.FAIL)
 
+    def test_harm_that_the_control_had_overcome_is_no_excuse(self):
+        earlier = replace(LOST, history=HISTORY[:2])
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: (LOST,), Stack.OLD: (earlier,)}), Outcome.FAIL)
+
+    def test_nothing_excuses_damage(self):
+        damage = Finding("message-lost", Kind.DAMAGE, 1, "lost", HISTORY)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: (damage,)}), Outcome.FAIL)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: Verdict((damage,), "overloaded")}), Outcome.FAIL)
+
+    def test_an_exception_spoils_only_its_run(self):
+        self.assertIs(self.conduct({}), Outcome.SPOILED)
+
     def test_a_spoiled_run_or_control_is_never_a_pass(self):
         self.assertIs(self.conduct({Stack.RINGBRIDGE: "overloaded"}), Outcome.SPOILED)
         self.assertIs(self.conduct({Stack.RINGBRIDGE: (LOST,), Stack.OLD: "overloaded"}), Outcome.SPOILED)
@@ -65,7 +80,7 @@ class TrialTests(unittest.TestCase):
 
 
 class ExpectedFailureTests(unittest.TestCase):
-    def test_the_history_must_match_in_order(self):
+    def test_the_history_must_match(self):
         self.assertTrue(KNOWN.explains(LOST))
         self.assertFalse(KNOWN.explains(Finding(LOST.check, LOST.kind, 1, LOST.text, HISTORY[::-1])))
 
@@ -74,7 +89,7 @@ class ExpectedFailureTests(unittest.TestCase):
         self.assertEqual(len(expected.load()), 17)
 
     def test_no_entry_excuses_lost_or_damaged_data(self):
-        for check in ("message-lost", "message-order", "message-damaged", "write-after-fencing"):
+        for check in ("message-lost", "message-order", "message-damaged", "write-after-fencing", "split-brain"):
             for failure in expected.load():
                 self.assertNotRegex(f"{check}: text", f"^(?:{failure.finding})", failure.name)
 

@@ -12,7 +12,8 @@ from lab.judge import Kind, judge
 from lab.judge.evidence import parse_quorum
 
 NODES = (1, 2, 3)
-CRM_MON = '<r><summary><current_dc present="true" with_quorum="true"/></summary><resources>{}</resources></r>'
+CRM_MON = '<r><summary><current_dc present="true" with_quorum="true"/></summary><nodes>{}</nodes><resources>{}</resources></r>'
+ONLINE = '<node name="node1" online="true"/>'
 
 
 def quorumtool(members, quorate=True, ring="1.d"):
@@ -25,21 +26,22 @@ class JudgeCase(unittest.TestCase):
 
     def setUp(self):
         self.journal = [{"time": 0, "event": "begin", "shape": ["nodes=3"]}, {"time": 0, "event": "token", "seconds": 2}]
+        self.event(0, "votes", nodes=dict.fromkeys(NODES, 1), device=0)
         self.logs, self.seen, self.files = {}, {}, {}
         for node in NODES:
             self.event(1, "boot", node=node, upgraded=node == 3)
             self.event(9, "wanted", node=node, value=True)
-            self.event(9, "managed", node=node, value=True)
             self.logs[node] = [f"8 connected {node}.0", "8 group 1,2,3", "8 ring 4 1,2,3"]
             self.logs[node] += [f"{10 + number} message {sender}.0 {number}" for number in range(20) for sender in NODES]
             self.seen[node] = {"asked": 30, "processes": [["/usr/sbin/corosync", "-f"]], "quorum": quorumtool(NODES)}
         self.status = {
             "hasDaemon": True,
             "hasGuard": True,
-            "nodes": [{"id": node, "isMember": True, "standing": "upgraded" if node == 3 else "old"} for node in NODES],
+            "progress": "mixed",
+            "nodes": [{"id": node, "isMember": True, "votes": 1, "standing": "upgraded" if node == 3 else "old"} for node in NODES],
         }
         self.code = 0
-        self.seen[3]["processes"].append(["/usr/bin/ringbridge", "guard"])
+        self.seen[3]["processes"] += [["/usr/bin/ringbridge", "relay"], ["/usr/bin/ringbridge", "guard"]]
 
     def event(self, time, event, **details):
         self.journal.append({"time": time, "event": event, **details})
@@ -58,7 +60,7 @@ class JudgeCase(unittest.TestCase):
     def assert_finds(self, *checks):
         verdict = self.verdict()
         self.assertIsNone(verdict.spoiled)
-        self.assertEqual(sorted(finding.check for finding in verdict.findings), sorted(checks))
+        self.assertEqual({finding.check for finding in verdict.findings}, set(checks))
 
     def isolate_node3(self):
         for node in NODES:
@@ -90,7 +92,7 @@ class MessageTests(JudgeCase):
     def test_a_damaged_message_is_found(self):
         self.logs[2].append("29 damaged")
         self.event(24, "doubt", value=True)
-        self.assertEqual([(finding.check, finding.kind) for finding in self.verdict().findings], [("message-damaged", Kind.HARM)])
+        self.assertEqual([(finding.check, finding.kind) for finding in self.verdict().findings], [("message-damaged", Kind.DAMAGE)])
 
     def test_a_node_that_left_the_group_may_miss_messages(self):
         for leaver, members in ((1, "1,3"), (2, "2,3")):
@@ -104,12 +106,16 @@ class MessageTests(JudgeCase):
 class AvailabilityTests(JudgeCase):
     def test_a_lost_node_is_harm_unless_a_fault_excuses_it(self):
         self.isolate_node3()
-        self.code, self.status["nodes"] = 1, []
-        self.assertEqual([(finding.check, finding.kind) for finding in self.verdict().findings], [("healthy-node-lost", Kind.HARM)])
+        self.code, self.status["nodes"] = 1, self.status["nodes"][2:]
+        self.assertEqual({(finding.check, finding.kind) for finding in self.verdict().findings}, {("healthy-node-lost", Kind.HARM)})
         self.event(24, "doubt", value=True)
-        self.assertEqual([finding.kind for finding in self.verdict().findings], [Kind.DOUBT])
+        self.assertEqual({finding.kind for finding in self.verdict().findings}, {Kind.DOUBT})
         self.event(24, "impaired", node=3, value=True)
         self.assert_finds()
+
+    def test_a_majority_must_have_quorum(self):
+        self.seen[1]["quorum"] = quorumtool(NODES, quorate=False)
+        self.assert_finds("quorum-lost")
 
     def test_a_loss_between_checkpoints_is_found(self):
         self.logs[1] += ["20 ring 8 1,2", "21 ring 12 1,2,3"]
@@ -126,9 +132,13 @@ class AvailabilityTests(JudgeCase):
         self.assert_finds("ring-stalled", "status-hides-trouble")
 
     def test_the_service_must_run_where_pacemaker_has_quorum(self):
-        self.seen[1]["crm_mon"] = CRM_MON.format("")
+        self.event(9, "managed", node=1, value=True)
+        self.assert_finds("pacemaker-down")
+        self.seen[1]["crm_mon"] = CRM_MON.format("", "")
+        self.assert_finds("pacemaker-down")
+        self.seen[1]["crm_mon"] = CRM_MON.format(ONLINE, "")
         self.assert_finds("cib-lost")
-        self.seen[1]["crm_mon"] = CRM_MON.format('<resource id="writer"/>')
+        self.seen[1]["crm_mon"] = CRM_MON.format(ONLINE, '<resource id="writer"/>')
         self.assert_finds("service-down")
         self.files["shared/records"] = ["29.9 node2 12"]
         self.assert_finds()
@@ -136,6 +146,7 @@ class AvailabilityTests(JudgeCase):
 
 class FencingTests(JudgeCase):
     def test_only_an_impaired_node_may_be_fenced(self):
+        self.event(30.3, "managed", node=2, value=True)
         self.event(31, "fence", node=2, by=1)
         self.event(31, "impaired", node=2, value=True)
         self.assert_finds("healthy-node-fenced")
@@ -181,6 +192,20 @@ class ClaimTests(JudgeCase):
         self.status = []
         self.assert_finds("status-malformed")
         self.code = 2
+        self.assert_finds("status-malformed")
+        del self.seen[3]["processes"][1]
+        self.assert_finds()
+
+    def test_wrong_votes_progress_and_nodelists_are_found(self):
+        self.status["nodes"][0]["votes"] = 9
+        self.status["progress"] = "aside"
+        del self.status["nodes"][1]
+        self.assert_finds("status-wrong-votes", "status-wrong-version", "status-wrong-members")
+
+    def test_an_alarm_without_any_fault_is_found(self):
+        self.code = 1
+        self.assert_finds("status-false-alarm")
+        self.event(20, "step", text="stop 3 guard", target="upgraded", complete=False, planned=False)
         self.assert_finds()
 
     def test_bad_advice_is_found(self):
@@ -189,7 +214,8 @@ class ClaimTests(JudgeCase):
         self.assert_finds()
         self.event(33, "advice", node=3, steps=["upgrade 3"])
         self.event(34, "absence", node=3, quorum={"1": quorumtool([1], quorate=False)})
-        self.assert_finds("advice-already-done", "advice-costs-quorum")
+        self.event(35, "advice", node=3, steps=None, text="dance")
+        self.assert_finds("advice-already-done", "advice-costs-quorum", "advice-unknown")
 
 
 class SpoilageTests(JudgeCase):
@@ -198,6 +224,10 @@ class SpoilageTests(JudgeCase):
         self.assertIsNone(self.verdict().spoiled)
         self.event(16, "late", seconds=0.6)
         self.assertIn("overloaded", self.verdict().spoiled)
+
+    def test_a_dead_witness_spoils_the_run(self):
+        self.event(16, "service", node=1, unit="witness", text="ended with status 139")
+        self.assertIn("witness of node1", self.verdict().spoiled)
 
     def test_a_run_without_messages_is_no_pass(self):
         self.logs = {}
