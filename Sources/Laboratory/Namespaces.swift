@@ -40,7 +40,8 @@ struct Namespaces {
             output.append(line)
         }
         holder.finish()
-        throw LaboratoryError(output.joined(separator: "; "))
+        let silence = "init has exited without a message; check that /bin/bash runs in the root with its layers and binds"
+        throw LaboratoryError(output.isEmpty ? silence : output.joined(separator: "; "))
     }
 
     /// False once init has exited, for example because a process in the namespaces has called reboot(2).

@@ -15,7 +15,7 @@ enum Requirements {
     }()
 
     /// How many rings may run at a time. They wait most of the time, for the loss of a token; more would starve each other.
-    static let ringsAtATime = Int(ProcessInfo.processInfo.environment["RINGBRIDGE_LANES"] ?? "") ?? 5
+    static let ringsAtATime = Int(ProcessInfo.processInfo.environment["RINGBRIDGE_LANES"] ?? "") ?? 6
 
     /// Whether CI demands that nothing is skipped.
     static let mustRun = ProcessInfo.processInfo.environment["CI"] != nil

@@ -71,7 +71,8 @@ extension Testbed {
                 guard path.hasPrefix("/lib") || path.hasPrefix("/usr/lib") else {
                     return URL(fileURLWithPath: path).deletingLastPathComponent().path
                 }
-                return FileManager.default.fileExists(atPath: (system.root ?? "") + path) ? nil : path
+                // Without following links: an absolute one, such as the dynamic loader, has its target only inside the root.
+                return (try? FileManager.default.attributesOfItem(atPath: (system.root ?? "") + path)) == nil ? path : nil
             }
             var system = system
             system.binds += [folder, URL(fileURLWithPath: BuiltProgram.path).path] + Set(libraries).sorted()

@@ -105,6 +105,9 @@ final class UpgradedMember: RingMember {
 
     /// Somebody removes the rules that lead the daemon's packets to the relay: it puts them back.
     func loseRules() throws {
+        // A relay that has just replaced another one carries packets before it is ready, and then installs its rules without a warning.
+        let isReady = waitUntil(within: 20) { [relays] in relays.last?.errorLines.contains { $0.contains(Self.ready) } ?? false }
+        guard isReady else { return failures.append("the relay does not become ready") }
         let before = relays.last?.errorLines.count ?? 0
         try host.ip("rule", "del", "priority", "5400")
         let isMended = waitUntil(within: 5) { [relays] in
