@@ -52,7 +52,9 @@ class Cluster:
         """The token timeout in seconds, as corosync computes it."""
         self.is_complete = False
         """Whether every node has run upgraded, so that the old wire protocol is out of use."""
-        self.ports = {"old": configuration.OLD_PORT}
+        # Unless told otherwise, knet takes one port for each link.
+        links = shape.rings if stack is Stack.KNET else 1
+        self.ports = {"old": {configuration.OLD_PORT}, "stock": {configuration.OLD_PORT + link for link in range(links)}}
         self.files: dict[str, str] = {}
         """corosync.conf of `old` and of `new` nodes, and the relay's `copy` of the old one."""
         self.new_system_setup: list[Callable[[Node], None]] = []
@@ -122,8 +124,8 @@ class Cluster:
         if output.code:
             raise RefusedError(f"convert: {output.errors.strip()}")
         self.files["new"] = node.host.path("/tmp/new.conf").read_text() + configuration.NO_REAL_TIME
-        ports = [int(port) for port in re.findall(r"mcastport: *(\d+)", self.files["new"])]
-        self.ports |= {"new": ports[0], "relay": max(ports) + 1}
+        ports = {int(port) for port in re.findall(r"mcastport: *(\d+)", self.files["new"])}
+        self.ports |= {"new": ports, "relay": {max(ports) + 1}}
 
     def boot(self, node: Node) -> None:
         """Boots the system that `node` has now."""

@@ -50,9 +50,17 @@ class Faults:
             return
         if process == "corosync":
             self._interrupt(node, tokens)
+        started = time.monotonic()
         node.services.signal(SERVICES[process], signal.SIGSTOP)
-        time.sleep(tokens * self.cluster.token)
-        node.services.signal(SERVICES[process], signal.SIGCONT)
+        self._end_after(tokens, started, lambda: node.services.signal(SERVICES[process], signal.SIGCONT))
+
+    def _end_after(self, tokens: float, started: float, end: Callable[[], None]) -> None:
+        """A fault that was meant to be survivable, and lasted longer than planned, can spoil the run."""
+        due = started + tokens * self.cluster.token
+        time.sleep(max(0, due - time.monotonic()))
+        end()
+        if tokens < 1:
+            self.cluster.journal.record("late", seconds=round(time.monotonic() - due, 3))
 
     def pause(self, node: Node, tokens: float) -> None:
         """Stops the whole host for a while."""
@@ -61,9 +69,9 @@ class Faults:
                 return
             self._interrupt(node, tokens)
             node.services.is_awake.clear()
+            started = time.monotonic()
             node.host.pause()
-        time.sleep(tokens * self.cluster.token)
-        node.host.resume()
+        self._end_after(tokens, started, node.host.resume)
         node.services.is_awake.set()
 
     def crash(self, node: Node) -> None:
@@ -86,9 +94,9 @@ class Faults:
     def flap(self, node: Node, tokens: float) -> None:
         """Loses all packets of a host for a while."""
         self._interrupt(node, tokens)
+        started = time.monotonic()
         table = self._filter(node, {"input": "iif != lo", "output": "oif != lo"})
-        time.sleep(tokens * self.cluster.token)
-        node.host.configure_network("nft", "-f", "-", given=_delete(table))
+        self._end_after(tokens, started, lambda: node.host.configure_network("nft", "-f", "-", given=_delete(table)))
 
     def recreate_interfaces(self, node: Node) -> None:
         """Restarts the network. The stock stack does not always survive that."""
@@ -109,7 +117,7 @@ class Faults:
         return port == ("new" if self.cluster.is_complete else "old")
 
     def _port_closer(self, port: str) -> Callable[[Node], None]:
-        """A control has one port, which stands for the one that carries the ring now."""
+        """In a control, the ring's own port stands for the one that carries the ring now."""
         cluster, is_used = self.cluster, self._ring_uses(port)
 
         def close(node: Node) -> None:
@@ -117,15 +125,10 @@ class Faults:
                 node.impair(Excuse.UNTIL_REPAIR)
                 self._doubt()
             if is_used or cluster.stack is Stack.RINGBRIDGE:
-                number = cluster.ports[port] if cluster.stack is Stack.RINGBRIDGE else configuration.OLD_PORT
-                self._filter(node, {"input": f"iif != lo udp dport {number}-{number + self._further_ports(port)}"})
+                numbers = cluster.ports[port if cluster.stack is Stack.RINGBRIDGE else "stock"]
+                self._filter(node, {"input": f"iif != lo udp dport {{ {', '.join(map(str, numbers))} }}"})
 
         return close
-
-    def _further_ports(self, port: str) -> int:
-        """knet has one port for each link."""
-        is_knet = port == "new" if self.cluster.stack is Stack.RINGBRIDGE else self.cluster.stack is Stack.KNET
-        return self.cluster.shape.rings - 1 if is_knet else 0
 
     def close_port(self, node: Node, port: str) -> None:
         """One node's firewall closes a port."""

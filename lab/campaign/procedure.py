@@ -103,6 +103,10 @@ class Procedure:
         """Starts Pacemaker if the node has joined, and waits until it is online."""
         if not self.cluster.shape.pacemaker or not self._are_together([node, *self.cluster.healthy]):
             return
+        peers = [other for other in self.cluster.nodes.values() if other.runs("pacemaker")]
+        if not node.upgraded and any(other.upgraded for other in peers):
+            # If a newer Pacemaker is the DC, it refuses this one, which then shuts corosync down.
+            self.cluster.journal.record("doubt", value=True)
         if node.services.start("pacemaker"):
             wait_until(lambda: not node.runs("pacemaker") or self.is_managed(node, [node]), PACEMAKER_TIME, period=0.7)
         node.manage(True)

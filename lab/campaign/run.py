@@ -95,7 +95,7 @@ class _Performance:
         cluster.journal.record(
             "step", text=str(step), target=state, complete=cluster.is_complete, advised=is_advised, planned=step.verb in PROCEDURE
         )
-        if is_advised and step.verb == "upgrade":
+        if is_advised and step.verb == "upgrade" and cluster.stack is Stack.RINGBRIDGE:
             # Advice to take a node away is a claim that the cluster can do without it.
             self.procedure.stop_stack(targets[0])
             observe_absence(cluster, targets[0])

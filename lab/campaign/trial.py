@@ -83,11 +83,13 @@ class Trial:
     def _worse_than_stock(self, first: Run, directory: Path) -> tuple[list[Finding], str | None]:
         """The findings that no control shows, and why a control is spoiled.
 
-        The control runs the wire protocol that was in use. Doubtful harm is also tried on the other, as a mixed ring has both versions.
+        The control runs the wire protocol that was in use. Doubtful harm is also tried on the other, as a mixed ring has both versions,
+        and then once more on the first, because the stock stack does not suffer it every time.
         """
         ours = list(first.verdict.findings)
         other = Stack.KNET if first.wire is Stack.OLD else Stack.OLD
-        for stack, kinds in ((first.wire, (Kind.HARM, Kind.DOUBT)), (other, (Kind.DOUBT,))):
+        controls = ((first.wire, (Kind.HARM, Kind.DOUBT)), (other, (Kind.DOUBT,)), (first.wire, (Kind.DOUBT,)))
+        for stack, kinds in controls:
             if any(finding.kind in kinds for finding in ours):
                 control = run(first.performed, stack, self.installation, directory / f"control-{stack.value}", is_control=True).verdict
                 if control.spoiled:

@@ -26,11 +26,12 @@ KNOWN = ExpectedFailure("known", "healthy-node-lost", "upgrade.*; pause[^;]*$", 
 class TrialTests(unittest.TestCase):
     def conduct(self, verdicts, stack=Stack.RINGBRIDGE, known=()):
         """`verdicts` has findings, or a reason for being spoiled, for each stack that must run."""
-        pending = dict(verdicts)
+        pending = set(verdicts)
 
         def run(plan, stack, _, directory, is_control=False):
-            directory.mkdir(parents=True)
-            verdict = pending.pop(stack)
+            directory.mkdir(parents=True, exist_ok=True)
+            verdict = verdicts[stack]
+            pending.discard(stack)
             if not isinstance(verdict, Verdict):
                 verdict = Verdict((), verdict) if isinstance(verdict, str) else Verdict(verdict, None)
             return Run(verdict, plan, Stack.OLD)
@@ -38,7 +39,7 @@ class TrialTests(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory, mock.patch("lab.campaign.trial.run", run):
             result = Trial(None, list(known), shrink_budget=0, keeps_everything=False).conduct(PLAN, stack, Path(directory, "seed"))
             self.assertEqual(Path(directory, "seed").exists(), result.outcome in (Outcome.FAIL, Outcome.SPOILED))
-        self.assertEqual(pending, {})
+        self.assertEqual(pending, set())
         return result.outcome
 
     def test_only_harm_gets_a_control(self):
@@ -86,7 +87,7 @@ class ExpectedFailureTests(unittest.TestCase):
 
     def test_the_list_only_shrinks(self):
         # Lower this number with every entry that goes.
-        self.assertEqual(len(expected.load()), 17)
+        self.assertEqual(len(expected.load()), 16)
 
     def test_no_entry_excuses_lost_or_damaged_data(self):
         for check in ("message-lost", "message-order", "message-damaged", "write-after-fencing", "split-brain"):
