@@ -7,8 +7,13 @@ package enum BackgroundThread {
         init(_ body: @escaping @Sendable () -> Void) { self.body = body }
     }
 
-    /// Runs `body` on a thread of its own.
+    /// Runs `body` on a thread of its own, which never takes the signals that are meant for the event loop.
     package static func start(_ body: @escaping @Sendable () -> Void) throws(SystemCallError) {
+        // The log's thread can be older than the loop. It inherits this mask; with any of these signals open, it would end the process.
+        var (blocked, previous) = (sigset_t(), sigset_t())
+        for signal in [SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGPIPE] { sigaddset(&blocked, signal) }
+        pthread_sigmask(SIG_BLOCK, &blocked, &previous)
+        defer { pthread_sigmask(SIG_SETMASK, &previous, nil) }
         var thread = pthread_t()
         let work = Unmanaged.passRetained(Work(body))
         let code = pthread_create(
