@@ -65,9 +65,11 @@ def _contradictions(evidence: Evidence, node: int, seen: Event) -> Iterator[tupl
 
 
 def _wrong_values(evidence: Evidence, seen: Event, status: Event, quorum: Quorum | None) -> Iterator[tuple[str, str]]:
-    for key, command in (("hasDaemon", ["corosync"]), ("hasGuard", ["ringbridge", "guard"])):
-        if status[key] != _runs(seen, *command):
-            yield "status-wrong-process", f"has {key}: {json.dumps(status[key])}, but the process list disagrees"
+    if status["hasDaemon"] != _runs(seen, "corosync"):
+        yield "status-wrong-process", f"has hasDaemon: {json.dumps(status['hasDaemon'])}, but the process list disagrees"
+    # The converse is no contradiction: a guard that still waits for the resolver watches nothing.
+    if status["hasGuard"] and not _runs(seen, "ringbridge", "guard"):
+        yield "status-wrong-process", "has hasGuard: true, but no guard runs"
     nodes = {entry["id"]: entry for entry in status["nodes"]}
     members = quorum.members if quorum else frozenset()
     # A corosync that runs but does not answer leaves the truth unknown.

@@ -183,6 +183,10 @@ class ClaimTests(JudgeCase):
         self.seen[3]["quorum_after"] = quorumtool(NODES, ring="1.11")
         self.assert_finds()
 
+    def test_a_guard_process_need_not_be_watching_yet(self):
+        self.status["hasGuard"] = False
+        self.assert_finds()
+
     def test_wrong_processes_and_versions_are_found(self):
         self.seen[3]["processes"].pop()
         self.status["nodes"][0]["standing"] = "upgraded"
