@@ -20,7 +20,7 @@ from lab.campaign.cluster import Stack
 from lab.campaign.draw import draw
 from lab.campaign.installation import install, named_corosync2
 from lab.campaign.plan import ScriptError, parse
-from lab.campaign.trial import Outcome, Result, Trial
+from lab.campaign.trial import Result, Trial
 from lab.harness import REPOSITORY, LaboratoryError
 
 
@@ -119,10 +119,10 @@ def main() -> int:
         return 130
     print("", *campaign.summary(results), f"took {time.monotonic() - started:.0f} s", sep="\n")
     if options.expected is not None:
-        gone = [name for name, result in results.items() if name not in result.known and result.outcome is not Outcome.SPOILED]
+        gone, status = campaign.check_expected(results)
         for name in gone:
             print(f"{name} did not show: if it is fixed, remove it from {expected.LIST}")
-        return 1 if gone else campaign.exit_status(results)
+        return status
     return campaign.exit_status(results)
 
 

@@ -126,3 +126,10 @@ def exit_status(results: dict[str, Result]) -> int:
     """1 for a new failure; 2 if more than a quarter of the runs are spoiled, so that the campaign proves too little."""
     outcomes = Counter(result.outcome for result in results.values())
     return 1 if outcomes[Outcome.FAIL] else 2 if 4 * outcomes[Outcome.SPOILED] > len(results) else 0
+
+
+def check_expected(results: dict[str, Result]) -> tuple[list[str], int]:
+    """The expected failures whose scripts did not show them, and the exit status. Each has one run, so a single spoiled one gives 2."""
+    spoiled = [name for name, result in results.items() if result.outcome is Outcome.SPOILED]
+    gone = [name for name, result in results.items() if name not in result.known and name not in spoiled]
+    return gone, 1 if gone else exit_status(results) or 2 * bool(spoiled)

@@ -29,8 +29,8 @@ def check(evidence: Evidence) -> Iterator[Finding]:
                 yield evidence.finding("advice-already-done", Kind.CLAIM, event["time"], text)
     for event in evidence.events("absence"):
         answers = [quorum for quorum in map(parse_quorum, event["quorum"].values()) if quorum and event["node"] not in quorum.members]
-        if answers and not any(quorum.is_quorate for quorum in answers):
-            text = f"status advised upgrading node{event['node']}; without it no node has quorum"
+        if not any(quorum.is_quorate for quorum in answers):
+            text = f"status advised upgrading node{event['node']}; without it no node reports quorum"
             yield evidence.finding("advice-costs-quorum", Kind.CLAIM, event["time"], text)
 
 

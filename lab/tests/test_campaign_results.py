@@ -7,7 +7,7 @@ from pathlib import Path
 from unittest import mock
 
 from lab.campaign import expected
-from lab.campaign.campaign import Job, Results, exit_status
+from lab.campaign.campaign import Job, Results, check_expected, exit_status
 from lab.campaign.cluster import Stack
 from lab.campaign.expected import ExpectedFailure
 from lab.campaign.plan import parse
@@ -116,6 +116,12 @@ class ResumingTests(unittest.TestCase):
         self.assertEqual(status(Outcome.PASS, Outcome.STOCK, Outcome.EXPECTED, Outcome.SPOILED), 0)
         self.assertEqual(status(Outcome.PASS, Outcome.FAIL), 1)
         self.assertEqual(status(Outcome.PASS, Outcome.SPOILED), 2)
+
+    def test_every_expected_failure_must_be_seen(self):
+        seen = {name: Result(Outcome.EXPECTED, known=[name]) for name in "abcd"}
+        self.assertEqual(check_expected(seen), ([], 0))
+        self.assertEqual(check_expected({**seen, "e": Result(Outcome.EXPECTED, known=["a"])}), (["e"], 1))
+        self.assertEqual(check_expected({**seen, "e": Result(Outcome.SPOILED)}), ([], 2))
 
 
 class UnitTests(unittest.TestCase):

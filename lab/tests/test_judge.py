@@ -212,6 +212,12 @@ class ClaimTests(JudgeCase):
         self.event(20, "step", text="stop 3 guard", target="upgraded", complete=False, planned=False)
         self.assert_finds()
 
+    def test_advice_is_not_confirmed_by_silence_or_by_a_stale_ring(self):
+        for answer in ("", quorumtool(NODES)):
+            self.setUp()
+            self.event(32, "absence", node=2, quorum={"1": answer})
+            self.assert_finds("advice-costs-quorum")
+
     def test_bad_advice_is_found(self):
         self.event(31, "advice", node=3, steps=["upgrade 2"])
         self.event(32, "absence", node=2, quorum={"1": quorumtool([1, 3])})
