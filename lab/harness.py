@@ -1,5 +1,6 @@
 """Python binding of the harness. The Swift module `Laboratory` does the work, in a `ringbridge-lab` process."""
 
+import contextlib
 import json
 import os
 import subprocess
@@ -49,6 +50,15 @@ class Output:
     code: int
     text: str
     errors: str
+
+
+@dataclass(frozen=True)
+class Process:
+    """A process of a host, with the IDs that the host gives it."""
+
+    pid: int
+    session: int
+    arguments: list[str]
 
 
 def run(arguments: Sequence[str], given: str = "") -> Output:
@@ -152,9 +162,22 @@ class Host:
         """Deletes the interfaces and creates them again, as a network restart does with bonds and VLANs."""
         self._ask("replug")
 
-    def command_lines(self) -> list[list[str]]:
-        """The arguments of every process on the host."""
-        return [process["arguments"] for process in self._ask("processes")["processes"]] if self.is_on else []
+    def processes(self) -> list[Process]:
+        """The processes of the host, without zombies."""
+        found = []
+        with contextlib.suppress(OSError):
+            for pid in filter(str.isdigit, os.listdir(self.path("/proc")) if self.is_on else ()):
+                with contextlib.suppress(OSError):
+                    state, _, _, session = self.path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[:4]
+                    arguments = self.path(f"/proc/{pid}/cmdline").read_text(errors="replace").split("\0")[:-1]
+                    if state not in b"ZX":
+                        found.append(Process(int(pid), int(session), arguments))
+        return found
+
+    def signal(self, pids: Sequence[int], number: int) -> None:
+        """Signals those of the processes that still exist."""
+        if pids:
+            self.run("kill", f"-{number:d}", *map(str, pids))
 
     def path(self, inside: str) -> Path:
         """Where this machine finds an absolute path of the running host."""

@@ -18,7 +18,7 @@ from lab.campaign import campaign, expected
 from lab.campaign.campaign import Job, Results
 from lab.campaign.cluster import Stack
 from lab.campaign.draw import draw
-from lab.campaign.installation import install, named_corosync2
+from lab.campaign.installation import install, named_corosync2, named_release
 from lab.campaign.plan import ScriptError, parse
 from lab.campaign.trial import Result, Trial
 from lab.harness import REPOSITORY, LaboratoryError
@@ -62,11 +62,13 @@ def _jobs(options: argparse.Namespace) -> Iterator[Job]:
         choice = options.without_ringbridge or "ringbridge"
         return Stack(("knet", "old")[seed % 2] if choice == "both" else choice)
 
-    has_corosync2 = named_corosync2() is not None
+    has_corosync2, has_release = named_corosync2() is not None, named_release() is not None
     if options.script is not None:
         plan = parse(options.script)
-        if not has_corosync2 and (plan.shape.encrypted or plan.shape.rings > 1):
+        if not has_corosync2 and plan.needs_corosync2:
             raise ScriptError("`encrypted` and `rings=2` need a real corosync 2.4: set RINGBRIDGE_DAEMON to its prefix")
+        if not has_release and plan.needs_release:
+            raise ScriptError("`upgrade-with-release` needs an earlier release: set RINGBRIDGE_RELEASE to its Debian package")
         yield Job("script", plan, stack(1))
     elif options.expected is not None:
         failures = {failure.name: failure for failure in expected.load()}
@@ -76,7 +78,7 @@ def _jobs(options: argparse.Namespace) -> Iterator[Job]:
             yield Job(name, failures[name].plan, Stack.RINGBRIDGE)
     else:
         for seed in options.seeds:
-            yield Job(f"seed-{seed}" + "-stock" * bool(options.without_ringbridge), draw(seed, has_corosync2), stack(seed))
+            yield Job(f"seed-{seed}" + "-stock" * bool(options.without_ringbridge), draw(seed, has_corosync2, has_release), stack(seed))
 
 
 def _conduct(options: argparse.Namespace) -> dict[str, Result]:
@@ -94,6 +96,7 @@ def _conduct(options: argparse.Namespace) -> dict[str, Result]:
         trial = Trial(installation, expected.load(), budget, options.keep)
         results = Results(output / "results.ndjson", installation.fingerprint, reuses=not options.again) if has_seeds else None
         words = [f"RINGBRIDGE_DAEMON={shlex.quote(str(installation.corosync2))}"] if installation.corosync2 else []
+        words += [f"RINGBRIDGE_RELEASE={shlex.quote(str(named_release()))}"] * installation.has_release
         words += ["python3 -m lab.campaign", *([f"--package {shlex.quote(str(options.package))}"] if options.package else [])]
         return campaign.conduct(_jobs(options), trial, options.lanes, output, results, " ".join(words))
 

@@ -60,11 +60,11 @@ class Results:
 
 
 @contextlib.contextmanager
-def _pool(lanes: int) -> Iterator[ProcessPoolExecutor]:
+def pool(lanes: int) -> Iterator[ProcessPoolExecutor]:
     """Its processes, and so their clusters, end with this one, however that ends."""
-    with ProcessPoolExecutor(lanes, initializer=_end_with_parent) as pool:
+    with ProcessPoolExecutor(lanes, initializer=_end_with_parent) as executor:
         try:
-            yield pool
+            yield executor
         except BaseException:
             for lane in multiprocessing.active_children():
                 lane.kill()
@@ -96,7 +96,7 @@ def conduct(jobs: Iterable[Job], trial: Trial, lanes: int, output: Path, results
                 results.add(job, future.result())
             report(job, future.result(), f"{time.monotonic() - started:.0f} s")
 
-    with _pool(lanes) as pool:
+    with pool(lanes) as executor:
         for job in jobs:
             if results and (earlier := results.earlier(job)):
                 report(job, earlier, "from an earlier call")
@@ -104,7 +104,7 @@ def conduct(jobs: Iterable[Job], trial: Trial, lanes: int, output: Path, results
             if len(running) == lanes:
                 collect()
             print(f"{job.name}: {job.plan}")
-            running[pool.submit(trial.conduct, job.plan, job.stack, output / job.name)] = (job, time.monotonic())
+            running[executor.submit(trial.conduct, job.plan, job.stack, output / job.name)] = (job, time.monotonic())
             time.sleep(LANE_OFFSET)
         while running:
             collect()

@@ -51,7 +51,7 @@ class Cluster:
         self.token = 0.0
         """The token timeout in seconds, as corosync computes it."""
         self.is_complete = False
-        """Whether every node has run upgraded, so that the old wire protocol is out of use."""
+        """Whether the relays should have been bypassed, so that the old wire protocol is out of use."""
         # Unless told otherwise, knet takes one port for each link.
         links = shape.rings if stack is Stack.KNET else 1
         self.ports = {"old": {configuration.OLD_PORT}, "stock": {configuration.OLD_PORT + link for link in range(links)}}
@@ -61,7 +61,8 @@ class Cluster:
         """Faults that every upgraded node has from its boot on."""
         self.power = threading.RLock()
         """Held to keep fencing from cutting a host's power in the middle of a boot."""
-        self._installation = installation
+        self.installation = installation
+        self.captures: list[Path] = []
         self._laboratory = laboratory
         self._key = os.urandom(256)
         for number in range(1, shape.nodes + 1):
@@ -71,9 +72,19 @@ class Cluster:
     def add_node(self, number: int) -> Node:
         """Adds a host that is switched off."""
         self.nodes[number] = self._host(number)
+        self._record_votes()
+        return self.nodes[number]
+
+    def remove_node(self, node: Node) -> None:
+        """Switches a host off for good."""
+        with self.power:
+            node.power_off()
+            del self.nodes[node.number]
+        self._record_votes()
+
+    def _record_votes(self) -> None:
         votes = {node: configuration.votes(self.shape, node) for node in self.nodes}
         self.journal.record("votes", nodes=votes, device=configuration.votes(self.shape, configuration.QUORUM_SERVER))
-        return self.nodes[number]
 
     def _host(self, number: int) -> Node:
         interfaces = [[configuration.interface_address(self.shape, number, network)] for network in range(self.shape.rings)]
@@ -99,9 +110,19 @@ class Cluster:
         """Whether the daemons talk to each other over knet."""
         return self.stack is Stack.KNET or (self.stack is Stack.RINGBRIDGE and self.is_complete)
 
+    @property
+    def is_upgraded(self) -> bool:
+        """Whether every node has the new system."""
+        return all(node.upgraded for node in self.nodes.values())
+
+    def note_progress(self) -> None:
+        """The relays are bypassed once every node is upgraded and every path is open. A control must come to the same answer."""
+        is_held_back = any(node.blocks_bypass or node.excuse is Excuse.UNTIL_REPAIR or not node.host.is_on for node in self.nodes.values())
+        self.is_complete = self.is_upgraded and (self.is_complete or not is_held_back)
+
     def prepare(self) -> None:
         """Writes the configuration, boots every host, and starts the quorum device's server."""
-        is_corosync3 = self.stack is Stack.KNET or not self._installation.corosync2
+        is_corosync3 = self.stack is Stack.KNET or not self.installation.corosync2
         plain = configuration.CorosyncConf(self.shape).text("knet" if self.stack is Stack.KNET else "old")
         self.files = dict.fromkeys(("old", "new", "copy"), plain + configuration.NO_REAL_TIME * is_corosync3)
         for node in self.nodes.values():
@@ -110,7 +131,7 @@ class Cluster:
             self._convert(plain)
         if self.shape.qdevice:
             server = self._host(configuration.QUORUM_SERVER)
-            server.host.boot(self._installation.system(upgraded=False, old_wire=False))
+            server.host.boot(self.installation.system(upgraded=False, old_wire=False))
             server.drop_in("corosync-qnetd", "lab.conf", "ExecStart=\nExecStart=/usr/bin/corosync-qnetd -f -s off\n")
             if not server.services.start("corosync-qnetd"):
                 raise LaboratoryError("corosync-qnetd does not start")
@@ -131,7 +152,7 @@ class Cluster:
         """Boots the system that `node` has now."""
         old_wire = self.stack is Stack.OLD or (self.stack is Stack.RINGBRIDGE and not node.upgraded)
         with self.power:
-            node.boot(self._installation.system(node.upgraded, old_wire), self.shape.message)
+            node.boot(self.installation.system(node.upgraded, old_wire, node.has_release), self.shape.message)
             self.write_files(node)
             self.write_names(node)
             for fault in self.new_system_setup if node.upgraded else ():
@@ -144,6 +165,15 @@ class Cluster:
         (directory / "corosync-old.conf").write_text(self.files["copy"])
         (directory / "authkey").write_bytes(self._key)
         (directory / "authkey").chmod(0o400)
+
+    def update_copy(self) -> bool:
+        """Brings the relay's copy of the old file up to date on every node. Returns whether it was out of date."""
+        was_stale = self.files["copy"] != self.files["old"]
+        self.files["copy"] = self.files["old"]
+        for node in self.nodes.values() if was_stale else ():
+            if not node.cannot_start:
+                self.write_files(node)
+        return was_stale
 
     def write_names(self, node: Node) -> None:
         """Installs /etc/hosts, with a spare name for a node that is added later."""
@@ -158,7 +188,8 @@ class Cluster:
         is_over = threading.Event()
         switch = threading.Thread(target=self._serve_fencing, args=(requests, is_over), daemon=True)
         switch.start()
-        recorders = [self._capture(network, directory / f"network{network}.pcap") for network in range(self.shape.rings)]
+        self.captures = [directory / f"network{network}.pcap" for network in range(self.shape.rings)]
+        recorders = [self._capture(network, path) for network, path in enumerate(self.captures)]
         try:
             yield
         finally:
@@ -171,7 +202,7 @@ class Cluster:
                 recorder.wait()
 
     def _capture(self, network: int, path: Path) -> "subprocess.Popen[bytes]":
-        command = [*self._laboratory.switch, "tcpdump", "-Z", "root", "-i", f"br{network}", "-w", "-"]
+        command = [*self._laboratory.switch, "tcpdump", "-U", "-Z", "root", "-i", f"br{network}", "-w", "-"]
         with path.open("wb") as file:
             return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.DEVNULL)
 
@@ -179,9 +210,10 @@ class Cluster:
         """Like a real power switch, it carries out a request even if the sender has lost power since."""
         while self.shape.pacemaker and not is_over.wait(0.2):
             for request in sorted(requests.iterdir()):
-                sender, target = (self.nodes[int(name.removeprefix("node"))] for name in request.name.split("-")[:2])
+                sender, number = (int(name.removeprefix("node")) for name in request.name.split("-")[:2])
                 with self.power:
-                    self.journal.record("fence", node=target.number, by=sender.number)
-                    target.impair(Excuse.UNTIL_RESTART)
-                    target.power_off()
+                    self.journal.record("fence", node=number, by=sender)
+                    if target := self.nodes.get(number):
+                        target.impair(Excuse.UNTIL_RESTART)
+                        target.power_off()
                 request.unlink()

@@ -29,6 +29,11 @@ def interface_address(shape: Shape, node: int, network: int) -> str:
     return f"{address(shape, node, network)}/{subnet(shape, network).partition('/')[2]}"
 
 
+def multicast_group(shape: Shape, network: int) -> str:
+    """The old ring's group on one network."""
+    return f"ff15::83:{network + 1}" if shape.ipv6 else f"239.83.{network}.1"
+
+
 def _ring_name(node: int, network: int) -> str:
     return f"node{node}" + ("-b" if network else "")
 
@@ -86,8 +91,7 @@ class CorosyncConf:
         lines = [f"transport: {'udp' if shape.multicast else 'udpu'}", "rrp_mode: passive" if shape.rings > 1 else ""]
         lines += ["crypto_cipher: aes256", "crypto_hash: sha1"] if shape.encrypted else ["secauth: off"]
         for ring in range(shape.rings if shape.multicast else 0):
-            group = f"ff15::83:{ring + 1}" if shape.ipv6 else f"239.83.{ring}.1"
-            network = subnet(shape, ring).partition("/")[0]
+            group, network = multicast_group(shape, ring), subnet(shape, ring).partition("/")[0]
             lines += [
                 section("interface", f"ringnumber: {ring}", f"bindnetaddr: {network}", f"mcastaddr: {group}", f"mcastport: {OLD_PORT}")
             ]

@@ -8,11 +8,16 @@ from typing import TypeVar
 from lab.campaign.plan import PORTS, Plan, Shape, Step, step
 
 T = TypeVar("T")
+RELEASE_PERIOD = 16
+"""One seed of so many has a node with an earlier release, if there is one."""
 
 
-def draw(seed: int, has_corosync2: bool) -> Plan:
+def draw(seed: int, has_corosync2: bool, has_release: bool = False) -> Plan:
     """The plan of `seed`. Without a corosync 2 the old ring has one network and no key, because corosync 3 has neither over udpu."""
     drawing = _Drawing(seed, has_corosync2)
+    if has_release and seed % RELEASE_PERIOD == 0:
+        drawing.two_releases()
+        return Plan(drawing.shape, tuple(drawing.steps))
     drawing.moment()
     for _ in range(drawing.pick({1: 3, 2: 4, 3: 3})):
         drawing.fault()
@@ -83,6 +88,16 @@ class _Drawing:
             for node in self.order[: self.random.randint(0, count) if phase == "after the end" else 0]:
                 self.add("uninstall", node)
 
+    def two_releases(self) -> None:
+        """One node gets the earlier release. The faults are among those that it survives, and the upgrade goes on to its end."""
+        earlier = self.random.choice(self.order)
+        for index, node in enumerate(self.order):
+            self.add("upgrade-with-release" if node == earlier else "upgrade", node)
+            if self.chance(0.6):
+                target = self.random.choice(self.order[: index + 1])
+                faults = {step("kill", target, "relay"): 3, step("restart", target, "corosync"): 1, step("reboot", target): 1}
+                self.steps.append(self.pick(faults))
+
     def _interrupt(self, node: int, boot: str) -> None:
         move = [step(verb, node) for verb in ("stop-stack", boot, "start-corosync", "start-pacemaker")]
         done = self.random.randint(1, 3)
@@ -107,6 +122,8 @@ class _Drawing:
     def fault(self) -> None:
         node, network = self.node(), self.random.randrange(self.shape.rings)
         peer = self.random.choice([other for other in self.order if other != node])
+        ours, is_over = node in self.upgraded, len(self.upgraded) == self.shape.nodes and not self.postponed
+        reloads = {"token": 2, "token-and-copy": 2, "node": 2 * self._can_resize(), "no-netmtu": 3 * is_over, "nothing": 1}
         self.steps.append(
             self.pick(
                 {
@@ -126,17 +143,24 @@ class _Drawing:
                     step("drop-fragments", node): 3,
                     step("blackhole-route", node, peer): 2,
                     step("source-rule", node): 3,
+                    step("first-rule", node): 2,
                     step("lower-mtu", node): 2,
                     step("break-dns", node, self.random.choice(("refused", "silent"))): 12 * self.shape.names,
                     step("break-disk", node, self.random.choice(("full", "read-only"))): 3,
-                    step("reload", self.pick({"token": 3, "node": 2 * self._can_grow(), "nothing": 1})): 8,
+                    step("replace-key", node): 2,
+                    step("slow-exit", node, self.random.choice(("hung", "killed")), 3.0): 4 * ours,
+                    step("abandon-relay", node): 4 * ours,
+                    step("break-relay", node): 4 * ours,
+                    step("disturb", node, self.random.choice(("junk", "replay"))): 4 * (self.shape.encrypted or is_over),
+                    step("reload", self.pick(reloads)): 9,
+                    step("remove-node", node): 2 * self._can_resize(),
                 }
             )
         )
         self.steps += self.postponed
         self.postponed = []
 
-    def _can_grow(self) -> bool:
+    def _can_resize(self) -> bool:
         return self.shape.nodes > 2 and not self.shape.qdevice
 
     def command(self) -> None:

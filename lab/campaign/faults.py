@@ -1,28 +1,26 @@
 """The faults of a script. Each one tells the judge what the stock stack would lose to it, and how it is repaired."""
 
-import re
+import os
 import signal
 import time
 from collections.abc import Callable
 
 from lab.campaign import configuration
 from lab.campaign.cluster import Cluster, Stack
-from lab.campaign.node import SERVICES, Excuse, Node
-from lab.campaign.procedure import Procedure
+from lab.campaign.node import Excuse, Node
 
 
 class Faults:
-    """Each public method is a step of a script. A fault of something that a node does not run has no effect."""
+    """The steps of a script that plan.FAULTS lists. A fault of something that a node does not run has no effect."""
 
-    def __init__(self, cluster: Cluster, procedure: Procedure) -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
-        self.procedure = procedure
         self.repairs: list[Callable[[], None]] = []
         """Undo the faults that survive a boot."""
         self.is_in_doubt = False
         """Whether a doubtful fault lasts beyond the next checkpoint."""
 
-    def _doubt(self, is_lasting: bool = True) -> None:
+    def doubt(self, is_lasting: bool = True) -> None:
         """The stock stack may lose any node to this fault, so only a control can tell whether a loss is ours."""
         self.is_in_doubt |= is_lasting
         self.cluster.journal.record("doubt", value=True)
@@ -36,23 +34,28 @@ class Faults:
         node.impair(excuse)
         # With two nodes the isolated one may keep quorum, and win the fence race.
         if len(self.cluster.nodes) == 2 and self.cluster.shape.pacemaker:
-            self._doubt()
+            self.doubt()
+
+    def is_guarded(self, node: Node) -> bool:
+        """Whether a relay that fails is replaced, or no longer needed. Nothing is promised where the operator has stopped the guard."""
+        return node.runs("guard") or self.cluster.is_complete
 
     def kill(self, node: Node, process: str) -> None:
         """kill -9"""
         if process in ("corosync", "pacemaker") and node.runs(process):
             node.impair(Excuse.UNTIL_RESTART)
-        node.services.signal(SERVICES[process], signal.SIGKILL)
+        if process != "relay" or node.runs("relay") or self.is_guarded(node):
+            node.signal(process, signal.SIGKILL)
 
     def hang(self, node: Node, process: str, tokens: float) -> None:
         """Stops one process for a while."""
-        if not node.runs(process):
+        if not (node.relays() and self.is_guarded(node) if process == "relay" else node.runs(process)):
             return
         if process == "corosync":
             self._interrupt(node, tokens)
         started = time.monotonic()
-        node.services.signal(SERVICES[process], signal.SIGSTOP)
-        self._end_after(tokens, started, lambda: node.services.signal(SERVICES[process], signal.SIGCONT))
+        node.signal(process, signal.SIGSTOP)
+        self._end_after(tokens, started, lambda: node.signal(process, signal.SIGCONT))
 
     def _end_after(self, tokens: float, started: float, end: Callable[[], None]) -> None:
         """A fault that was meant to be survivable, and lasted longer than planned, can spoil the run."""
@@ -83,7 +86,7 @@ class Faults:
         if self.cluster.shape.rings == 1:
             self._isolate(node, Excuse.UNTIL_REPAIR)
         else:
-            self._doubt()
+            self.doubt()
 
     def unplug(self, node: Node, network: int) -> None:
         """Pulls one cable."""
@@ -95,20 +98,19 @@ class Faults:
         """Loses all packets of a host for a while."""
         self._interrupt(node, tokens)
         started = time.monotonic()
-        table = self._filter(node, {"input": "iif != lo", "output": "oif != lo"})
-        self._end_after(tokens, started, lambda: node.host.configure_network("nft", "-f", "-", given=_delete(table)))
+        self._end_after(tokens, started, node.drop({"input": "iif != lo", "output": "oif != lo"}))
 
     def recreate_interfaces(self, node: Node) -> None:
         """Restarts the network. The stock stack does not always survive that."""
         with self.cluster.power:
             if node.host.is_on:
-                self._doubt(is_lasting=False)
+                self.doubt(is_lasting=False)
                 node.host.replug()
 
     def remove_address(self, node: Node, network: int) -> None:
         """Takes away one address."""
         self._lose_network(node)
-        self._doubt()
+        self.doubt()
         address = [configuration.interface_address(self.cluster.shape, node.number, network), "dev", f"eth{network}"]
         node.host.configure_network("ip", "address", "flush", "scope", "global", *address[1:])
         self._until_repaired(node, "ip", "address", "replace", *address, *["nodad"] * self.cluster.shape.ipv6)
@@ -121,12 +123,13 @@ class Faults:
         cluster, is_used = self.cluster, self._ring_uses(port)
 
         def close(node: Node) -> None:
+            node.blocks_bypass |= port != "old"
             if is_used:
                 node.impair(Excuse.UNTIL_REPAIR)
-                self._doubt()
+                self.doubt()
             if is_used or cluster.stack is Stack.RINGBRIDGE:
                 numbers = cluster.ports[port if cluster.stack is Stack.RINGBRIDGE else "stock"]
-                self._filter(node, {"input": f"iif != lo udp dport {{ {', '.join(map(str, numbers))} }}"})
+                node.drop({"input": f"iif != lo udp dport {{ {', '.join(map(str, numbers))} }}"})
 
         return close
 
@@ -146,24 +149,14 @@ class Faults:
     def firewall(self, node: Node, direction: str) -> None:
         """Drops everything in one direction."""
         node.impair(Excuse.UNTIL_REPAIR)
-        self._doubt()
-        self._filter(node, {"input": "iif != lo"} if direction == "in" else {"postrouting": "oif != lo"})
+        self.doubt()
+        node.drop({"input": "iif != lo"} if direction == "in" else {"postrouting": "oif != lo"})
 
     def drop_fragments(self, node: Node) -> None:
         """Drops IP fragments, which corosync avoids unless it has to."""
         if self.cluster.shape.ipv6 or self.cluster.is_on_knet:
-            self._doubt()
-        self._filter(
-            node, {"prerouting": "iif != lo " + ("exthdr frag exists" if self.cluster.shape.ipv6 else "ip frag-off & 0x3fff != 0")}
-        )
-
-    def _filter(self, node: Node, drops: dict[str, str]) -> str:
-        """Returns the name of the nftables table. Its priority is ahead of the reassembly of fragments."""
-        table = f"fault{time.monotonic_ns()}"
-        chains = "".join(f"chain {hook} {{ type filter hook {hook} priority -450; {match} drop; }}\n" for hook, match in drops.items())
-        node.host.configure_network("nft", "-f", "-", given=f"table inet {table} {{\n{chains}}}\n")
-        node.repairs.append(lambda: node.host.configure_network("nft", "-f", "-", given=_delete(table)))
-        return table
+            self.doubt()
+        node.drop({"prerouting": "iif != lo " + ("exthdr frag exists" if self.cluster.shape.ipv6 else "ip frag-off & 0x3fff != 0")})
 
     def _until_repaired(self, node: Node, *repair: str) -> None:
         node.repairs.append(lambda: node.host.configure_network(*repair))
@@ -174,23 +167,32 @@ class Faults:
 
     def blackhole_route(self, node: Node, peer: Node) -> None:
         """A route discards what one node sends to another on the first network."""
-        self._doubt()
+        self.doubt()
         route = ("blackhole", configuration.address(self.cluster.shape, peer.number, 0), "proto", "static")
         node.host.configure_network(*self._ip, "route", "replace", *route)
         self._until_repaired(node, *self._ip, "route", "flush", "proto", "static")
 
     def source_rule(self, node: Node) -> None:
         """Adds the source routing that hosts with several interfaces have, and that changes no packet's way."""
-        rule = ("from", configuration.address(self.cluster.shape, node.number, 0), "lookup", "100")
+        self._add_rule(node)
+
+    def first_rule(self, node: Node) -> None:
+        """The same, with a priority ahead of most others."""
+        self._add_rule(node, "priority", "100")
+
+    def _add_rule(self, node: Node, *priority: str) -> None:
+        rule = (*priority, "from", configuration.address(self.cluster.shape, node.number, 0), "lookup", "100")
         node.host.configure_network(
             *self._ip, "route", "replace", configuration.subnet(self.cluster.shape, 0), "dev", "eth0", "table", "100"
         )
+        if priority:
+            node.host.configure_network(*self._ip, "rule", "flush", *priority, "table", "100")
         node.host.configure_network(*self._ip, "rule", "add", *rule)
         self._until_repaired(node, *self._ip, "rule", "flush", "table", "100")
 
     def lower_mtu(self, node: Node) -> None:
         """One host's MTU no longer matches the network's."""
-        self._doubt()
+        self.doubt()
         node.host.configure_network("ip", "link", "set", "eth0", "mtu", "1300")
         self._until_repaired(node, "ip", "link", "set", "eth0", "mtu", "1500")
 
@@ -201,9 +203,15 @@ class Faults:
                 return
             node.write("/etc/hosts", configuration.hosts_file(self.cluster.shape, range(0)))
             node.repairs.append(lambda: self.cluster.write_names(node))
-            node.lacks_names = True
+            node.cannot_start = True
         if manner == "silent":
-            self._filter(node, {"input": "udp dport 53"})
+            node.drop({"input": "udp dport 53"})
+
+    def replace_key(self, node: Node) -> None:
+        """Replaces one node's authkey. A running corosync does not mind, but one that starts or reloads is alone."""
+        (node.host.disk / "etc/corosync/authkey").write_bytes(os.urandom(256))
+        node.repairs.append(lambda: self.cluster.write_files(node))
+        node.cannot_start = True
 
     def break_disk(self, node: Node, manner: str) -> None:
         """Ringbridge's state directory fills up, or becomes read-only."""
@@ -212,42 +220,3 @@ class Faults:
             "read-only": "mount --bind $0 $0 && mount -o remount,bind,ro $0",
         }
         node.host.run("sh", "-c", f"cd $0 && {scripts[manner]}", "/var/lib/ringbridge")
-
-    def reload(self, change: str) -> None:
-        """Edits corosync.conf on every node, and has corosync reload it."""
-        cluster = self.cluster
-        is_unwell = len(cluster.healthy) < len(cluster.nodes) or any(node.lacks_names for node in cluster.nodes.values())
-        if is_unwell or (change == "node" and len(cluster.nodes) > cluster.shape.nodes):
-            cluster.journal.record("skipped")
-            return
-        token = int(re.findall(r"\btoken: (\d+)", cluster.files["old"])[0])
-        if change == "token":
-            token += 2000
-            for name in ("old", "new"):
-                cluster.files[name] = re.sub(r"\btoken: \d+", f"token: {token}", cluster.files[name])
-        added = self._add_node() if change == "node" else None
-        for node in cluster.nodes.values():
-            cluster.write_files(node)
-        cluster.nodes[1].host.run("corosync-cfgtool", "-R")
-        cluster.set_token(token)
-        if added:
-            cluster.boot(added)
-            self.procedure.start_stack(added)
-
-    def _add_node(self) -> Node:
-        cluster = self.cluster
-        node = cluster.add_node(len(cluster.nodes) + 1)
-        node.upgraded = cluster.is_complete
-        entry = configuration.node_section(cluster.shape, node.number)
-        for name, text in cluster.files.items():
-            cluster.files[name] = re.sub(r"(?ms)^nodelist \{.*?^(?=\})", lambda nodelist: nodelist[0] + _indented(entry), text)
-        return node
-
-
-def _indented(text: str) -> str:
-    return "".join(f"\t{line}\n" for line in text.splitlines())
-
-
-def _delete(table: str) -> str:
-    """Deletes a table whether it exists or not."""
-    return f"table inet {table}\ndelete table inet {table}\n"

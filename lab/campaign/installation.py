@@ -12,7 +12,7 @@ from lab.harness import BUILD, REPOSITORY, LaboratoryError, System, harness_prog
 
 GUEST = Path(__file__).parent / "guest"
 UNITS = "usr/lib/systemd/system"
-DROP_INS = "usr/share/lab"
+DROP_INS = "usr/share/ringbridge"
 SHIM = "/usr/lib/corosync2.so"
 """Preloaded into a Pacemaker that runs on corosync 2."""
 
@@ -25,14 +25,18 @@ class Installation:
 
     directory: Path
     corosync2: Path | None
+    has_release: bool
+    """Whether a node can run an earlier release of Ringbridge."""
     fingerprint: str
     """Changes whenever the product, the laboratory or the old daemon does, so that a resumed campaign never mixes their results."""
 
-    def system(self, upgraded: bool, old_wire: bool) -> System:
+    def system(self, upgraded: bool, old_wire: bool, release: bool = False) -> System:
         """Debian 12 before the upgrade and Debian 13 after it. Only Debian 12 runs corosync 2, so its wire keeps a node there."""
         prefix = self.corosync2 if old_wire else None
         root = _root("trixie" if upgraded and not prefix else "bookworm")
-        return System(root, prefix, layers=(self.directory / "layer",), binds=(self.directory / "program",))
+        product = self.directory / ("release" if release else "tested")
+        binds = (product / "program", *([self.corosync2] if self.corosync2 and not prefix else []))
+        return System(root, prefix, layers=(self.directory / "layer", product / "layer"), binds=binds)
 
 
 def _root(release: str) -> Path:
@@ -47,39 +51,62 @@ def named_corosync2() -> Path | None:
     return Path(name).resolve() if name else None
 
 
+def named_release() -> Path | None:
+    """The Debian package of an earlier release that RINGBRIDGE_RELEASE names."""
+    name = os.environ.get("RINGBRIDGE_RELEASE")
+    if name and not Path(name).is_file():
+        raise LaboratoryError(f"RINGBRIDGE_RELEASE is {name}, which is no file: name the Debian package of an earlier release")
+    return Path(name) if name else None
+
+
 def install(directory: Path, package: Path | None) -> Installation:
     """Fills `directory` from a Debian package of Ringbridge, or else from this checkout and its test build."""
     _check_host()
     layer = directory / "layer"
-    for path in ("usr/bin", "usr/sbin", "usr/lib/ocf/resource.d/lab", UNITS, DROP_INS):
+    for path in ("usr/bin", "usr/sbin", "usr/lib/ocf/resource.d/lab"):
+        (layer / path).mkdir(parents=True)
+    _install_product(directory / "tested", package)
+    if release := named_release():
+        _install_product(directory / "release", release)
+    shutil.copy("/usr/bin/mount", layer / "usr/bin")
+    shutil.copy(GUEST / "fence_lab", layer / "usr/sbin")
+    shutil.copy(GUEST / "send-datagrams", layer / "usr/bin")
+    shutil.copy(GUEST / "writer", layer / "usr/lib/ocf/resource.d/lab")
+    _must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/witness", GUEST / "witness.c", "-lcpg")
+    _must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/delay-exit", GUEST / "delay-exit.c")
+    _must("cc", "-shared", "-fPIC", "-o", layer / SHIM[1:], REPOSITORY / "lab" / "corosync2.c")
+    corosync2 = named_corosync2()
+    return Installation(directory, corosync2, release is not None, _fingerprint(directory, corosync2))
+
+
+def _install_product(directory: Path, package: Path | None) -> None:
+    layer = directory / "layer"
+    for path in ("usr/bin", UNITS, DROP_INS):
         (layer / path).mkdir(parents=True)
     if package:
         unpacked = directory / "package"
         _must("dpkg-deb", "--extract", package, unpacked)
         program, units = unpacked / "usr/bin/ringbridge", unpacked
+        # Release 3a82cd2 has its drop-ins among the documentation.
+        drop_ins = unpacked / (DROP_INS if any((unpacked / DROP_INS).glob("*.conf")) else "usr/share/doc/ringbridge")
     else:
-        program, units = Path(os.environ.get("RINGBRIDGE") or BUILD / "ringbridge"), REPOSITORY / "packaging"
+        program = Path(os.environ.get("RINGBRIDGE") or BUILD / "ringbridge")
+        units = drop_ins = REPOSITORY / "packaging" / "systemd"
     if not os.access(program, os.X_OK):
         raise LaboratoryError(f"{program} is missing: run `make build-tests`, set RINGBRIDGE, or pass --package")
     (layer / "usr/bin/ringbridge").symlink_to(_install_program(program, directory / "program"))
-    for pattern, target in (("ringbridge-*.service", UNITS), ("*-ringbridge.conf", DROP_INS)):
-        for unit in units.rglob(pattern):
+    for source, pattern, target in ((units, "ringbridge-*.service", UNITS), (drop_ins, "*-ringbridge.conf", DROP_INS)):
+        for unit in source.rglob(pattern):
             shutil.copy(unit, layer / target)
-    shutil.copy("/usr/bin/mount", layer / "usr/bin")
-    shutil.copy(GUEST / "fence_lab", layer / "usr/sbin")
-    shutil.copy(GUEST / "writer", layer / "usr/lib/ocf/resource.d/lab")
-    _must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/witness", GUEST / "witness.c", "-lcpg")
-    _must("cc", "-shared", "-fPIC", "-o", layer / SHIM[1:], REPOSITORY / "lab" / "corosync2.c")
-    corosync2 = named_corosync2()
-    return Installation(directory, corosync2, _fingerprint(directory, corosync2))
 
 
 def _fingerprint(directory: Path, corosync2: Path | None) -> str:
     sources = [path for part in ("campaign", "judge") for path in (REPOSITORY / "lab" / part).glob("*.*")]
     sources += [REPOSITORY / "lab" / "harness.py", harness_program()]
-    installed = [path for path in (directory / "layer").rglob("*") if path.is_file() and not path.is_symlink()]
+    patterns = ("layer/**/*", "*/layer/**/*", "*/program/ringbridge")
+    installed = [path for pattern in patterns for path in directory.glob(pattern) if path.is_file() and not path.is_symlink()]
     digest = hashlib.sha256(str(corosync2).encode())
-    for path in [*sorted(sources), *sorted(installed), directory / "program" / "ringbridge"]:
+    for path in [*sorted(sources), *sorted(installed)]:
         with path.open("rb") as file:
             digest.update(hashlib.file_digest(file, "sha256").digest())
     return digest.hexdigest()[:12]

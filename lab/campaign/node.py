@@ -1,9 +1,12 @@
 """One node of a campaign's cluster: its host, its services, and what its client last saw."""
 
+import json
+import signal
 import time
 from collections.abc import Callable
 from enum import IntEnum
 from pathlib import Path
+from typing import Any
 
 from lab.campaign.installation import DROP_INS, SHIM
 from lab.campaign.journal import Journal
@@ -38,6 +41,8 @@ class WitnessView:
         self.members: set[int] = set()
         """The nodes whose witnesses are in the process group."""
         self.ring: set[int] = set()
+        self.changes = 0
+        """How many rings, groups and disconnections the witness has logged."""
         self.changed = 0.0
         self.delivered = 0.0
 
@@ -53,6 +58,7 @@ class WitnessView:
                 self.delivered = float(moment)
                 continue
             self.changed = float(moment)
+            self.changes += 1
             if kind in ("group", "disconnected"):
                 self.members = {int(node) for word in rest for node in word.split(",")}
             if kind in ("ring", "disconnected"):
@@ -74,10 +80,15 @@ class Node:
         self.upgraded = False
         self.has_ringbridge = False
         """Whether the drop-ins are installed."""
+        self.has_release = False
+        """Whether its Ringbridge is an earlier release, whose `status` is neither judged nor followed."""
         self.is_wanted = False
         """Whether the operator wants its cluster stack to run."""
         self.excuse = Excuse.NONE
-        self.lacks_names = False
+        self.cannot_start = False
+        """Whether a fault keeps a corosync that starts now out of the ring."""
+        self.blocks_bypass = False
+        """Whether a port is closed that the relays need for their bypass."""
         self.repairs: list[Callable[[], None]] = []
         """Undo the faults that last until the next boot."""
         self.services = Services(host, None, self._report)
@@ -95,6 +106,34 @@ class Node:
     def runs(self, process: str) -> bool:
         """Whether the service of a process, as scripts name it, is active."""
         return self.services.is_active(SERVICES[process])
+
+    def relays(self) -> list[int]:
+        """The process IDs of the service's relay and of the guard's stand-in."""
+        return [process.pid for process in self.host.processes() if process.arguments[1:2] == ["relay"]]
+
+    def signal(self, process: str, number: signal.Signals) -> None:
+        """Signals a process, as scripts name it."""
+        if process == "relay":
+            self.host.signal(self.relays(), number)
+        else:
+            self.services.signal(SERVICES[process], number)
+
+    def status(self) -> tuple[int, dict[str, Any]]:
+        """The exit status of `ringbridge status`, and its document or an empty one. Whether that is malformed is for the judge to say."""
+        output = self.host.run("ringbridge", "status", "--json")
+        try:
+            return output.code, dict(json.loads(output.text))
+        except (ValueError, TypeError):
+            return output.code, {}
+
+    def drop(self, matches: dict[str, str]) -> Callable[[], None]:
+        """Drops the packets that match at each nftables hook, ahead of the reassembly of fragments. Returns what ends that."""
+        table = f"table inet fault{time.monotonic_ns()}"
+        chains = "".join(f"chain {hook} {{ type filter hook {hook} priority -450; {match} drop; }}\n" for hook, match in matches.items())
+        self.host.configure_network("nft", "-f", "-", given=f"{table} {{\n{chains}}}\n")
+        # Declaring the table first lets its deletion be repeated.
+        self.repairs.append(lambda: self.host.configure_network("nft", "-f", "-", given=f"{table}\ndelete {table}\n"))
+        return self.repairs[-1]
 
     def write(self, path: str, text: str) -> None:
         """Writes a file of the running host."""
@@ -126,7 +165,11 @@ class Node:
         self.services.end()
         self.host.power_off()
         self._view.forget()
-        self.repairs, self.lacks_names = [], False
+        self.forget_faults()
+
+    def forget_faults(self) -> None:
+        """A boot or a repair has undone them."""
+        self.repairs, self.cannot_start, self.blocks_bypass = [], False, False
 
     def want(self, is_wanted: bool) -> None:
         """Tells the judge whether the node should be a member from now on."""

@@ -63,8 +63,9 @@ def observe_absence(cluster: Cluster, away: Node) -> None:
 
 def _ask(node: Node) -> dict[str, object]:
     """corosync is asked before and after `status`, so that the judge can tell whether the truth changed in between."""
-    seen: dict[str, object] = {"asked": time.time(), "processes": node.host.command_lines(), "quorum": _quorum(node)}
-    if node.has_ringbridge:
+    seen: dict[str, object] = {"asked": time.time(), "processes": [process.arguments for process in node.host.processes()]}
+    seen["quorum"] = _quorum(node)
+    if node.has_ringbridge and not node.has_release:
         seen["status"] = asdict(node.host.run("ringbridge", "status", "--json"))
         seen["answered"] = time.time()
         seen["quorum_after"] = _quorum(node)

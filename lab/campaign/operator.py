@@ -1,13 +1,12 @@
 """What an operator types after a fault, including what `ringbridge status` advises."""
 
-import json
 import re
 
 from lab.campaign.cluster import Cluster, Stack, wait_until
 from lab.campaign.faults import Faults
 from lab.campaign.node import SERVICES, Excuse, Node
 from lab.campaign.plan import Step, step
-from lab.campaign.procedure import PACEMAKER_TIME, Procedure
+from lab.campaign.procedure import PACEMAKER_TIME, STOP_RELAYS, Procedure
 
 NOTHING_TO_DO = re.compile(r"^wait|^ask corosync-quorumtool|^no node can leave|not in the ring")
 """Advice that names no command."""
@@ -28,8 +27,6 @@ class Operator:
         if process == "corosync":
             had_pacemaker = node.runs("pacemaker")
             self.procedure.stop_stack(node)
-            if node.lacks_names:
-                node.impair(Excuse.UNTIL_REPAIR)
             self.procedure.start_corosync(node)
             if had_pacemaker:
                 self.procedure.start_pacemaker(node)
@@ -72,7 +69,8 @@ class Operator:
                 undo()
             self.faults.repairs, self.faults.is_in_doubt = [], False
             for node in cluster.nodes.values():
-                node.repairs, node.lacks_names = [], False
+                node.forget_faults()
+            cluster.update_copy()
         if suffered:
             self._await_recovery({node.number for node in suffered})
         for node in suffered:
@@ -84,6 +82,8 @@ class Operator:
             node.recover()
             if not node.host.is_on:
                 node.impair(Excuse.UNTIL_RESTART)
+        if all(node.is_wanted for node in cluster.nodes.values()):
+            cluster.note_progress()
 
     def _await_recovery(self, lost: set[int]) -> None:
         cluster = self.cluster
@@ -97,7 +97,7 @@ class Operator:
             old = [node for node in cluster.healthy if not node.upgraded]
             return [step("upgrade", old[0].number)] if old and len(cluster.healthy) == len(cluster.nodes) else []
         for node in sorted(cluster.nodes.values(), key=lambda node: (not node.excuse, node.number)):
-            if node.runs("relay") and (text := _next_step(node)):
+            if node.relays() and not node.has_release and (text := node.status()[1].get("nextStep")):
                 steps = self._interpret(node, text)
                 cluster.journal.record("advice", node=node.number, text=text, steps=None if steps is None else list(map(str, steps)))
                 return steps or []
@@ -110,7 +110,7 @@ class Operator:
             # The advice holds only when Pacemaker has every node online.
             is_ready = not cluster.shape.pacemaker or self.procedure.is_managed(node, list(cluster.nodes.values()))
             return [step("upgrade", named[1])] if is_ready else []
-        if "stop the guards" in text:
+        if STOP_RELAYS in text:
             return [step("retire-relay", number) for number in cluster.nodes]
         if "start ringbridge-guard" in text:
             return [step("restart", node.number, "guard")]
@@ -121,11 +121,3 @@ class Operator:
         if "corosync does not run" in text or "then start corosync" in text:
             return [step("restart", node.number, "corosync")]
         return [] if NOTHING_TO_DO.search(text) else None
-
-
-def _next_step(node: Node) -> str | None:
-    """Whether the output is malformed is for the judge to say."""
-    try:
-        return str(json.loads(node.host.run("ringbridge", "status", "--json").text)["nextStep"])
-    except (ValueError, KeyError, TypeError):
-        return None

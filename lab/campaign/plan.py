@@ -18,6 +18,7 @@ Argument = str | tuple[str, ...]
 
 PROCEDURE: dict[str, tuple[Argument, ...]] = {
     "upgrade": (NODE,),
+    "upgrade-with-release": (NODE,),
     "rollback": (NODE,),
     "stop-stack": (NODE,),
     "boot-new": (NODE,),
@@ -44,10 +45,23 @@ FAULTS: dict[str, tuple[Argument, ...]] = {
     "drop-fragments": (NODE,),
     "blackhole-route": (NODE, NODE),
     "source-rule": (NODE,),
+    "first-rule": (NODE,),
     "lower-mtu": (NODE,),
     "break-dns": (NODE, ("refused", "silent")),
     "break-disk": (NODE, ("full", "read-only")),
-    "reload": (("token", "node", "nothing"),),
+    "replace-key": (NODE,),
+}
+
+RELAY_FAULTS: dict[str, tuple[Argument, ...]] = {
+    "slow-exit": (NODE, ("hung", "killed"), TOKENS),
+    "abandon-relay": (NODE,),
+    "break-relay": (NODE,),
+    "disturb": (NODE, ("junk", "replay")),
+}
+
+RELOADS: dict[str, tuple[Argument, ...]] = {
+    "reload": (("token", "token-and-copy", "node", "no-netmtu", "nothing"),),
+    "remove-node": (NODE,),
 }
 
 COMMANDS: dict[str, tuple[Argument, ...]] = {
@@ -60,7 +74,7 @@ COMMANDS: dict[str, tuple[Argument, ...]] = {
 }
 """What an operator types."""
 
-VERBS = PROCEDURE | FAULTS | COMMANDS
+VERBS = PROCEDURE | FAULTS | RELAY_FAULTS | RELOADS | COMMANDS
 
 
 class ScriptError(Exception):
@@ -128,6 +142,16 @@ class Plan:
 
     shape: Shape
     steps: tuple[Step, ...]
+
+    @property
+    def needs_corosync2(self) -> bool:
+        """corosync 3 has neither a key nor a second ring over udpu."""
+        return self.shape.encrypted or self.shape.rings > 1
+
+    @property
+    def needs_release(self) -> bool:
+        """Whether a node gets an earlier release of Ringbridge."""
+        return any(step.verb == "upgrade-with-release" for step in self.steps)
 
     def __str__(self) -> str:
         return "; ".join([" ".join(["cluster", *self.shape.words()]), *map(str, self.steps)])

@@ -11,6 +11,7 @@ from lab.harness import LaboratoryError
 
 PACEMAKER_TIME = 30
 """How many seconds Pacemaker gets to start, to stop, or to recover."""
+STOP_RELAYS = "stop the guards, then the relays"
 
 
 class Procedure:
@@ -42,13 +43,17 @@ class Procedure:
         """Moves a node to the new system."""
         self._move(node, upgraded=True)
 
+    def upgrade_with_release(self, node: Node) -> None:
+        """Moves a node to the new system, with an earlier release of Ringbridge."""
+        self._move(node, upgraded=True, release=True)
+
     def rollback(self, node: Node) -> None:
         """Moves a node back to the old system."""
         self._move(node, upgraded=False)
 
-    def _move(self, node: Node, upgraded: bool) -> None:
+    def _move(self, node: Node, upgraded: bool, release: bool = False) -> None:
         self.stop_stack(node)
-        self._install(node, upgraded)
+        self._install(node, upgraded, release)
         self.start_stack(node)
 
     def stop_stack(self, node: Node) -> None:
@@ -67,9 +72,23 @@ class Procedure:
         """Boots the old system."""
         self._install(node, upgraded=False)
 
-    def _install(self, node: Node, upgraded: bool) -> None:
+    def _reopen(self, leaving: Node) -> None:
+        """Starts the relays that were stopped, and runs `ringbridge reopen` until it succeeds on one node."""
+        nodes = [node for node in self.cluster.nodes.values() if node.has_ringbridge and node.host.is_on]
+        for node in nodes:
+            node.services.start(SERVICES["relay"])
+        for node in sorted(nodes, key=lambda node: (node.excuse, node is leaving)):
+            output = node.host.run("ringbridge", "reopen", timeout=30)
+            self.cluster.journal.record("reopen", node=node.number, code=output.code, text=output.text + output.errors)
+            if output.code == 0:
+                return
+
+    def _install(self, node: Node, upgraded: bool, release: bool = False) -> None:
         node.want(False)
+        if not upgraded and self.cluster.is_upgraded:
+            self._reopen(node)
         node.power_off()
+        node.has_release = release
         node.upgraded, node.has_ringbridge = upgraded, upgraded and self.cluster.stack is Stack.RINGBRIDGE
         if not upgraded:
             self.cluster.is_complete = False
@@ -91,10 +110,15 @@ class Procedure:
     def start_corosync(self, node: Node) -> None:
         """Starts corosync, and waits until the node has joined."""
         cluster = self.cluster
-        cluster.is_complete = all(other.upgraded for other in cluster.nodes.values())
+        if node.cannot_start:
+            node.impair(Excuse.UNTIL_REPAIR)
+        was_complete = cluster.is_complete
+        cluster.note_progress()
         if node.excuse is Excuse.UNTIL_RESTART and node.host.is_on:
             node.excuse = Excuse.UNTIL_RECOVERY
-        if self._start_daemons(node):
+        # A relay refuses to start with files that disagree, and the operator then corrects them. After the bypass that must not be needed.
+        may_correct = node.has_ringbridge and not was_complete
+        if self._start_daemons(node) or (may_correct and cluster.update_copy() and self._start_daemons(node)):
             wait_until(lambda: self._are_together([node, *cluster.healthy]) or not node.runs("corosync"), cluster.recovery_time)
         if node.host.is_on:
             node.want(True)
@@ -112,16 +136,14 @@ class Procedure:
         node.manage(True)
 
     def retire_relay(self, node: Node) -> None:
-        """Stops guard and relay, once `status` says that the relays are bypassed."""
-        if node.runs("relay"):
-            if not wait_until(lambda: '"aside"' in node.host.run("ringbridge", "status", "--json").text, self.cluster.recovery_time, 0.3):
-                return
+        """Stops guard and relay, once `status` advises it."""
+        if node.relays() and wait_until(lambda: STOP_RELAYS in node.status()[1].get("nextStep", ""), self.cluster.recovery_time, 0.3):
             for process in ("guard", "relay"):
                 node.services.stop(SERVICES[process], self.cluster.recovery_time)
 
     def uninstall(self, node: Node) -> None:
         """Removes the drop-ins of a node whose relay is stopped."""
-        if node.has_ringbridge and node.host.is_on and not node.runs("relay"):
+        if node.has_ringbridge and node.host.is_on and not node.relays():
             node.has_ringbridge = False
             for drop_in in node.host.path("/etc/systemd/system").glob("*/ringbridge.conf"):
                 drop_in.unlink()

@@ -1,7 +1,8 @@
 """Stands in for systemd on a host in namespaces, so that the installed units and drop-ins decide what starts and restarts.
 
-It obeys Wants, Requires, Type=notify, Environment, RuntimeDirectory, StateDirectory, ExecStartPre, ExecStart, ExecStop, Restart,
-RestartSec, RestartPreventExitStatus and SuccessExitStatus. It confines nothing; the machines run the real systemd.
+It obeys Wants, Requires, AssertPathExists, Type=notify, Environment, RuntimeDirectory, StateDirectory, ExecStartPre, ExecStart, ExecStop,
+KillMode, Restart, RestartSec, RestartPreventExitStatus and SuccessExitStatus. A session stands for the service's control group. It confines
+nothing; the machines run the real systemd.
 """
 
 import contextlib
@@ -20,10 +21,13 @@ from pathlib import Path
 from lab.harness import Host
 
 CLEAN_SIGNALS = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM, signal.SIGPIPE)
-START_TIMEOUT = 90
+TIMEOUT = 90
+"""systemd's default for a start and for a stop, in seconds."""
+READY_PATIENCE = 20
+"""For how many seconds a start waits for a service's notice. The service may still send it later."""
 
-# Reports the process id and later the exit status. It detaches because nsenter would stop along with a stopped child.
-SUPERVISOR = 'log=$1; shift; "$@" >> "$log" 2>&1 & echo $!; wait $!; echo $?'
+# Reports the session and the process id, and later the exit status. It detaches because nsenter would stop along with a stopped child.
+SUPERVISOR = 'log=$1; shift; "$@" >> "$log" 2>&1 & echo $$ $!; wait $!; echo $?'
 
 
 class Unit:
@@ -46,6 +50,15 @@ class Unit:
         """The assignment that counts, for a key with one value."""
         return [default, *self._values[key]][-1]
 
+    def failed_assertion(self, exists: Callable[[str], bool]) -> str | None:
+        """The first AssertPathExists that forbids a start."""
+        return next((line for line in self.lines("AssertPathExists") if exists(line.removeprefix("!")) == line.startswith("!")), None)
+
+    @property
+    def signal_for_the_rest(self) -> signal.Signals | None:
+        """What the service's other processes get when its main process has ended."""
+        return {"control-group": signal.SIGTERM, "mixed": signal.SIGKILL}.get(self.last("KillMode", "control-group"))
+
     def restart_delay(self, code: int) -> float | None:
         """After how many seconds systemd restarts a service that ended with `code` (128 + N for signal N); None for never."""
         is_clean = code == 0 or code - 128 in CLEAN_SIGNALS or str(code) in self.words("SuccessExitStatus")
@@ -57,9 +70,12 @@ class Unit:
 
 
 class _Process:
-    def __init__(self, pid: str) -> None:
+    def __init__(self, session: int, pid: int) -> None:
+        self.session = session
         self.pid = pid
+        self.is_ready = False
         self.has_ended = threading.Event()
+        """Set when no process of the service is left."""
         self.is_stopping = False
         self.starts_again = False
 
@@ -83,34 +99,41 @@ class Services:
         self._is_over = True
         self.is_awake.set()
 
-    def _unit(self, name: str) -> Unit:
+    def unit(self, name: str) -> Unit:
+        """The settings of a service, as they are installed now."""
         with contextlib.suppress(OSError):
             drop_ins = sorted(self._host.path(f"/etc/systemd/system/{name}.service.d").glob("*.conf"))
             return Unit(*(path.read_text() for path in [self._host.path(f"/usr/lib/systemd/system/{name}.service"), *drop_ins]))
         return Unit()
 
     def _related(self, name: str, key: str) -> list[str]:
-        names = [word.removesuffix(".service") for word in self._unit(name).words(key)]
+        names = [word.removesuffix(".service") for word in self.unit(name).words(key)]
         return [other for other in names if other.startswith(("ringbridge", "corosync"))]
 
     def is_active(self, name: str) -> bool:
-        """Whether the service's main process exists."""
+        """Whether the service has a process."""
         process = self._processes.get(name)
         return process is not None and not process.has_ended.is_set() and not self._is_over
 
+    def _is_ready(self, name: str) -> bool:
+        return self.is_active(name) and self._processes[name].is_ready
+
     def start(self, name: str) -> bool:
-        """`systemctl start`: whether the service is active afterwards."""
+        """`systemctl start`: whether the service is ready afterwards."""
         for wanted in self._related(name, "Wants"):
             self.start(wanted)
         if not all(self.start(required) for required in self._related(name, "Requires")):
             return False
         with self._starting[name]:
             if self.is_active(name):
-                return True
-            unit = self._unit(name)
+                return self._is_ready(name)
+            unit = self.unit(name)
             if self._is_over or not unit.lines("ExecStart"):
                 return False
             try:
+                if assertion := unit.failed_assertion(lambda path: self._host.path(path).exists()):
+                    self._report(name, f"AssertPathExists={assertion} failed")
+                    return False
                 return all(self._execute(name, unit, line) for line in unit.lines("ExecStartPre")) and self._launch(name, unit)
             except OSError:
                 if self._is_over:
@@ -126,10 +149,10 @@ class Services:
 
     def _execute(self, name: str, unit: Unit, line: str) -> bool:
         if asked := re.fullmatch(r"\S*systemctl is-active --quiet (\S+)\.service", line):
-            return self.is_active(asked[1])
-        output = self._host.run("env", *self._command(unit, line), timeout=START_TIMEOUT)
+            return self._is_ready(asked[1])
+        output = self._host.run("env", *self._command(unit, line.lstrip("-+")), timeout=TIMEOUT)
         self._report(name, f"{line}: exit status {output.code} {(output.text + output.errors).strip()}")
-        return output.code == 0
+        return output.code == 0 or line.startswith("-")
 
     def _launch(self, name: str, unit: Unit) -> bool:
         environment = [f"NOTIFY_SOCKET=/run/{name}.notify"]
@@ -139,38 +162,63 @@ class Services:
                 environment.append(f"{key.upper()}_DIRECTORY={parent}/{directory}")
         address = self._host.path(f"/run/{name}.notify")
         address.unlink(missing_ok=True)
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notices:
-            notices.bind(str(address))
-            command = ["env", *environment, *self._command(unit, unit.last("ExecStart", ""))]
-            supervisor = subprocess.Popen(
-                [*self._host.enter, "setsid", "-f", "bash", "-c", SUPERVISOR, name, f"/var/log/{name}.log", *command],
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.DEVNULL,
-                text=True,
-            )
-            assert supervisor.stdout
-            supervisor.wait()
-            process = self._processes[name] = _Process(supervisor.stdout.readline().strip())
-            self._report(name, "started")
-            threading.Thread(target=self._supervise, args=(name, process, supervisor), daemon=True).start()
-            deadline = time.monotonic() + START_TIMEOUT
-            while unit.last("Type", "simple") == "notify" and self.is_active(name) and time.monotonic() < deadline:
-                if select.select([notices], [], [], 0.05)[0] and b"READY=1" in notices.recv(4096):
-                    break
-        return self.is_active(name)
+        notices = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        notices.bind(str(address))
+        command = ["env", *environment, *self._command(unit, unit.last("ExecStart", ""))]
+        supervisor = subprocess.Popen(
+            [*self._host.enter, "setsid", "-f", "bash", "-c", SUPERVISOR, name, f"/var/log/{name}.log", *command],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            text=True,
+        )
+        assert supervisor.stdout
+        supervisor.wait()
+        if not (identifiers := supervisor.stdout.readline().split()):
+            notices.close()
+            return False
+        process = self._processes[name] = _Process(*map(int, identifiers))
+        process.is_ready = unit.last("Type", "simple") != "notify"
+        self._report(name, "started")
+        threading.Thread(target=self._supervise, args=(name, process, supervisor), daemon=True).start()
+        listener = threading.Thread(target=self._await_notice, args=(process, notices), daemon=True)
+        listener.start()
+        listener.join(READY_PATIENCE)
+        return self._is_ready(name)
+
+    def _await_notice(self, process: _Process, notices: socket.socket) -> None:
+        with notices:
+            while not (process.is_ready or process.has_ended.is_set() or self._is_over):
+                process.is_ready = bool(select.select([notices], [], [], 0.05)[0]) and b"READY=1" in notices.recv(4096)
+
+    def _members(self, process: _Process) -> list[int]:
+        return [other.pid for other in self._host.processes() if other.session == process.session != other.pid]
+
+    def _end_the_rest(self, name: str, process: _Process) -> None:
+        """systemd starts a service again only when its control group is empty."""
+        if (number := self.unit(name).signal_for_the_rest) and (rest := self._members(process)):
+            self._report(name, f"{number.name} to the remaining processes {rest}")
+            self._host.signal(rest, number)
+            deadline = time.monotonic() + TIMEOUT
+            while not self._is_over and (rest := self._members(process)):
+                if time.monotonic() > deadline:
+                    self._host.signal(rest, signal.SIGKILL)
+                time.sleep(0.02)
 
     def _supervise(self, name: str, process: _Process, supervisor: "subprocess.Popen[str]") -> None:
         assert supervisor.stdout
         with supervisor.stdout:
             code = supervisor.stdout.readline().strip()
+        process.is_ready = False
+        if code and not self._is_over:
+            self._report(name, f"ended with status {code}")
+            self._end_the_rest(name, process)
         process.has_ended.set()
         if self._is_over or not code:
             return
-        self._report(name, f"ended with status {code}")
         if process.starts_again:
             self.start(name)
-        elif (delay := self._unit(name).restart_delay(int(code))) is not None:
+        elif (delay := self.unit(name).restart_delay(int(code))) is not None:
             time.sleep(delay)
             self.is_awake.wait()
             if not process.is_stopping:
@@ -179,7 +227,12 @@ class Services:
     def signal(self, name: str, number: signal.Signals) -> None:
         """Signals the service's main process."""
         if self.is_active(name):
-            self._host.run("kill", f"-{number.value}", self._processes[name].pid)
+            self._host.signal([self._processes[name].pid], number)
+
+    def abandon(self, name: str) -> None:
+        """The service is not restarted when its present process ends."""
+        if self.is_active(name):
+            self._processes[name].is_stopping = True
 
     def dependents(self, name: str) -> list[str]:
         """The active services that stop along with `name`."""
@@ -194,8 +247,8 @@ class Services:
             process.is_stopping, process.starts_again = True, then_start and was_active
         if not (process and was_active):
             return self.start(name) if then_start else True
-        unit = self._unit(name)
+        unit = self.unit(name)
         for line in unit.lines("ExecStop"):
             self._execute(name, unit, line)
-        self._host.run("kill", "-TERM", process.pid)
+        self._host.signal(self._members(process) if unit.signal_for_the_rest is signal.SIGTERM else [process.pid], signal.SIGTERM)
         return process.has_ended.wait(patience)

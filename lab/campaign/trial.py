@@ -69,7 +69,7 @@ class Trial:
             ours = [finding for finding in ours if finding.kind is not Kind.DOUBT]
         elif not spoiled:
             ours, spoiled = self._worse_than_stock(first, directory)
-        if spoiled and not any(finding.kind is Kind.DAMAGE for finding in ours):
+        if spoiled and not first.verdict.is_damaged:
             return Result(Outcome.SPOILED, [spoiled, *map(str, first.verdict.findings)])
         names = {finding: explain(finding, self.expected) if stack is Stack.RINGBRIDGE else None for finding in ours}
         remarks = {finding: names.get(finding, "as in the stock stack") or "NEW" for finding in first.verdict.findings}

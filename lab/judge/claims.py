@@ -96,6 +96,6 @@ def _trouble(evidence: Evidence, node: int, seen: Event, quorum: Quorum | None) 
             return f"the ring has delivered nothing to node{member} for {seconds:.0f} s"
     if not quorum:
         return "corosync does not answer"
-    if absent := sorted({event["node"] for event in evidence.events("boot") if event["time"] < seen["asked"]} - quorum.members):
+    if absent := sorted(set(map(int, evidence.latest("votes", seen["asked"])["nodes"])) - quorum.members):
         return f"node{absent[0]} is not a member"
     return None if quorum.is_quorate else "the node has no quorum"

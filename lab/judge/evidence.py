@@ -51,6 +51,11 @@ class Verdict:
         """Whether the cluster itself suffered."""
         return any(finding.kind is not Kind.CLAIM for finding in self.findings)
 
+    @property
+    def is_damaged(self) -> bool:
+        """Whether data was at risk, which not even a spoiled run excuses."""
+        return any(finding.kind is Kind.DAMAGE for finding in self.findings)
+
 
 class Delivery(NamedTuple):
     """A message that a witness received."""

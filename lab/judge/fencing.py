@@ -1,4 +1,4 @@
-"""Checks fencing: no healthy node is fenced, no node writes after it counts as fenced, and the service never runs twice."""
+"""Checks that no healthy node is fenced, none runs on without a relay or writes after fencing, and the service never runs twice."""
 
 from collections.abc import Iterator
 
@@ -12,6 +12,8 @@ def check(evidence: Evidence) -> Iterator[Finding]:
         node, before = event["node"], event["time"] - 0.001
         if evidence.is_healthy(node, before) and evidence.latest("managed", before, node).get("value"):
             yield evidence.finding("healthy-node-fenced", Kind.HARM, event["time"], f"node{event['by']} fenced node{node}")
+    for event in evidence.events("relay-lost"):
+        yield from _outlived(evidence, event["node"], event["time"])
     for fenced, _, target in evidence.fence_log:
         for time, node, started in evidence.records:
             if node == target and started < fenced < time:
@@ -26,3 +28,17 @@ def check(evidence: Evidence) -> Iterator[Finding]:
             )
             break
         newest = max(newest, (started, node))
+
+
+def _outlived(evidence: Evidence, node: int, since: float) -> Iterator[Finding]:
+    """A node whose relay cannot come back must look like a crash: its corosync has ended before any ring forms without the others."""
+    for life in [life for life in evidence.lives if life.node == node and life.connected < since][-1:]:
+        parted = [
+            ring.time
+            for other in evidence.lives
+            for ring in other.rings
+            if ring.time > since and (ring.members == {node} or node not in ring.members)
+        ]
+        if parted and (life.disconnected or float("inf")) > min(parted):
+            text = f"corosync still ran on node{node}, which has no relay, when the ring parted"
+            yield evidence.finding("cut-off-node-runs", Kind.HARM, min(parted), text)

@@ -1,5 +1,6 @@
 """From verdicts to results: controls, expected failures, resuming, and the restart policy of units."""
 
+import signal
 import tempfile
 import unittest
 from dataclasses import replace
@@ -130,6 +131,15 @@ class UnitTests(unittest.TestCase):
         self.assertEqual([Unit(unit).restart_delay(code) for code in (0, 1, 2, 100, 137, 143)], [None, 1, None, None, 1, None])
         self.assertIsNone(Unit(unit, "Restart=no\n").restart_delay(137))
         self.assertEqual(Unit(unit, "Restart=always\nRestartSec=50ms\n").restart_delay(0), 0.05)
+
+    def test_an_assertion_forbids_a_start(self):
+        unit = Unit("AssertPathExists=/needed\nAssertPathExists=!/latch\n")
+        failed = [unit.failed_assertion(paths.__contains__) for paths in (["/needed"], [], ["/needed", "/latch"])]
+        self.assertEqual(failed, [None, "/needed", "!/latch"])
+
+    def test_kill_mode_decides_what_outlives_the_main_process(self):
+        signals = [Unit(text).signal_for_the_rest for text in ("", "KillMode=mixed", "KillMode=process")]
+        self.assertEqual(signals, [signal.SIGTERM, signal.SIGKILL, None])
 
     def test_an_empty_assignment_resets_a_list(self):
         self.assertEqual(Unit("ExecStart=/a\n", "ExecStart=\nExecStart=/b\n").lines("ExecStart"), ["/b"])

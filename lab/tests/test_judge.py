@@ -153,6 +153,20 @@ class FencingTests(JudgeCase):
         self.event(30.5, "impaired", node=2, value=True)
         self.assert_finds()
 
+    def test_a_node_without_a_relay_must_end_before_the_ring_parts(self):
+        for ending, checks in (
+            ("26 disconnected", ()),
+            ("28 disconnected", ("cut-off-node-runs",)),
+            ("28 group 3", ("cut-off-node-runs",)),
+        ):
+            self.setUp()
+            self.isolate_node3()
+            self.event(24, "relay-lost", node=3)
+            self.event(24, "impaired", node=3, value=True)
+            self.code, self.status["nodes"] = 1, self.status["nodes"][2:]
+            self.logs[3][-2:] = [ending]
+            self.assert_finds(*checks)
+
     def test_a_write_after_fencing_is_found(self):
         self.files = {"shared/fence.log": ["20 node1 node2"], "shared/records": ["19 node2 12", "25 node2 24"]}
         self.assert_finds()
@@ -175,6 +189,12 @@ class ClaimTests(JudgeCase):
             entry["isMember"] = None
         self.assert_finds("status-hides-trouble")
         self.code = 1
+        self.assert_finds()
+
+    def test_a_node_that_left_the_nodelist_is_not_missed(self):
+        self.event(2, "votes", nodes=dict.fromkeys((*NODES, 4), 1), device=0)
+        self.assert_finds("status-hides-trouble")
+        self.event(20, "votes", nodes=dict.fromkeys(NODES, 1), device=0)
         self.assert_finds()
 
     def test_a_claim_is_not_judged_while_the_truth_changes(self):
