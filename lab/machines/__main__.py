@@ -2,19 +2,17 @@
 
 import argparse
 import os
-import shutil
+import re
 import sys
-import tempfile
 from pathlib import Path
 
 from lab.harness import REPOSITORY, LaboratoryError, harness_program
-from lab.machines import evidence, images, judge
+from lab.machines import evidence, images, judge, lanes, report
 from lab.machines.errors import SetupError
-from lab.machines.expected_failures import Outcome, exit_status, outcome
 from lab.machines.plan import FIXED_SCENARIOS, FOLLOW_UPS, SEEDED_SCENARIO, Cue, Fault, Moment, Plan, Sbd, plan_of
-from lab.machines.run import Systems, run
+from lab.machines.run import Systems
 
-_PLAN_OPTIONS = ("nodes", "rings", "sbd", "fault", "relay_returns", "follow_up")
+_PLAN_OPTIONS = ("nodes", "rings", "sbd", "fault", "relay_returns", "follow_up", "follow_up_at", "no_reset")
 
 
 def moment(text: str) -> Moment:
@@ -25,22 +23,34 @@ def moment(text: str) -> Moment:
     return float(text)
 
 
+def seeds(text: str) -> range:
+    match = re.fullmatch(r"(-?\d+)(?:\.\.(-?\d+))?", text)
+    if not match or not (chosen := range(int(match[1]), int(match[2] or match[1]) + 1)):
+        raise ValueError(text)
+    return chosen
+
+
 def parse_arguments() -> argparse.Namespace:
     names = [*FIXED_SCENARIOS, SEEDED_SCENARIO, "all"]
     parser = argparse.ArgumentParser(prog="python3 -m lab.machines", description=__doc__)
     parser.add_argument("scenarios", nargs="*", default=["upgrade"], metavar="SCENARIO", help=f"{', '.join(names)} (default: upgrade)")
     parser.add_argument("--package", type=Path, metavar="FILE", help="the Debian package to test (default: the one in dist/)")
     parser.add_argument("--keep", action="store_true", help="keep the logs of a run that passes")
+    parser.add_argument("--lanes", type=int, default=1, metavar="N", help="clusters at a time (default: 1)")
     parser.add_argument("--judge", type=Path, metavar="DIRECTORY", help="run nothing, and judge the kept logs of a run again")
     group = parser.add_argument_group("changes to a scenario")
-    group.add_argument("--seed", type=int, default=1, help=f"chooses what the other options leave open in {SEEDED_SCENARIO} (default: 1)")
+    group.add_argument("--seeds", "--seed", type=seeds, default="1", metavar="A[..B]", help=f"the runs of {SEEDED_SCENARIO} (default: 1)")
     group.add_argument("--nodes", type=int, choices=[2, 3])
     group.add_argument("--rings", type=int, choices=[1, 2])
     group.add_argument("--sbd", type=Sbd, choices=list(Sbd))
     group.add_argument("--fault", type=Fault, choices=list(Fault))
     group.add_argument("--relay-returns", type=moment, metavar="WHEN", help=f"seconds after the fault, or one of {', '.join(Cue)}")
-    group.add_argument("--follow-up", choices=list(FOLLOW_UPS), help="what the operator types when corosync has ended")
+    group.add_argument("--follow-up", choices=list(FOLLOW_UPS), help="what the operator types on the faulty node")
+    group.add_argument("--follow-up-at", type=moment, metavar="WHEN", help="when the operator types it; values as for --relay-returns")
+    group.add_argument("--no-reset", action="store_true", default=None, help="run the guard with --no-reset")
     arguments = parser.parse_args()
+    if arguments.lanes < 1:
+        parser.error("--lanes must be at least 1")
     if unknown := [name for name in arguments.scenarios if name not in names]:
         parser.error(f"unknown scenario {unknown[0]}; choose from {', '.join(names)}")
     return arguments
@@ -65,19 +75,11 @@ def choose_plans(arguments: argparse.Namespace, has_corosync2: bool) -> list[tup
             if requested == "all" and FIXED_SCENARIOS[name].rings > 1 and not has_corosync2:
                 print(f"{name}: SKIPPED, because RINGBRIDGE_DAEMON names no corosync 2.4")
                 continue
-            plan = plan_of(name, arguments.seed, overrides)
-            plan.check(has_corosync2)
-            plans.append((name, plan))
+            for seed in arguments.seeds if name == SEEDED_SCENARIO else [0]:
+                plan = plan_of(name, seed, overrides)
+                plan.check(has_corosync2)
+                plans.append((f"{name}-{seed}" if name == SEEDED_SCENARIO else name, plan))
     return plans
-
-
-def report(found: evidence.Evidence, verdict: judge.Verdict) -> None:
-    longest = max((pause.seconds for pause in judge.pauses(found)), default=0.0)
-    print(f"{len(found.acknowledgements)} records acknowledged; longest time between two records of a writer: {longest:.1f} s")
-    for finding in verdict.findings:
-        print(f"  {finding.check}: {finding.text}")
-    for reason in verdict.reasons:
-        print(f"  spoiled: {reason}")
 
 
 def judge_again(directory: Path) -> int:
@@ -86,10 +88,9 @@ def judge_again(directory: Path) -> int:
     except (OSError, ValueError) as error:
         raise SetupError(f"{directory} does not hold the logs of a run: {error}") from None
     verdict = judge.judge(found)
-    report(found, verdict)
-    result = Outcome[verdict.result.name]
-    print(result)
-    return exit_status([result])
+    print(report.details(found, verdict))
+    print(verdict.result)
+    return report.exit_status([verdict.result])
 
 
 def run_scenarios(arguments: argparse.Namespace) -> int:
@@ -98,24 +99,13 @@ def run_scenarios(arguments: argparse.Namespace) -> int:
     package = find_package(arguments.package) if any(plan.upgrade != "none" for _, plan in plans) else None
     harness_program()
     images.prepare_host()
-    systems = Systems(images.image(images.OLD_SUITE, corosync2), corosync2 is not None, images.image(images.NEW_SUITE), package)
+    old, new = images.image(images.OLD_SUITE, corosync2), images.image(images.NEW_SUITE)
+    systems = Systems(old, corosync2 is not None, new, images.image(images.OLD_SUITE), package)
 
-    runs = images.CACHE / "runs"
-    runs.mkdir(exist_ok=True)
-    outcomes = []
-    for name, plan in plans:
-        directory = Path(tempfile.mkdtemp(prefix=f"{name}-", dir=runs))
-        print(f"{name}: logs in {directory}", flush=True)
-        found = run(plan, systems, directory)
-        verdict = judge.judge(found)
-        report(found, verdict)
-        outcomes.append(outcome(plan, verdict))
-        if outcomes[-1] is Outcome.UNEXPECTED_PASS:
-            print("  if the fault is fixed, remove the scenario from lab/machines/expected_failures.py")
-        if outcomes[-1] is Outcome.PASS and not arguments.keep:
-            shutil.rmtree(directory)
-        print(f"{name}: {outcomes[-1]}{f'; the logs are kept in {directory}' if directory.exists() else ''}", flush=True)
-    return exit_status(outcomes)
+    trials = lanes.run_all(plans, systems, arguments.lanes, arguments.keep)
+    if len(trials) > 1:
+        print(f"\n{report.summary(trials)}")
+    return report.exit_status([trial.verdict.result for trial in trials])
 
 
 def main() -> int:

@@ -17,6 +17,7 @@ class Kind(StrEnum):
     WRITING = "writing"  # from now on the node must keep writing
     RELEASED = "released"  # the scenario stops the node's writer
     FAULT = "fault"  # the scenario injects a fault into the node
+    HARMLESS_FAULT = "harmless-fault"  # a fault that the node must survive, so the judge still counts the node as healthy
     STEP_FAILED = "step-failed"
     STARVED = "starved"  # the host did not run the laboratory for a while
     SPOILED = "spoiled"
@@ -71,10 +72,11 @@ def load(directory: Path) -> Evidence:
 
 
 class Recorder:
-    """Collects evidence in memory and in a directory, and prints the events as they happen."""
+    """Collects evidence in memory and in a directory, and unless it is quiet prints the events as they happen."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, is_quiet: bool) -> None:
         self.evidence = Evidence()
+        self._is_quiet = is_quiet
         self._directory = directory
         self._start = time.monotonic()
         for name in ("events", "log", "acknowledgements"):
@@ -87,7 +89,8 @@ class Recorder:
         detail = " ".join(detail.split())
         line = self._append("events", node, f"{kind} {detail}")
         self.evidence.events.append(Event(line.time, node, kind, detail))
-        print(f"{line.time:7.1f} s  {node:9} {detail if kind is Kind.NOTE else line.text}", flush=True)
+        if not self._is_quiet:
+            print(f"{line.time:7.1f} s  {node:9} {detail if kind is Kind.NOTE else line.text}", flush=True)
 
     def log(self, node: str, text: str) -> None:
         self.evidence.log.append(self._append("log", node, text))

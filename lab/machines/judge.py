@@ -35,9 +35,9 @@ _DATA_CHECKS = frozenset({Check.LOST_RECORD, Check.WRITE_AFTER_FENCING, Check.FS
 
 
 class Result(StrEnum):
-    PASS = "pass"
-    FAIL = "fail"
-    SPOILED = "spoiled"
+    PASS = "PASS"
+    FAIL = "FAIL"
+    SPOILED = "SPOILED"
 
 
 @dataclass(frozen=True)

@@ -77,9 +77,9 @@ class Machine:
             *("con=null", "con0=null,fd:1", "ssl=null", f"ssl0=fd:{requests_in},fd:{replies_out}", f"ssl1=null,fd:{records_out}"),
             *(f"vec{n}:transport=tap,ifname={tap},mac=52:54:00:00:{n:02x}:{self.number:02x}" for n, tap in enumerate(self._taps)),
         ]
-        # The kernel traces its processes, which is much faster when both run on the same CPU.
+        # The kernel traces its processes, which is much faster when both run on the same CPU. Concurrent runs start at different CPUs.
         cpus = sorted(os.sched_getaffinity(0))
-        command = [*self._switch, "taskset", "--cpu-list", str(cpus[self.number % len(cpus)])]
+        command = [*self._switch, "taskset", "--cpu-list", str(cpus[(os.getpid() + self.number) % len(cpus)])]
         command += ["unshare", "--pid", "--mount-proc", "--kill-child", "bash", "-c", _LAUNCHER, str(image.tree), *arguments]
 
         self._recorder.event(self.name, Kind.BOOT, image.name)
@@ -134,6 +134,9 @@ class Machine:
         self._recorder.event(self.name, Kind.SHUTDOWN, "reboot")
         with contextlib.suppress(StepError):
             await self.attempt("systemctl start --no-block reboot.target")
+        await self.wait_until_down()
+
+    async def wait_until_down(self) -> None:
         if self._life and not (await asyncio.wait([self._life], timeout=STEP_TIMEOUT))[0]:
             raise StepError(f"{self.name} was still shutting down after {STEP_TIMEOUT:g} s")
 

@@ -9,6 +9,10 @@ from lab.machines.errors import SetupError
 
 # corosync's token timeout in seconds. Shorter ones expire while a guest starts its daemons.
 TOKEN = 10
+# Seconds after which the guard gives up on a relay: 0.8 token + consensus / 2.
+GUARD_DEADLINE = 1.4 * TOKEN
+# A relay that may start again within so many seconds is back before that deadline, even in a slow guest.
+IN_TIME = 0.8 * TOKEN
 
 
 class Sbd(StrEnum):
@@ -19,10 +23,11 @@ class Sbd(StrEnum):
 class Fault(StrEnum):
     RELAY_HANGS = "relay-hangs"
     RELAY_DIES = "relay-dies"
+    RESTART_STALLS = "restart-stalls"  # the relay dies and systemd's restart hangs, so only the guard's stand-in can help
     COROSYNC_KILLED = "corosync-killed"
 
 
-# What an operator types on the faulty node when its corosync has ended.
+# What an operator types on the faulty node.
 FOLLOW_UPS = {
     "none": None,
     "stop": "systemctl stop pacemaker corosync",
@@ -33,27 +38,37 @@ FOLLOW_UPS = {
 
 
 class Cue(StrEnum):
-    GUARD = "guard"  # as soon as the guard has ended corosync
+    GUARD = "guard"  # as soon as corosync has ended
     FENCING = "fencing"  # as soon as the other nodes have begun to fence the node
     NEVER = "never"
 
 
-# When the relay returns: at a cue, or so many seconds after the fault.
+# A cue, or so many seconds after the fault.
 Moment = Cue | float
 
 
 @dataclass(frozen=True)
 class Plan:
     nodes: int
-    # How many nodes are upgraded, from the highest id down: "all" includes the preflight checks and the end of the upgrade.
+    # How many nodes are upgraded, from the highest id down. Without a rollback, "all" includes the preflight checks and the clean-up.
     upgrade: Literal["none", "one", "all"]
     sbd: Sbd = Sbd.DISK
     rings: int = 1
     lvm: bool = False
+    # Afterwards, the node with the highest id goes back to the old system.
+    rollback: bool = False
+    # The guard only latches, and does not reset its host.
+    no_reset: bool = False
     # The fault strikes the node with the highest id.
     fault: Fault | None = None
     relay_returns: Moment = Cue.NEVER
     follow_up: str = "none"
+    follow_up_at: Moment = Cue.GUARD
+
+    @property
+    def is_harmless(self) -> bool:
+        """Whether a relay can be back in time, so that the fault must cost no node."""
+        return self.fault is Fault.RESTART_STALLS or (not isinstance(self.relay_returns, Cue) and self.relay_returns <= IN_TIME)
 
     @property
     def watchdog(self) -> int:
@@ -85,27 +100,34 @@ class Plan:
             raise SetupError("SBD without a disk needs real quorum; use --nodes 3 or --sbd disk")
         if self.rings > 1 and not has_corosync2:
             raise SetupError("corosync 3 over udpu has one ring only; set RINGBRIDGE_DAEMON to the prefix of a corosync 2.4")
-        relay_fails = self.fault in (Fault.RELAY_HANGS, Fault.RELAY_DIES)
-        if relay_fails and self.upgrade != "one":
+        relay_fails = self.fault not in (None, Fault.COROSYNC_KILLED)
+        if relay_fails and (self.upgrade != "one" or self.rollback):
             raise SetupError(f"--fault {self.fault} needs a running relay; use the scenario relay-failure")
         if self.relay_returns is not Cue.NEVER and not relay_fails:
             raise SetupError("--relay-returns needs a relay that fails; use the scenario relay-failure")
+        if self.no_reset and self.upgrade == "none":
+            raise SetupError("--no-reset needs a guard; use the scenario relay-failure")
         if self.follow_up != "none" and self.fault is None:
             raise SetupError("--follow-up needs a fault; use the scenario relay-failure or control")
 
     def __str__(self) -> str:
         text = f"{self.nodes} nodes, {self.rings} ring{'s' * (self.rings > 1)}, SBD with a {self.sbd}, GFS2{' on lvmlockd' * self.lvm}"
-        text += f"; nodes to upgrade: {self.upgrade}"
+        text += f"; nodes to upgrade: {self.upgrade}{', then a rollback' * self.rollback}{'; guard --no-reset' * self.no_reset}"
         if self.fault:
             text += f"; fault: {self.fault}, relay returns: {self.relay_returns}, follow-up: {self.follow_up}"
+            text += f" at {self.follow_up_at}" * (self.follow_up != "none")
         return text
 
 
 FIXED_SCENARIOS = {
     "upgrade": Plan(nodes=3, upgrade="all", lvm=True),
     "two-rings": Plan(nodes=2, upgrade="one", rings=2),
+    "rollback": Plan(nodes=3, upgrade="all", rollback=True),
+    "early-rollback": Plan(nodes=2, upgrade="one", rollback=True),
+    "stand-in": Plan(nodes=2, upgrade="one", fault=Fault.RESTART_STALLS, relay_returns=2.0 * TOKEN),
     "restart-after-guard": Plan(nodes=3, upgrade="one", sbd=Sbd.WATCHDOG, fault=Fault.RELAY_DIES, relay_returns=Cue.FENCING),
     "stop-after-guard": Plan(nodes=2, upgrade="one", fault=Fault.RELAY_HANGS, follow_up="stop"),
+    "latch": Plan(3, "one", Sbd.WATCHDOG, no_reset=True, fault=Fault.RELAY_DIES, relay_returns=Cue.GUARD, follow_up="start"),
     "control": Plan(nodes=2, upgrade="none", fault=Fault.COROSYNC_KILLED),
 }
 SEEDED_SCENARIO = "relay-failure"
@@ -116,17 +138,23 @@ def plan_of(scenario: str, seed: int, overrides: dict[str, Any]) -> Plan:
     if scenario != SEEDED_SCENARIO:
         return replace(FIXED_SCENARIOS[scenario], **overrides)
 
+    # Any twenty consecutive seeds have every follow-up with each kind of SBD, with a relay that stays dead and with one that returns.
+    follow_up = list(FOLLOW_UPS)[seed % 5]
+    returns = seed // 5 % 2 == 1
+    sbd = list(Sbd)[seed // 10 % 2]
+    nodes = 2 + seed % 2
     # Every draw is made whatever the overrides are, so that an override does not change the other choices of a seed.
     draw = random.Random(seed)
-    nodes, sbd = draw.choice([2, 3]), draw.choice(list(Sbd))
-    fault, follow_up = draw.choice([Fault.RELAY_HANGS, Fault.RELAY_DIES]), draw.choice(list(FOLLOW_UPS))
-    # From before the guard acts until after the other nodes have formed a new membership.
-    moments: list[Moment] = [*Cue, *(round(draw.uniform(0, 3 * TOKEN), 1) for _ in Cue)]
-    relay_returns = draw.choice(moments)
+    fault = draw.choice([Fault.RELAY_HANGS, Fault.RELAY_DIES])
+    delay, typing = (round(draw.uniform(0, GUARD_DEADLINE + 1), 1) for _ in range(2))
+    relay_returns: Moment = delay if returns else Cue.NEVER
+    # If the relay returns, corosync may never end.
+    follow_up_at: Moment = Cue.GUARD if draw.random() < 0.5 and not returns else typing
     if overrides.get("nodes") == 2:
         sbd = Sbd.DISK
     if overrides.get("sbd", sbd) is Sbd.WATCHDOG:
         nodes = 3
     if overrides.get("fault") is Fault.COROSYNC_KILLED:
         relay_returns = Cue.NEVER
-    return replace(Plan(nodes, "one", sbd, fault=fault, relay_returns=relay_returns, follow_up=follow_up), **overrides)
+    plan = Plan(nodes, "one", sbd, fault=fault, relay_returns=relay_returns, follow_up=follow_up, follow_up_at=follow_up_at)
+    return replace(plan, **overrides)

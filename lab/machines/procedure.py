@@ -1,4 +1,4 @@
-"""The rolling upgrade of docs/rolling-upgrade.md, with the Debian package.
+"""The rolling upgrade of docs/rolling-upgrade.md and the rollback of docs/rollback.md, with the Debian package.
 
 crm_attribute and cibadmin stand in for crmsh, which is slow to start in a guest.
 """
@@ -15,6 +15,14 @@ from lab.machines.plan import TOKEN
 _INSTALL = "dpkg -i /lab/ringbridge.deb"
 _FILES = "--old /lab/upgrade/corosync-old.conf --new /lab/upgrade/corosync.conf"
 _RING_ID = "corosync-quorumtool | grep '^Ring ID:'"
+# Older packages have the drop-ins among their documentation.
+_INSTALL_DROP_INS = (
+    "cd /usr/share/ringbridge || cd /usr/share/doc/ringbridge;"
+    "for unit in corosync pacemaker; do install -D -m 644 -t /etc/systemd/system/$unit.service.d $unit-ringbridge.conf; done"
+)
+_NO_RESET = (
+    "sed '/^ExecStart=/s/$/ --no-reset/' /lib/systemd/system/ringbridge-guard.service > /etc/systemd/system/ringbridge-guard.service"
+)
 
 
 async def prepare(cluster: Cluster, package: Path) -> None:
@@ -38,16 +46,43 @@ async def upgrade(cluster: Cluster, node: Machine, image: Image) -> None:
     await _leave(cluster, node)
     await node.shut_down()
     await cluster.install_system(node, image)
-    await _install_relay(node)
-    await _join(cluster, node)
+    await node.run(
+        f"{_INSTALL}; cd /lab/upgrade; install -m 644 corosync-old.conf corosync.conf /etc/corosync/;"
+        f"install -m 400 authkey /etc/corosync/; {_INSTALL_DROP_INS}; {_NO_RESET if cluster.plan.no_reset else ':'};"
+        "systemctl daemon-reload"
+    )
+    await _join_ring(cluster, node)
+    await node.retry("ringbridge status")
+    await _start_pacemaker(cluster, node)
+
+
+async def confirm_bypass(cluster: Cluster) -> None:
+    await cluster.on_all(lambda node: node.retry("ringbridge status --json | grep 'stop the guards, then the relays'"))
+    await cluster.on_all(lambda node: node.retry("corosync-cfgtool -s > /run/links; cat /run/links; ! grep -q disconnected /run/links"))
+    await cluster.on_all(cluster.wait_for_membership)
+    cluster.recorder.event(CLUSTER, Kind.NOTE, "the relays are bypassed")
+
+
+async def reopen(cluster: Cluster) -> None:
+    cluster.recorder.event(CLUSTER, Kind.NOTE, "reopening the upgrade")
+    await cluster.nodes[0].run("ringbridge reopen")
+
+
+async def roll_back(cluster: Cluster, node: Machine, image: Image) -> None:
+    """Takes an upgraded node back to a new installation of the old system."""
+    cluster.recorder.event(node.name, Kind.NOTE, "rolling back")
+    await _leave(cluster, node)
+    await node.run("systemctl disable --now ringbridge-guard ringbridge-relay")
+    await node.shut_down()
+    await cluster.install_system(node, image)
+    await node.run("install -m 644 /lab/upgrade/corosync-old.conf /etc/corosync/corosync.conf; install -m 400 /lab/authkey /etc/corosync/")
+    await _join_ring(cluster, node)
+    await _start_pacemaker(cluster, node)
 
 
 async def finish(cluster: Cluster) -> None:
     """Removes Ringbridge once the relays are bypassed, which must not change the membership."""
     cluster.recorder.event(CLUSTER, Kind.NOTE, "removing Ringbridge")
-    await cluster.on_all(lambda node: node.retry("""ringbridge status --json | grep '"progress":"aside"'"""))
-    await cluster.on_all(lambda node: node.retry("corosync-cfgtool -s > /run/links; cat /run/links; ! grep -q disconnected /run/links"))
-    await cluster.on_all(cluster.wait_for_membership)
     ring = (await cluster.nodes[0].run(_RING_ID)).strip()
     await cluster.on_all(lambda node: node.run("rm /etc/systemd/system/*.service.d/*-ringbridge.conf; systemctl daemon-reload"))
     await cluster.on_all(lambda node: node.run("systemctl disable --now ringbridge-guard; systemctl disable --now ringbridge-relay"))
@@ -65,21 +100,13 @@ async def _leave(cluster: Cluster, node: Machine) -> None:
     await node.run("systemctl stop pacemaker; systemctl stop corosync; systemctl --no-reload mask corosync pacemaker")
 
 
-async def _install_relay(node: Machine) -> None:
-    await node.run(
-        f"{_INSTALL}; cd /lab/upgrade; install -m 644 corosync-old.conf corosync.conf /etc/corosync/;"
-        "install -m 400 authkey /etc/corosync/; for unit in corosync pacemaker; do"
-        ' install -D -m 644 -t /etc/systemd/system/$unit.service.d "$(dpkg -L ringbridge | grep /$unit-ringbridge.conf)"; done;'
-        "systemctl daemon-reload"
-    )
-
-
-async def _join(cluster: Cluster, node: Machine) -> None:
-    cluster.recorder.event(node.name, Kind.NOTE, "starting the relay and corosync")
+async def _join_ring(cluster: Cluster, node: Machine) -> None:
+    cluster.recorder.event(node.name, Kind.NOTE, "starting corosync")
     await node.run("systemctl start corosync")
     await cluster.wait_for_membership(node)
-    await node.retry("ringbridge status")
 
+
+async def _start_pacemaker(cluster: Cluster, node: Machine) -> None:
     cluster.recorder.event(node.name, Kind.NOTE, "starting Pacemaker")
     await node.run("systemctl start pacemaker")
     await node.retry(f"""cibadmin --query --xpath "//node_state[@uname='{node.name}'][@join='member']" --no-children""")

@@ -19,12 +19,14 @@ class Systems:
     old: Image
     is_corosync2: bool
     new: Image
+    # corosync 3 with the old nodes' Pacemaker, which lets an old node return after the last one has left.
+    new_with_old_pacemaker: Image
     # None if no node is upgraded.
     package: Path | None
 
 
-def run(plan: Plan, systems: Systems, directory: Path) -> Evidence:
-    recorder = Recorder(directory)
+def run(plan: Plan, systems: Systems, directory: Path, is_quiet: bool) -> Evidence:
+    recorder = Recorder(directory, is_quiet)
     recorder.event(CLUSTER, Kind.NOTE, str(plan))
     recorder.event(CLUSTER, Kind.STALL_LIMIT, str(plan.stall_limit))
     recorder.event(CLUSTER, Kind.FENCING_LIMIT, str(plan.fencing_limit))
@@ -62,16 +64,25 @@ async def _play(cluster: Cluster, systems: Systems) -> None:
     plan = cluster.plan
     if systems.package and plan.upgrade != "none":
         await procedure.prepare(cluster, systems.package)
-        if plan.upgrade == "all":
-            await procedure.preflight(cluster)
-            for node in reversed(cluster.nodes):
-                await procedure.upgrade(cluster, node, systems.new)
-            await procedure.finish(cluster)
-        else:
-            await procedure.upgrade(cluster, cluster.nodes[-1], systems.new)
+        await _upgrade(cluster, systems)
     if plan.fault:
         await faults.inject(cluster, cluster.nodes[-1])
     await cluster.unmount()
+
+
+async def _upgrade(cluster: Cluster, systems: Systems) -> None:
+    plan = cluster.plan
+    if plan.upgrade == "one":
+        await procedure.upgrade(cluster, cluster.nodes[-1], systems.new)
+    else:
+        if not plan.rollback:
+            await procedure.preflight(cluster)
+        for node in reversed(cluster.nodes):
+            await procedure.upgrade(cluster, node, systems.new_with_old_pacemaker if plan.rollback else systems.new)
+        await procedure.confirm_bypass(cluster)
+        await (procedure.reopen(cluster) if plan.rollback else procedure.finish(cluster))
+    if plan.rollback:
+        await procedure.roll_back(cluster, cluster.nodes[-1], systems.old)
 
 
 async def _watch_host(recorder: Recorder) -> None:

@@ -1,7 +1,5 @@
 """The judge of the machine tests, on synthetic evidence with real log lines."""
 
-import contextlib
-import io
 import tempfile
 import unittest
 from pathlib import Path
@@ -116,6 +114,11 @@ class JudgeTests(unittest.TestCase):
         evidence.log.insert(0, Line(40, "node1", REQUESTED))
         self.assert_verdict(evidence, Result.FAIL, Check.HEALTHY_NODE_FENCED)
 
+    def test_harmless_fault_excuses_no_fencing(self):
+        evidence = without(crash(), Kind.FAULT)
+        evidence.events.append(Event(50, "node2", Kind.HARMLESS_FAULT))
+        self.assert_verdict(evidence, Result.FAIL, Check.HEALTHY_NODE_FENCED, Check.HANG, Check.HANG)
+
     def test_unplanned_reset_fails(self):
         evidence = healthy()
         evidence.events.append(Event(199, "node1", Kind.DOWN))
@@ -204,8 +207,8 @@ class JudgeTests(unittest.TestCase):
 
 class EvidenceTests(unittest.TestCase):
     def test_kept_logs_hold_what_the_judge_saw(self):
-        with tempfile.TemporaryDirectory() as directory, contextlib.redirect_stdout(io.StringIO()):
-            recorder = Recorder(Path(directory))
+        with tempfile.TemporaryDirectory() as directory:
+            recorder = Recorder(Path(directory), is_quiet=True)
             recorder.event("node1", Kind.DOWN)
             recorder.event(CLUSTER, Kind.STEP_FAILED, "two\nlines")
             recorder.log("node1", f"{FENCED} \f \x1c")

@@ -1,21 +1,14 @@
-"""The scenarios of the machine tests, and the list of expected failures."""
+"""The scenarios of the machine tests."""
 
 import unittest
 from dataclasses import replace
-from unittest.mock import patch
 
 from lab.machines.errors import SetupError
-from lab.machines.expected_failures import EXPECTED_FAILURES, ExpectedFailure, Outcome, exit_status, outcome
-from lab.machines.judge import Check, Finding, Result, Verdict
-from lab.machines.plan import FIXED_SCENARIOS, FOLLOW_UPS, SEEDED_SCENARIO, Cue, Fault, Sbd, plan_of
+from lab.machines.plan import FIXED_SCENARIOS, FOLLOW_UPS, GUARD_DEADLINE, SEEDED_SCENARIO, Cue, Fault, Sbd, plan_of
 
 
 def drawn(**overrides):
     return [plan_of(SEEDED_SCENARIO, seed, overrides) for seed in range(100)]
-
-
-def failure(*checks):
-    return Verdict(Result.FAIL, tuple(Finding(check, "") for check in checks))
 
 
 class PlanTests(unittest.TestCase):
@@ -26,8 +19,25 @@ class PlanTests(unittest.TestCase):
         self.assertEqual({plan.follow_up for plan in plans}, set(FOLLOW_UPS))
         self.assertEqual({plan.fault for plan in plans}, {Fault.RELAY_HANGS, Fault.RELAY_DIES})
         moments = {plan.relay_returns for plan in plans}
-        self.assertLessEqual(set(Cue), moments)
         self.assertGreater(len(moments), 20)
+        self.assertGreater(max(moments - {Cue.NEVER}), GUARD_DEADLINE)
+        self.assertEqual({plan.is_harmless for plan in plans}, {True, False})
+        self.assertIn(Cue.GUARD, {plan.follow_up_at for plan in plans})
+
+    def test_any_twenty_seeds_have_every_follow_up_with_each_sbd_and_fate_of_the_relay(self):
+        plans = drawn()
+        for first in range(80):
+            cases = {(plan.follow_up, plan.sbd, plan.relay_returns is Cue.NEVER) for plan in plans[first : first + 20]}
+            self.assertEqual(len(cases), len(FOLLOW_UPS) * len(Sbd) * 2)
+
+    def test_fault_is_harmless_only_if_a_relay_can_be_back_in_time(self):
+        for returns, expected in ((0.0, True), (8.0, True), (8.1, False), (Cue.GUARD, False), (Cue.NEVER, False)):
+            self.assertIs(plan_of(SEEDED_SCENARIO, 1, {"relay_returns": returns}).is_harmless, expected)
+        self.assertTrue(FIXED_SCENARIOS["stand-in"].is_harmless)
+
+    def test_every_fixed_scenario_can_run(self):
+        for plan in FIXED_SCENARIOS.values():
+            plan.check(has_corosync2=True)
 
     def test_one_override_holds_and_leaves_every_seed_runnable(self):
         for option, value in (("nodes", 2), ("sbd", Sbd.WATCHDOG), ("sbd", Sbd.DISK), ("fault", Fault.COROSYNC_KILLED)):
@@ -45,39 +55,9 @@ class PlanTests(unittest.TestCase):
             ("control", {"fault": Fault.RELAY_HANGS}, "relay-failure"),
             ("upgrade", {"fault": Fault.RELAY_DIES}, "relay-failure"),
             ("control", {"relay_returns": 3.0}, "relay-failure"),
+            ("early-rollback", {"fault": Fault.RELAY_DIES}, "relay-failure"),
+            ("control", {"no_reset": True}, "needs a guard"),
             ("upgrade", {"follow_up": "stop"}, "needs a fault"),
         ):
             with self.subTest(scenario=scenario, overrides=overrides), self.assertRaisesRegex(SetupError, remedy):
                 plan_of(scenario, 1, overrides).check(has_corosync2=False)
-
-
-class ExpectedFailureListTests(unittest.TestCase):
-    def test_list_only_shrinks(self):
-        self.assertLessEqual(set(EXPECTED_FAILURES), {"stop-after-guard"})
-
-
-@patch.dict(EXPECTED_FAILURES, {"control": ExpectedFailure(Check.WRITE_AFTER_FENCING, frozenset({Check.LOST_RECORD}))}, clear=True)
-class OutcomeTests(unittest.TestCase):
-    known = FIXED_SCENARIOS["control"]
-
-    def test_known_fault_is_expected_with_or_without_its_consequences(self):
-        self.assertIs(outcome(self.known, failure(Check.WRITE_AFTER_FENCING)), Outcome.EXPECTED_FAILURE)
-        self.assertIs(outcome(self.known, failure(Check.WRITE_AFTER_FENCING, Check.LOST_RECORD)), Outcome.EXPECTED_FAILURE)
-
-    def test_other_faults_in_the_same_scenario_fail(self):
-        self.assertIs(outcome(self.known, failure(Check.LOST_RECORD)), Outcome.FAIL)
-        self.assertIs(outcome(self.known, failure(Check.WRITE_AFTER_FENCING, Check.HEALTHY_NODE_FENCED)), Outcome.FAIL)
-
-    def test_entry_does_not_cover_variations_of_its_scenario(self):
-        variation = replace(self.known, nodes=3)
-        self.assertIs(outcome(variation, failure(Check.WRITE_AFTER_FENCING)), Outcome.FAIL)
-        self.assertIs(outcome(variation, Verdict(Result.PASS, ())), Outcome.PASS)
-
-    def test_expected_failure_that_passes_is_an_error(self):
-        self.assertEqual(exit_status([outcome(self.known, Verdict(Result.PASS, ()))]), 1)
-
-    def test_spoiled_run_is_neither_a_pass_nor_an_expected_failure(self):
-        spoiled = outcome(self.known, Verdict(Result.SPOILED, ()))
-        self.assertEqual(exit_status([Outcome.PASS, Outcome.EXPECTED_FAILURE]), 0)
-        self.assertEqual(exit_status([Outcome.PASS, spoiled]), 3)
-        self.assertEqual(exit_status([Outcome.FAIL, spoiled]), 1)
