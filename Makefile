@@ -15,8 +15,8 @@ NOT_IN_CHECK := Compatibility|Dissection|Sides
 
 RUN_TESTS := RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --skip-build
 
-.PHONY: help imports build build-tests demo check test test-long test-interop test-all campaign test-machines fuzz sanitize lint package \
-	bench bench-decode clean
+.PHONY: help imports build build-tests demo check test test-long test-interop test-all test-faults campaign test-machines fuzz sanitize lint \
+	package bench bench-decode clean
 # Suites must not overlap: those that compute take all processors, and real daemons have real-time priority. Beside either, programs miss
 # their timers.
 .NOTPARALLEL:
@@ -27,6 +27,7 @@ help:
 	@echo "make test-long  the simulator, the fixture library, the Wireshark plugin and whole programs"
 	@echo "make test-interop  real corosync and Pacemaker in namespaces (root)"
 	@echo "make test-all  test, test-long and test-interop"
+	@echo "make test-faults  named faults of relay, guard and status on real daemons (root); CASES=..., OPTIONS=..."
 	@echo "make campaign  seeded faults on real daemons (root); SEEDS=a..b, OPTIONS=..."
 	@echo "make test-machines  the package on guests with SBD, the DLM and GFS2 (root); SCENARIOS=..."
 	@echo "make check  debug build of what changed, the quick unit tests, formatting"
@@ -75,6 +76,9 @@ test-interop: build-tests
 	$(RUN_TESTS) --filter '^InteropTests\.'
 
 test-all: test test-long test-interop
+
+test-faults: build-tests
+	python3 -m lab.regressions $(OPTIONS) $(foreach case,$(CASES),'$(case)')
 
 campaign: build-tests
 	python3 -m lab.campaign $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS)

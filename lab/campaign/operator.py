@@ -8,8 +8,13 @@ from lab.campaign.node import SERVICES, Excuse, Node
 from lab.campaign.plan import Step, step
 from lab.campaign.procedure import PACEMAKER_TIME, STOP_RELAYS, Procedure
 
-NOTHING_TO_DO = re.compile(r"^wait|^ask corosync-quorumtool|^no node can leave|not in the ring")
+NOTHING_TO_DO = re.compile(r"^wait|^ask corosync-quorumtool|^no node can leave|not in the ring|^fix this first: the bypass is waiting")
 """Advice that names no command."""
+REPAIR = re.compile(
+    r"^fix this first: (UDP port \d+ is blocked|no token reaches|the ring is stalled|no interface|the state of the upgrade would not"
+    r"|the configuration has changed|.* has changed in the configuration|the direct path cannot be tested|the relay cannot join)"
+)
+"""Problems whose remedy is to undo a fault."""
 
 
 class Operator:
@@ -120,4 +125,10 @@ class Operator:
             return []
         if "corosync does not run" in text or "then start corosync" in text:
             return [step("restart", node.number, "corosync")]
+        if "start it again" in text:
+            return [step("restart", node.number, "relay")]
+        if "if any node is still old" in text and cluster.is_upgraded:
+            return []
+        if REPAIR.search(text):
+            return [step("repair")]
         return [] if NOTHING_TO_DO.search(text) else None

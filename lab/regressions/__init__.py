@@ -1,0 +1,1 @@
+"""Named faults of relay, guard and status, each of which a real cluster must come through."""

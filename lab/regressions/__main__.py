@@ -1,0 +1,98 @@
+"""Runs the regression suite: named faults of relay, guard and status on real clusters. See docs/laboratory.md."""
+
+import argparse
+import fnmatch
+import os
+import signal
+import sys
+import tempfile
+import time
+from concurrent.futures import BrokenExecutor, as_completed
+from pathlib import Path
+
+from lab.campaign import campaign
+from lab.campaign.installation import Installation, install
+from lab.campaign.trial import Outcome, Result
+from lab.harness import REPOSITORY, LaboratoryError
+from lab.regressions.case import Case
+from lab.regressions.suite import cases
+
+ATTEMPTS = 3
+"""A spoiled run is repeated; a failed one never is."""
+
+
+def _options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="python3 -m lab.regressions", description=__doc__)
+    parser.add_argument("names", nargs="*", metavar="NAME", help="the cases to run, with shell wildcards (default: all)")
+    parser.add_argument("--list", action="store_true", help="print the cases, and run nothing")
+    parser.add_argument("--crashes", type=int, default=10, metavar="N", help="relay crashes and hangs in `crashes-*` (default: 10)")
+    parser.add_argument("--package", type=Path, metavar="DEB", help="test this Debian package (default: this checkout's test build)")
+    parser.add_argument("--lanes", type=int, default=3 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 3 per core)")
+    parser.add_argument("--output", type=Path, default=REPOSITORY / ".build/regressions", help="for evidence (%(default)s)")
+    parser.add_argument("--keep", action="store_true", help="keep the evidence of cases that pass too")
+    options = parser.parse_args()
+    if options.lanes < 1 or options.crashes < 1:
+        parser.error("--lanes and --crashes must be at least 1")
+    known = cases(options.crashes)
+    if unknown := [name for name in options.names if not fnmatch.filter([case.name for case in known], name)]:
+        parser.error(f"no case is called {', '.join(unknown)}: see --list")
+    options.cases = [case for case in known if any(fnmatch.fnmatch(case.name, name) for name in options.names or ["*"])]
+    return options
+
+
+def _lack(case: Case, installation: Installation) -> str | None:
+    if case.plan.needs_corosync2 and not installation.corosync2:
+        return "RINGBRIDGE_DAEMON names no corosync 2.4"
+    return "RINGBRIDGE_RELEASE names no earlier release" if case.plan.needs_release and not installation.has_release else None
+
+
+def _attempt(case: Case, installation: Installation, directory: Path, keeps: bool, delay: float) -> tuple[Result, float]:
+    time.sleep(delay)
+    started = time.monotonic()
+    for _ in range(ATTEMPTS):
+        if (result := case.conduct(installation, directory, keeps)).outcome is not Outcome.SPOILED:
+            break
+    return result, time.monotonic() - started
+
+
+def _conduct(options: argparse.Namespace) -> dict[str, Result]:
+    output, results = options.output.resolve(), {}
+    with tempfile.TemporaryDirectory(prefix="ringbridge-regressions-", dir="/var/tmp") as scratch, campaign.pool(options.lanes) as pool:
+        installation = install(Path(scratch), options.package)
+        running = {}
+        for index, case in enumerate(options.cases):
+            if lack := _lack(case, installation):
+                print(f"{case.name}: skipped, because {lack}", flush=True)
+                continue
+            delay = campaign.LANE_OFFSET * index * (index < options.lanes)
+            running[pool.submit(_attempt, case, installation, output / case.name, options.keep, delay)] = case.name
+        for future in as_completed(running):
+            name, (result, seconds) = running[future], future.result()
+            results[name] = result
+            lines = [*result.lines, f"evidence: {output / name}"] if result.lines else []
+            print(f"{name}: {result.outcome} ({seconds:.0f} s)", *(f"    {line}" for line in lines), sep="\n", flush=True)
+    return results
+
+
+def main() -> int:
+    """Returns 0 if every case that could run passed, 1 if one failed, and 2 if the laboratory could not tell."""
+    options = _options()
+    if options.list:
+        print(*(f"{case.name}: {case.plan}" for case in options.cases), sep="\n")
+        return 0
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    started = time.monotonic()
+    try:
+        results = _conduct(options)
+    except (LaboratoryError, OSError, BrokenExecutor) as error:
+        print(f"regressions: {error}", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        return 130
+    print("", *campaign.summary(results), f"took {time.monotonic() - started:.0f} s", sep="\n")
+    outcomes = {result.outcome for result in results.values()}
+    return 1 if Outcome.FAIL in outcomes else 0 if outcomes == {Outcome.PASS} else 2
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,130 @@
+"""A case of the regression suite, and the means by which it goes beyond its script."""
+
+import contextlib
+import re
+import shutil
+import time
+import traceback
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from lab.campaign.cluster import Stack, wait_until
+from lab.campaign.installation import Installation
+from lab.campaign.node import Node
+from lab.campaign.plan import Plan, parse
+from lab.campaign.procedure import STOP_RELAYS
+from lab.campaign.run import Performance, run
+from lab.campaign.trial import Outcome, Result
+
+
+class UnmetError(Exception):
+    """The product did not do what a case expects."""
+
+
+class Stage:
+    """A running cluster that has come through a case's script."""
+
+    def __init__(self, performance: Performance) -> None:
+        self.cluster = performance.cluster
+        self._performance = performance
+
+    def __getitem__(self, number: int) -> Node:
+        return self.cluster.nodes[number]
+
+    def play(self, script: str) -> None:
+        """Takes more steps, under the eyes of the judge."""
+        if not self._performance.perform(parse(f"{Plan(self.cluster.shape, ())}; {script}").steps):
+            raise UnmetError(f"the cluster comes through `{script}`")
+
+    def play_steadily(self, script: str) -> None:
+        """Takes steps that must change no membership."""
+        with self.steady():
+            self.play(script)
+
+    @contextlib.contextmanager
+    def steady(self) -> Iterator[None]:
+        """No healthy node may see a new ring, even one with the same members."""
+        before = {node: node.view.changes for node in self.cluster.healthy}
+        yield
+        if changed := [node.host.name for node, changes in before.items() if node.view.changes != changes]:
+            raise UnmetError(f"the membership does not change, but it did on {', '.join(changed)}")
+
+    def wait(self, tokens: float) -> None:
+        """Lets a number of token timeouts pass."""
+        time.sleep(tokens * self.cluster.token)
+
+    def expect(self, claim: str, condition: Callable[[], object]) -> None:
+        """`condition` must come true in the time that a ring may take to recover."""
+        if not wait_until(condition, self.cluster.recovery_time, period=0.4):
+            raise UnmetError(claim)
+
+    def expect_status(self, number: int, code: int, **patterns: str) -> None:
+        """`status` must come to exit with `code`, and each named field of its document to contain a regular expression."""
+
+        def holds() -> bool:
+            found, status = self[number].status()
+            return found == code and all(re.search(pattern, str(status.get(key, ""))) for key, pattern in patterns.items())
+
+        if not wait_until(holds, self.cluster.recovery_time, period=0.4):
+            found, status = self[number].status()
+            seen = {key: status.get(key) for key in (*patterns, "problems")}
+            raise UnmetError(f"status on node{number} exits with {code} and has {patterns}, but it exits with {found} and has {seen}")
+
+    def expect_bypass(self) -> None:
+        """Every relay must come to advise its own end."""
+        for number in self.cluster.nodes:
+            self.expect_status(number, 0, progress="aside", nextStep=STOP_RELAYS)
+
+    def start_by_hand(self, number: int, command: str) -> Callable[[], bool]:
+        """Starts a command that no unit or drop-in applies to. Returns whether it still runs."""
+        node, name = self[number], f"by-hand-{time.monotonic_ns()}"
+        node.write(f"/usr/lib/systemd/system/{name}.service", f"ExecStart={command}\n")
+        node.services.start(name)
+        return lambda: node.services.is_active(name)
+
+
+@dataclass(frozen=True)
+class Case:
+    """Passes if the judge finds nothing and the sequel's expectations are met. No control excuses anything."""
+
+    name: str
+    script: str
+    sequel: Callable[[Stage], None] | None = None
+
+    @property
+    def plan(self) -> Plan:
+        """What the script says."""
+        return parse(self.script)
+
+    def conduct(self, installation: Installation, directory: Path, keeps: bool) -> Result:
+        """Keeps the evidence in `directory` unless the case passes."""
+        unmet: list[str] = []
+
+        def sequel(performance: Performance) -> None:
+            try:
+                if self.sequel:
+                    self.sequel(Stage(performance))
+            except UnmetError as error:
+                unmet.append(f"expected: {error}")
+
+        try:
+            verdict = run(self.plan, Stack.RINGBRIDGE, installation, directory, sequel=sequel).verdict
+        except Exception:  # One broken case must not end the suite.
+            return Result(Outcome.SPOILED, traceback.format_exc().splitlines())
+        lines = [*unmet, *dict.fromkeys(map(str, verdict.findings))]
+        if verdict.spoiled and not verdict.is_damaged:
+            return Result(Outcome.SPOILED, [verdict.spoiled, *lines])
+        if not (lines or keeps):
+            shutil.rmtree(directory)
+        return Result(Outcome.FAIL if lines else Outcome.PASS, lines)
+
+
+@dataclass(frozen=True)
+class Steadily:
+    """A sequel of steps that must change no membership."""
+
+    script: str
+
+    def __call__(self, stage: Stage) -> None:
+        stage.play_steadily(self.script)
