@@ -40,6 +40,8 @@ install -m 0644 %{SOURCE1} %{buildroot}/etc/logrotate.d/ringbridge
 /usr/share/bash-completion/completions/ringbridge
 /usr/share/zsh/site-functions/_ringbridge
 /usr/share/fish/vendor_completions.d/ringbridge.fish
+/usr/share/ringbridge
+%license /usr/share/licenses/ringbridge
 %doc /usr/share/man/man1/ringbridge*
 %doc /usr/share/man/man5/*.yaml.5*
 %doc /usr/share/doc/ringbridge
