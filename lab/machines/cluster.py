@@ -32,8 +32,8 @@ class Cluster:
         self.nodes = [Machine(f"node{n}", n, directory, recorder, switch, plan.rings, disks) for n in range(1, plan.nodes + 1)]
         self._inspector = Machine("inspector", 0, directory, recorder, switch, 0, [directory / "inspected.disk"])
 
-    async def create(self, image: Image, is_corosync2: bool) -> None:
-        """Starts the old cluster, and returns when every node writes."""
+    async def create(self, nodes: Sequence[Machine], image: Image, is_corosync2: bool) -> None:
+        """Installs the old system and the cluster's configuration on these nodes."""
         (self.share / "corosync.conf").write_text(configuration.corosync_conf(self.plan, is_corosync2))
         (self.share / "authkey").write_bytes(os.urandom(128))
         (self.share / "sbd").write_text(configuration.sbd_settings(self.plan))
@@ -46,13 +46,22 @@ class Cluster:
                 "install -o hacluster -g haclient -m 600 /lab/cib.xml /var/lib/pacemaker/cib/"
             )
 
-        await self.on_all(configure)
+        await self.on_all(configure, nodes)
         if self.plan.sbd is Sbd.DISK:
-            await self.nodes[0].run(f"sbd -d /dev/lab/sbd -1 {self.plan.watchdog} -4 {self.plan.self_fencing} create")
-        # Pacemaker would fence a node that is not yet in corosync's membership.
+            await nodes[0].run(f"sbd -d /dev/lab/sbd -1 {self.plan.watchdog} -4 {self.plan.self_fencing} create")
+
+    async def start_corosync(self) -> None:
+        """Comes first on all nodes, because Pacemaker would fence a node that is not yet in corosync's membership."""
         await self.on_all(lambda node: node.run("systemctl start corosync"))
         await self.wait_for_membership(self.nodes[0])
-        await self.on_all(lambda node: node.run("systemctl start pacemaker"))
+
+    async def start_pacemaker(self, late: Machine | None = None) -> None:
+        """Returns when every node writes. The late node starts when the others have elected a DC, from which it gets the CIB."""
+        await self.on_all(lambda node: node.run("systemctl start pacemaker"), [node for node in self.nodes if node is not late])
+        if late:
+            if not await self.wait(lambda: any("-> S_IDLE" in line.text for line in self.recorder.evidence.log), STEP_TIMEOUT):
+                raise StepError(f"the nodes elected no DC within {STEP_TIMEOUT:g} s")
+            await late.run("systemctl start pacemaker")
         await self.on_all(lambda node: self.wait_for_records(node, STEP_TIMEOUT))
         for node in self.nodes:
             self.recorder.event(node.name, Kind.WRITING)

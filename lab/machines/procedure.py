@@ -12,7 +12,7 @@ from lab.machines.images import Image
 from lab.machines.machine import Machine
 from lab.machines.plan import TOKEN
 
-_INSTALL = "dpkg -i /lab/ringbridge.deb"
+_INSTALL = "dpkg --force-unsafe-io -i /lab/ringbridge.deb"
 _FILES = "--old /lab/upgrade/corosync-old.conf --new /lab/upgrade/corosync.conf"
 _RING_ID = "corosync-quorumtool | grep '^Ring ID:'"
 # Older packages have the drop-ins among their documentation.
@@ -25,13 +25,13 @@ _NO_RESET = (
 )
 
 
-async def prepare(cluster: Cluster, package: Path) -> None:
-    """Converts corosync.conf on the first node. /lab/upgrade stands for the directory that the operator copies to every node."""
+async def prepare(cluster: Cluster, node: Machine, package: Path) -> None:
+    """Installs the package and converts corosync.conf. /lab/upgrade stands for the directory that the operator copies to every node."""
     cluster.recorder.event(CLUSTER, Kind.NOTE, f"converting corosync.conf with {package}")
     shutil.copyfile(package, cluster.share / "ringbridge.deb")
-    await cluster.nodes[0].run(
-        f"{_INSTALL}; mkdir /lab/upgrade; cd /lab/upgrade; cp /etc/corosync/corosync.conf corosync-old.conf; cp -p /etc/corosync/authkey .;"
-        "ringbridge convert corosync-old.conf --output corosync.conf"
+    await node.run(
+        f"{_INSTALL}; mkdir /lab/upgrade; cd /lab/upgrade; cp ../corosync.conf corosync-old.conf;"
+        "install -m 400 ../authkey /etc/corosync/; ringbridge convert corosync-old.conf --output corosync.conf"
     )
 
 
@@ -46,14 +46,19 @@ async def upgrade(cluster: Cluster, node: Machine, image: Image) -> None:
     await _leave(cluster, node)
     await node.shut_down()
     await cluster.install_system(node, image)
-    await node.run(
-        f"{_INSTALL}; cd /lab/upgrade; install -m 644 corosync-old.conf corosync.conf /etc/corosync/;"
-        f"install -m 400 authkey /etc/corosync/; {_INSTALL_DROP_INS}; {_NO_RESET if cluster.plan.no_reset else ':'};"
-        "systemctl daemon-reload"
-    )
+    await node.run(_INSTALL)
+    await configure(cluster, node)
     await _join_ring(cluster, node)
     await node.retry("ringbridge status")
     await _start_pacemaker(cluster, node)
+
+
+async def configure(cluster: Cluster, node: Machine) -> None:
+    """Gives a new system that has the package its configuration and the drop-ins."""
+    await node.run(
+        "cd /lab/upgrade; install -m 644 corosync-old.conf corosync.conf /etc/corosync/; install -m 400 ../authkey /etc/corosync/;"
+        f"{_INSTALL_DROP_INS}; {_NO_RESET if cluster.plan.no_reset else ':'}; systemctl daemon-reload"
+    )
 
 
 async def confirm_bypass(cluster: Cluster) -> None:

@@ -46,15 +46,13 @@ async def _run(cluster: Cluster, systems: Systems) -> None:
     watcher = asyncio.create_task(_watch_host(cluster.recorder))
     try:
         try:
-            await cluster.create(systems.old, systems.is_corosync2)
-        except StepError as error:
-            raise LaboratoryError(f"the old cluster did not start: {error}") from None
-        try:
             await _play(cluster, systems)
         except StepError as error:
             cluster.recorder.event(CLUSTER, Kind.STEP_FAILED, str(error))
         watcher.cancel()
         await cluster.power_off()
+        if not cluster.recorder.evidence.acknowledgements:
+            raise LaboratoryError("the cluster did not start")
         await cluster.inspect(systems.new)
     finally:
         await cluster.power_off()
@@ -62,12 +60,34 @@ async def _run(cluster: Cluster, systems: Systems) -> None:
 
 async def _play(cluster: Cluster, systems: Systems) -> None:
     plan = cluster.plan
-    if systems.package and plan.upgrade != "none":
-        await procedure.prepare(cluster, systems.package)
+    if not systems.package or plan.upgrade == "none":
+        await _start_old(cluster, systems)
+    elif plan.fault and plan.upgrade == "one" and not plan.rollback:
+        await _start_mixed(cluster, systems, systems.package)
+    else:
+        await _start_old(cluster, systems)
+        await procedure.prepare(cluster, cluster.nodes[0], systems.package)
         await _upgrade(cluster, systems)
     if plan.fault:
         await faults.inject(cluster, cluster.nodes[-1])
     await cluster.unmount()
+
+
+async def _start_old(cluster: Cluster, systems: Systems) -> None:
+    await cluster.create(cluster.nodes, systems.old, systems.is_corosync2)
+    await cluster.start_corosync()
+    await cluster.start_pacemaker()
+
+
+async def _start_mixed(cluster: Cluster, systems: Systems, package: Path) -> None:
+    """Starts a cluster whose last node is already upgraded, which takes much less CPU time than to upgrade that node."""
+    *old, upgraded = cluster.nodes
+    await cluster.create(old, systems.old, systems.is_corosync2)
+    await cluster.install_system(upgraded, systems.new)
+    await procedure.prepare(cluster, upgraded, package)
+    await procedure.configure(cluster, upgraded)
+    await cluster.start_corosync()
+    await cluster.start_pacemaker(late=upgraded)
 
 
 async def _upgrade(cluster: Cluster, systems: Systems) -> None:
