@@ -166,14 +166,17 @@ class Cluster:
         (directory / "authkey").write_bytes(self._key)
         (directory / "authkey").chmod(0o400)
 
-    def update_copy(self) -> bool:
-        """Brings the relay's copy of the old file up to date on every node. Returns whether it was out of date."""
-        was_stale = self.files["copy"] != self.files["old"]
+    def correct_files(self) -> bool:
+        """Makes the relay's two files agree on every node, as `status` asks after a reload. Returns whether they had disagreed."""
+        before = dict(self.files)
         self.files["copy"] = self.files["old"]
-        for node in self.nodes.values() if was_stale else ():
+        # `convert` writes the whole timeout down, so the new file does not follow the number of nodes.
+        if "token_coefficient: 0" in self.files["new"]:
+            self.files["new"] = re.sub(r"\btoken: \d+", f"token: {round(1000 * self.token)}", self.files["new"])
+        for node in self.nodes.values() if self.files != before else ():
             if not node.cannot_start:
                 self.write_files(node)
-        return was_stale
+        return self.files != before
 
     def write_names(self, node: Node) -> None:
         """Installs /etc/hosts, with a spare name for a node that is added later."""

@@ -139,6 +139,7 @@ class _Drawing:
                     step("remove-address", node, network): 2,
                     step("close-port", node, self.random.choice(PORTS)): 6,
                     step("close-port-on-new-systems", self.random.choice(PORTS[1:])): 6,
+                    step("close-link", node, network): 4 * (self.shape.rings > 1),
                     step("firewall", node, self.random.choice(("in", "out"))): 2,
                     step("drop-fragments", node): 3,
                     step("blackhole-route", node, peer): 2,

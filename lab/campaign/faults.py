@@ -118,7 +118,7 @@ class Faults:
     def _ring_uses(self, port: str) -> bool:
         return port == ("new" if self.cluster.is_complete else "old")
 
-    def _port_closer(self, port: str) -> Callable[[Node], None]:
+    def _port_closer(self, port: str, interfaces: str = "!= lo") -> Callable[[Node], None]:
         """In a control, the ring's own port stands for the one that carries the ring now."""
         cluster, is_used = self.cluster, self._ring_uses(port)
 
@@ -129,13 +129,17 @@ class Faults:
                 self.doubt()
             if is_used or cluster.stack is Stack.RINGBRIDGE:
                 numbers = cluster.ports[port if cluster.stack is Stack.RINGBRIDGE else "stock"]
-                node.drop({"input": f"iif != lo udp dport {{ {', '.join(map(str, numbers))} }}"})
+                node.drop({"input": f"iifname {interfaces} udp dport {{ {', '.join(map(str, numbers))} }}"})
 
         return close
 
     def close_port(self, node: Node, port: str) -> None:
         """One node's firewall closes a port."""
         self._port_closer(port)(node)
+
+    def close_link(self, node: Node, network: int) -> None:
+        """One node's firewall closes corosync 3's port on one network."""
+        self._port_closer("new", f"eth{network}")(node)
 
     def close_port_on_new_systems(self, port: str) -> None:
         """The new system's firewall closes a port: on upgraded nodes now, and on the others when they are upgraded."""

@@ -12,7 +12,8 @@ NOTHING_TO_DO = re.compile(r"^wait|^ask corosync-quorumtool|^no node can leave|n
 """Advice that names no command."""
 REPAIR = re.compile(
     r"^fix this first: (UDP port \d+ is blocked|no token reaches|the ring is stalled|no interface|the state of the upgrade would not"
-    r"|the configuration has changed|.* has changed in the configuration|the direct path cannot be tested|the relay cannot join)"
+    r"|the configuration has changed|.* has changed in the configuration|the direct path cannot be tested"
+    r"|the relay cannot join|the relay refuses packets)"
 )
 """Problems whose remedy is to undo a fault."""
 
@@ -75,7 +76,7 @@ class Operator:
             self.faults.repairs, self.faults.is_in_doubt = [], False
             for node in cluster.nodes.values():
                 node.forget_faults()
-            cluster.update_copy()
+            cluster.correct_files()
         if suffered:
             self._await_recovery({node.number for node in suffered})
         for node in suffered:

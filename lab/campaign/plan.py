@@ -41,6 +41,7 @@ FAULTS: dict[str, tuple[Argument, ...]] = {
     "remove-address": (NODE, NETWORKS),
     "close-port": (NODE, PORTS),
     "close-port-on-new-systems": (PORTS,),
+    "close-link": (NODE, NETWORKS),
     "firewall": (NODE, ("in", "out")),
     "drop-fragments": (NODE,),
     "blackhole-route": (NODE, NODE),

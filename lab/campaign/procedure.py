@@ -118,7 +118,7 @@ class Procedure:
             node.excuse = Excuse.UNTIL_RECOVERY
         # A relay refuses to start with files that disagree, and the operator then corrects them. After the bypass that must not be needed.
         may_correct = node.has_ringbridge and not was_complete
-        if self._start_daemons(node) or (may_correct and cluster.update_copy() and self._start_daemons(node)):
+        if self._start_daemons(node) or (may_correct and cluster.correct_files() and self._start_daemons(node)):
             wait_until(lambda: self._are_together([node, *cluster.healthy]) or not node.runs("corosync"), cluster.recovery_time)
         if node.host.is_on:
             node.want(True)

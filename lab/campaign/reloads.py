@@ -1,6 +1,7 @@
 """The steps of a script that edit corosync.conf on every node, and have corosync reload it."""
 
 import re
+from collections.abc import Callable
 
 from lab.campaign import configuration
 from lab.campaign.cluster import Cluster
@@ -23,7 +24,9 @@ class Reloads:
         if self._skips((change == "node" and self._is_resized) or (change == "no-netmtu" and not cluster.is_complete)):
             return
         if change.startswith("token"):
-            self._edit(r"\btoken: \d+", f"token: {self._token + 2000}", "old", "new", *["copy"] * (change == "token-and-copy"))
+            self._edit(r"(?<=\btoken: )\d+", lambda token: str(int(token[0]) + 2000), "old", "new")
+            if change == "token-and-copy":
+                cluster.files["copy"] = cluster.files["old"]
         elif change == "no-netmtu":
             self._edit(r"(?m)^\s*netmtu:.*\n", "", "new")
         added = self._add_node() if change == "node" else None
@@ -52,11 +55,7 @@ class Reloads:
             cluster.journal.record("skipped")
         return skips
 
-    @property
-    def _token(self) -> int:
-        return int(re.findall(r"\btoken: (\d+)", self.cluster.files["old"])[0])
-
-    def _edit(self, pattern: str, replacement: str, *files: str) -> None:
+    def _edit(self, pattern: str, replacement: str | Callable[[re.Match[str]], str], *files: str) -> None:
         for name in files:
             self.cluster.files[name] = re.sub(pattern, replacement, self.cluster.files[name])
 
@@ -65,7 +64,7 @@ class Reloads:
         for node in cluster.nodes.values():
             cluster.write_files(node)
         cluster.nodes[min(cluster.nodes)].host.run("corosync-cfgtool", "-R")
-        cluster.set_token(self._token)
+        cluster.set_token(int(re.findall(r"\btoken: (\d+)", cluster.files["old"])[0]))
 
     def _add_node(self) -> Node:
         cluster = self.cluster

@@ -54,7 +54,9 @@ def _contradictions(evidence: Evidence, node: int, seen: Event) -> Iterator[tupl
         status = json.loads(seen["status"]["text"])
         yield from _wrong_values(evidence, seen, status, quorum)
     except (ValueError, KeyError, TypeError):
-        if code != 2 or _runs(seen, "ringbridge", "relay"):
+        # A relay whose files no longer fit after the end of the upgrade has no status to give.
+        is_idle = "the upgrade is complete" in seen["status"].get("errors", "") and evidence.latest("step", seen["asked"]).get("complete")
+        if code != 2 or (_runs(seen, "ringbridge", "relay") and not is_idle):
             yield "status-malformed", f"exits with {code} and prints no valid status"
         return
     trouble = _trouble(evidence, node, seen, quorum)

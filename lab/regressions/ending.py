@@ -1,6 +1,9 @@
 """The end of the upgrade is a commit: it waits for the direct paths, survives restarts and strangers, and can be reopened."""
 
+import re
+
 from lab.campaign import configuration
+from lab.campaign.procedure import STOP_RELAYS
 from lab.regressions.case import Case, Stage
 
 ALL_UPGRADED = "upgrade 3; upgrade 2; upgrade 1"
@@ -29,19 +32,16 @@ def _closed_on_node3(stage: Stage) -> None:
     _expect_held_back(stage, "node2 to node3")
 
 
-def _closed_on_second_link(stage: Stage) -> None:
-    stage[3].drop({"input": f"iif eth1 udp dport {{ {', '.join(map(str, stage.cluster.ports['new']))} }}"})
-    stage[3].blocks_bypass = True
-    _closed_on_node3(stage)
-
-
 def _late_relay(stage: Stage) -> None:
     """Only the last node still has a relay."""
     last = len(stage.cluster.nodes)
     stage.expect("the other relays are stopped", lambda: not any(stage[number].relays() for number in range(1, last)))
     stage.play_steadily(f"kill {last} relay")
     stage.play(f"reboot {last}")
-    stage.expect_status(last, 0, progress="aside")
+    answer = stage[last].host.run("ringbridge", "status")
+    stage.expect(
+        "status says that the upgrade is over", lambda: re.search(f"{STOP_RELAYS}|upgrade is complete", answer.text + answer.errors)
+    )
 
 
 def _rollback(stage: Stage) -> None:
@@ -79,7 +79,7 @@ CASES = (
     Case("late-relay-without-netmtu", f"cluster nodes=3 token=2000; {ALL_UPGRADED}; {RETIRED}; reload no-netmtu", _late_relay),
     Case("closed-port", "cluster nodes=3 token=2000; upgrade 3; close-port-on-new-systems new; upgrade 2", _closed_everywhere),
     Case("closed-port-ipv6", "cluster nodes=3 token=2000 ipv6; upgrade 3; upgrade 2; close-port 3 new", _closed_on_node3),
-    Case("closed-port-of-one-link", "cluster nodes=3 token=2000 rings=2; upgrade 3; upgrade 2", _closed_on_second_link),
+    Case("closed-port-of-one-link", "cluster nodes=3 token=2000 rings=2; upgrade 3; upgrade 2; close-link 3 1", _closed_on_node3),
     Case("rollback-after-bypass", f"cluster nodes=3 token=2000; {ALL_UPGRADED}", _rollback),
     Case("rollback-after-retirement", f"cluster nodes=3 token=2000; {ALL_UPGRADED}; {RETIRED}; retire-relay 3; rollback 1"),
     Case("strangers-after-bypass", f"cluster nodes=3 token=2000; {ALL_UPGRADED}", _strangers_after_the_bypass),

@@ -24,7 +24,11 @@ def _token_in_one_file(stage: Stage) -> None:
 
 
 def _follows_the_reload(stage: Stage) -> None:
-    stage.expect_status(3, 0)
+    """With the default `token_coefficient` a new number of nodes also makes the timeouts of the two files disagree."""
+    if stage.cluster.shape.coefficient:
+        stage.expect_status(3, 1, problems="token")
+    else:
+        stage.expect_status(3, 0)
     stage.play_steadily("kill 3 relay")
     stage.expect("status lists the nodelist", lambda: {node["id"] for node in stage[3].status()[1]["nodes"]} == stage.cluster.nodes.keys())
 
@@ -43,8 +47,9 @@ CASES = (
     Case("earlier-routing-rule", "cluster nodes=3 token=2000; stop-stack 3; boot-new 3; first-rule 3; start-corosync 3"),
     Case("token-in-one-file", f"{ONE_UPGRADED}; reload token", _token_in_one_file),
     Case("token-in-both-files", f"{ONE_UPGRADED}; reload token-and-copy", _follows_the_reload),
-    Case("added-node", "cluster nodes=3 token=2000 coefficient; upgrade 3; reload node", _follows_the_reload),
-    Case("removed-node", "cluster nodes=4 token=1000 coefficient; upgrade 3; remove-node 2", _follows_the_reload),
+    Case("added-node", f"{ONE_UPGRADED}; reload node", _follows_the_reload),
+    Case("added-node-with-coefficient", "cluster nodes=3 token=1500 coefficient; upgrade 3; reload node", _follows_the_reload),
+    Case("removed-node", "cluster nodes=4 token=2000; upgrade 3; remove-node 2", _follows_the_reload),
     Case("restart-without-dns", "cluster nodes=3 token=2000 names; upgrade 3", Steadily("break-dns 3 silent; kill 3 guard; kill 3 relay")),
     Case("restart-with-replaced-key", f"{ONE_UPGRADED}; upgrade 2", Steadily("replace-key 3; kill 3 relay")),
     Case("one-address-missing", "cluster nodes=3 token=2000 rings=2; upgrade 3", Steadily("remove-address 3 1; kill 3 relay")),

@@ -88,7 +88,7 @@ class ExpectedFailureTests(unittest.TestCase):
 
     def test_the_list_only_shrinks(self):
         # Lower this number with every entry that goes.
-        self.assertEqual(len(expected.load()), 16)
+        self.assertEqual(len(expected.load()), 1)
 
     def test_no_entry_excuses_lost_or_damaged_data(self):
         for check in ("message-lost", "message-order", "message-damaged", "write-after-fencing", "split-brain"):

@@ -220,6 +220,12 @@ class ClaimTests(JudgeCase):
         del self.seen[3]["processes"][1]
         self.assert_finds()
 
+    def test_only_a_finished_upgrade_lets_a_relay_have_no_status(self):
+        self.seen[3]["status"] = {"code": 2, "text": "", "errors": "ringbridge: the upgrade is complete"}
+        self.assert_finds("status-malformed")
+        self.event(20, "step", text="reboot 3", target="upgraded", complete=True, planned=False)
+        self.assert_finds()
+
     def test_wrong_votes_progress_and_nodelists_are_found(self):
         self.status["nodes"][0]["votes"] = 9
         self.status["progress"] = "aside"
