@@ -126,7 +126,7 @@ class Operator:
             return []
         if "corosync does not run" in text or "then start corosync" in text:
             return [step("restart", node.number, "corosync")]
-        if "start it again" in text:
+        if "start it again" in text or "then start ringbridge-relay" in text:
             return [step("restart", node.number, "relay")]
         if "if any node is still old" in text and cluster.is_upgraded:
             return []

@@ -60,10 +60,15 @@ def _contradictions(evidence: Evidence, node: int, seen: Event) -> Iterator[tupl
             yield "status-malformed", f"exits with {code} and prints no valid status"
         return
     trouble = _trouble(evidence, node, seen, quorum)
-    if code == 0 and trouble:
+    if code == 0 and trouble and not (quorum and _sees_no_ring(status)):
         yield "status-hides-trouble", f"exits with 0, but {trouble}"
     if code != 0 and not trouble and all(step["planned"] for step in evidence.steps(seen["asked"])):
         yield "status-false-alarm", f"exits with {code}, although the cluster is whole and had no fault"
+
+
+def _sees_no_ring(status: Event) -> bool:
+    """No packet of the ring passes a bypassed relay. It need not know the members, as long as it claims none."""
+    return status["progress"] == "aside" and all(entry.get("isMember") is None for entry in status["nodes"])
 
 
 def _wrong_values(evidence: Evidence, seen: Event, status: Event, quorum: Quorum | None) -> Iterator[tuple[str, str]]:
@@ -81,7 +86,8 @@ def _wrong_values(evidence: Evidence, seen: Event, status: Event, quorum: Quorum
             yield "status-wrong-members", f"has node{number} {claim} the ring; corosync has {sorted(members) or 'stopped'}"
     for number in sorted(members):
         if number not in nodes:
-            yield "status-wrong-members", f"does not list node{number}, which is a member"
+            if not _sees_no_ring(status):
+                yield "status-wrong-members", f"does not list node{number}, which is a member"
             continue
         truth = "upgraded" if evidence.latest("boot", seen["asked"], number)["upgraded"] else "old"
         if nodes[number]["standing"] in {"old", "upgraded"} - {truth}:

@@ -1,4 +1,4 @@
-"""`status` exits with 1 on a node that is alone, and beside a ring that makes no progress."""
+"""`status` exits with 1 on a node that is alone or misses another, and beside a ring that makes no progress."""
 
 import re
 
@@ -16,6 +16,10 @@ def _is_alone(stage: Stage) -> None:
     )
 
 
+def _misses_node1(stage: Stage) -> None:
+    stage.expect_status(3, 1, problems="node1")
+
+
 def _ring_stands_still(stage: Stage) -> None:
     """The token passes, but no large message does: an administrator has raised `netmtu`, and an old node drops fragments."""
     cluster = stage.cluster
@@ -29,6 +33,7 @@ def _ring_stands_still(stage: Stage) -> None:
 
 CASES = (
     Case("status-alone", "cluster nodes=3 token=2000; upgrade 3; unplug 3 0", _is_alone),
+    Case("status-after-a-restart", "cluster nodes=3 token=2000; upgrade 3; crash 1; kill 3 relay", _misses_node1),
     Case("status-never-joined", f"cluster nodes=3 token=1000; {BOOTED}; unplug 3 0; start-corosync 3", _is_alone),
     Case("status-with-wrong-key", f"cluster nodes=3 token=1000 encrypted; {BOOTED}; replace-key 3; start-corosync 3", _is_alone),
     Case("status-of-a-stalled-ring", "cluster nodes=3 token=2000 message=6000", _ring_stands_still),

@@ -197,6 +197,16 @@ class ClaimTests(JudgeCase):
         self.event(20, "votes", nodes=dict.fromkeys(NODES, 1), device=0)
         self.assert_finds()
 
+    def test_only_a_bypassed_relay_that_claims_no_member_may_miss_trouble(self):
+        self.isolate_node3()
+        self.event(24, "impaired", node=3, value=True)
+        self.status["progress"], self.status["nodes"] = "aside", self.status["nodes"][2:]
+        self.assert_finds("status-hides-trouble")
+        self.status["nodes"][0]["isMember"] = None
+        self.assert_finds()
+        self.status["progress"] = "mixed"
+        self.assert_finds("status-hides-trouble")
+
     def test_a_claim_is_not_judged_while_the_truth_changes(self):
         self.status["nodes"][0]["isMember"] = False
         self.assert_finds("status-wrong-members")
