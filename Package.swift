@@ -76,7 +76,7 @@ let package = Package(
         hotModule("Sides", ["Bridging", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire", "EngineKit", "WireFormat"]),
 
         // The relay: one ring over two wires.
-        hotModule("RingRelay", ["TotemWire", "EngineKit", "WireFormat"]),
+        hotModule("RingRelay", ["KnetNode", "TotemWire", "EngineKit", "WireFormat"]),
 
         // Packets.
         .systemLibrary(name: "CPcap", pkgConfig: "libpcap", providers: [.apt(["libpcap-dev"])]),
@@ -130,7 +130,7 @@ let package = Package(
             name: "Rehearsal",
             dependencies: [
                 "Pages", "UpgradePreparation", "Configuration", "Simulation", "Sides", "Bridging", "CmanNode", "ClusterServices",
-                "TotemNode", "TotemWire", "EngineKit", "WireFormat",
+                "RingRelay", "TotemNode", "TotemWire", "EngineKit", "WireFormat",
             ],
             resources: [.embedInCode("Report/rehearsal.css")],
             swiftSettings: settings
@@ -171,8 +171,8 @@ let package = Package(
         hotModule(
             "RelayProgram",
             [
-                "HostRuntime", "UpgradePreparation", "Configuration", "RingRelay", "KnetNode", "TotemSecurity", "TotemWire", "EngineKit",
-                "WireFormat",
+                "HostRuntime", "UpgradePreparation", "Configuration", "RingRelay", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire",
+                "EngineKit", "WireFormat",
                 .product(name: "Logging", package: "swift-log"),
             ]
         ),
@@ -236,7 +236,7 @@ let package = Package(
                 "EngineKit", "WireFormat",
             ]
         ),
-        tests("RingRelay", ["TestSupport", "RingRelay", "TotemWire", "EngineKit", "WireFormat"]),
+        tests("RingRelay", ["TestSupport", "VirtualNetworking", "RingRelay", "TotemWire", "EngineKit", "WireFormat"]),
         tests("RelayProgram", ["TestSupport", "RelayProgram", "Configuration", "HostRuntime", "RingRelay", "EngineKit", "WireFormat"]),
         tests("Captures", ["TestSupport", "Captures", "CPcap", "CLZ4", "CZstd", "WireFormat"]),
         tests(

@@ -1,15 +1,27 @@
-// How the files of this module turn addresses into those of the system, and back.
+// What the files of this module share: above all how they turn addresses into those of the system, and back.
 #ifndef CLINUXNET_ADDRESSES_H
 #define CLINUXNET_ADDRESSES_H
 
 #include "CLinuxNet.h"
 
+#include <errno.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 // Writes no more of `out` than the family needs, and returns how much that is.
 socklen_t linuxnet_sockaddr(const linuxnet_address *address, uint16_t port, void *out);
 
 // `port` may be null.
 void linuxnet_from_sockaddr(const struct sockaddr *source, linuxnet_address *address, uint16_t *port);
+
+static inline int failed_close(int descriptor) {
+    int error = errno;
+    close(descriptor);
+    return -error;
+}
+
+static inline int set_int(int socket, int level, int option, int value) {
+    return setsockopt(socket, level, option, &value, sizeof(value));
+}
 
 #endif

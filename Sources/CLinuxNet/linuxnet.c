@@ -8,11 +8,10 @@
 #include <ifaddrs.h>
 #include <link.h>
 #include <linux/capability.h>
-#include <linux/fib_rules.h>
+#include <linux/filter.h>
 #include <linux/if_packet.h>
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
-#include <linux/rtnetlink.h>
 #include <linux/sock_diag.h>
 #include <linux/sockios.h>
 #include <net/if.h>
@@ -28,6 +27,7 @@
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/random.h>
+#include <sys/reboot.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -71,16 +71,6 @@ void linuxnet_from_sockaddr(const struct sockaddr *source, linuxnet_address *add
     }
 }
 
-static int failed_close(int descriptor) {
-    int error = errno;
-    close(descriptor);
-    return -error;
-}
-
-static int set_int(int socket, int level, int option, int value) {
-    return setsockopt(socket, level, option, &value, sizeof(value));
-}
-
 // Link-local addresses, and groups of one link, mean something together with an interface only (RFC 4007).
 static int needs_scope(const linuxnet_address *address) {
     return address->family == 6 && (address->high >> 54 == 0xFE80 >> 6 || address->high >> 48 == 0xFF02);
@@ -98,13 +88,62 @@ int linuxnet_udp_open(const linuxnet_address *address, uint16_t port, int option
         int level = local.ss_family == AF_INET ? IPPROTO_IP : IPPROTO_IPV6;
         if (set_int(descriptor, level, local.ss_family == AF_INET ? IP_TRANSPARENT : IPV6_TRANSPARENT, 1) < 0) return failed_close(descriptor);
     }
+    if (options & LINUXNET_HANDOVER) {
+        if (set_int(descriptor, SOL_SOCKET, SO_REUSEPORT, 1) < 0) return failed_close(descriptor);
+        if (set_int(descriptor, IPPROTO_IP, IP_FREEBIND, 1) < 0) return failed_close(descriptor);
+    }
     if ((options & LINUXNET_BROADCAST) && set_int(descriptor, SOL_SOCKET, SO_BROADCAST, 1) < 0) return failed_close(descriptor);
     if (set_int(descriptor, SOL_SOCKET, SO_PRIORITY, socket_priority) < 0) return failed_close(descriptor);
     // Larger than the system's limit for privileged processes; up to the limit for others.
     if (set_int(descriptor, SOL_SOCKET, SO_RCVBUFFORCE, socket_buffer) < 0) set_int(descriptor, SOL_SOCKET, SO_RCVBUF, socket_buffer);
     if (set_int(descriptor, SOL_SOCKET, SO_SNDBUFFORCE, socket_buffer) < 0) set_int(descriptor, SOL_SOCKET, SO_SNDBUF, socket_buffer);
     if (bind(descriptor, (struct sockaddr *)&local, length) < 0) return failed_close(descriptor);
+    if (options & LINUXNET_HANDOVER) {
+        // Sockets that share a port are numbered in the order of their binding, and one that is alone gets everything (socket(7)).
+        struct sock_filter second[] = {BPF_STMT(BPF_RET | BPF_K, 1)};
+        struct sock_fprog program = {.len = 1, .filter = second};
+        if (setsockopt(descriptor, SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program, sizeof(program)) < 0) return failed_close(descriptor);
+    }
     return descriptor;
+}
+
+int linuxnet_tap_open(const linuxnet_address *address, uint16_t source_port, uint16_t port) {
+    int is_ipv4 = address->family == 4;
+    int descriptor = socket(is_ipv4 ? AF_INET : AF_INET6, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_UDP);
+    if (descriptor < 0) return -errno;
+    // A raw socket of IPv4 sees the IP header, one of IPv6 does not.
+    struct sock_filter code[] = {
+        BPF_STMT(is_ipv4 ? BPF_LDX | BPF_B | BPF_MSH : BPF_LDX | BPF_IMM, 0),
+        BPF_STMT(BPF_LD | BPF_W | BPF_IND, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (uint32_t)source_port << 16 | port, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, 0xFFFF),
+        BPF_STMT(BPF_RET | BPF_K, 0),
+    };
+    struct sock_fprog program = {.len = sizeof(code) / sizeof(code[0]), .filter = code};
+    if (setsockopt(descriptor, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program)) < 0) return failed_close(descriptor);
+    if (!is_ipv4 && set_int(descriptor, IPPROTO_IPV6, IPV6_CHECKSUM, offsetof(struct udphdr, check)) < 0) return failed_close(descriptor);
+    struct sockaddr_storage local;
+    socklen_t length = linuxnet_sockaddr(address, 0, &local);
+    if (bind(descriptor, (struct sockaddr *)&local, length) < 0) return failed_close(descriptor);
+    return descriptor;
+}
+
+int linuxnet_tap_send(int socket, uint16_t source_port, const linuxnet_address *target, uint16_t port, const void *bytes, uint16_t count) {
+    struct udphdr udp = {.source = htons(source_port), .dest = htons(port), .len = htons((uint16_t)(sizeof(udp) + count))};
+    struct sockaddr_storage remote;
+    struct iovec parts[] = {{&udp, sizeof(udp)}, {(void *)bytes, count}};
+    struct msghdr message = {.msg_name = &remote, .msg_namelen = linuxnet_sockaddr(target, 0, &remote), .msg_iov = parts, .msg_iovlen = 2};
+    return sendmsg(socket, &message, MSG_DONTWAIT) < 0 ? -errno : 0;
+}
+
+int linuxnet_tap_receive(int socket, uint8_t *room, size_t capacity, linuxnet_address *source, int *offset) {
+    struct sockaddr_storage remote;
+    socklen_t length = sizeof(remote);
+    ssize_t count = recvfrom(socket, room, capacity, MSG_DONTWAIT, (struct sockaddr *)&remote, &length);
+    if (count <= 0) return count < 0 ? -errno : -EAGAIN;
+    linuxnet_from_sockaddr((struct sockaddr *)&remote, source, NULL);
+    *offset = (source->family == 4 ? (room[0] & 0xF) * 4 : 0) + (int)sizeof(struct udphdr);
+    return count < *offset ? -EBADMSG : (int)count;
 }
 
 int linuxnet_diagnosis_open(void) {
@@ -467,133 +506,6 @@ int linuxnet_interface_broadcast(const char *name, const linuxnet_address *membe
     return broadcast->family ? 0 : -EADDRNOTAVAIL;
 }
 
-// A request of rtnetlink: its header, a message of the family that the type names, attributes.
-struct netlink_request {
-    struct nlmsghdr header;
-    uint8_t rest[252];
-};
-
-static void add_attribute(struct netlink_request *request, int type, const void *value, size_t size) {
-    struct rtattr *attribute = (struct rtattr *)((uint8_t *)request + NLMSG_ALIGN(request->header.nlmsg_len));
-    attribute->rta_type = (uint16_t)type;
-    attribute->rta_len = (uint16_t)RTA_LENGTH(size);
-    memcpy(RTA_DATA(attribute), value, size);
-    request->header.nlmsg_len = NLMSG_ALIGN(request->header.nlmsg_len) + RTA_ALIGN(attribute->rta_len);
-}
-
-// Starts a request of `type` with room for a message of `size` bytes, which it returns.
-static void *start_request(struct netlink_request *request, int type, int add, size_t size) {
-    memset(request, 0, sizeof(*request));
-    request->header.nlmsg_type = (uint16_t)type;
-    request->header.nlmsg_flags = (uint16_t)(NLM_F_REQUEST | NLM_F_ACK | (add ? NLM_F_CREATE | NLM_F_EXCL : 0));
-    request->header.nlmsg_len = (uint32_t)NLMSG_LENGTH(size);
-    return NLMSG_DATA(&request->header);
-}
-
-// The kernel's answer: 0 or a negative errno.
-static int carry_out(const struct netlink_request *request) {
-    int descriptor = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
-    if (descriptor < 0) return -errno;
-    struct sockaddr_nl kernel = {.nl_family = AF_NETLINK};
-    if (sendto(descriptor, request, request->header.nlmsg_len, 0, (struct sockaddr *)&kernel, sizeof(kernel)) < 0) {
-        return failed_close(descriptor);
-    }
-    struct {
-        struct nlmsghdr header;
-        struct nlmsgerr error;
-        uint8_t rest[512];
-    } answer;
-    ssize_t count = recv(descriptor, &answer, sizeof(answer), 0);
-    int error = errno;
-    close(descriptor);
-    if (count < 0) return -error;
-    if (count < (ssize_t)(sizeof(answer.header) + sizeof(int)) || answer.header.nlmsg_type != NLMSG_ERROR) return -EPROTO;
-    return answer.error.error;
-}
-
-int linuxnet_routing_watch(void) {
-    int descriptor = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
-    if (descriptor < 0) return -errno;
-    // Without an address of its own it would hear nothing.
-    const struct sockaddr_nl own = {.nl_family = AF_NETLINK};
-    if (bind(descriptor, (const struct sockaddr *)&own, sizeof(own)) < 0) return failed_close(descriptor);
-    // An interface or address that goes takes its IPv4 routes along without a word of them.
-    const int groups[] = {RTNLGRP_IPV4_RULE, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_RULE, RTNLGRP_IPV6_ROUTE, RTNLGRP_LINK};
-    for (size_t index = 0; index < sizeof(groups) / sizeof(groups[0]); index++) {
-        if (set_int(descriptor, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, groups[index]) < 0) return failed_close(descriptor);
-    }
-    return descriptor;
-}
-
-int linuxnet_routing_has_changed(int watch) {
-    int changed = 0;
-    uint8_t byte;
-    // Whatever was said is thrown away, also that more was said than there was room for.
-    while (recv(watch, &byte, sizeof(byte), 0) >= 0 || errno == ENOBUFS || errno == EINTR) changed = 1;
-    return changed;
-}
-
-// The 4 or 16 bytes of an address in network order; returns how many.
-static size_t address_bytes(const linuxnet_address *address, uint8_t *bytes) {
-    struct sockaddr_storage local;
-    linuxnet_sockaddr(address, 0, &local);
-    size_t size = address->family == 4 ? 4 : 16;
-    memcpy(bytes, size == 4 ? (void *)&((struct sockaddr_in *)&local)->sin_addr : (void *)&((struct sockaddr_in6 *)&local)->sin6_addr, size);
-    return size;
-}
-
-int linuxnet_address_change(int add, int interface_index, const linuxnet_address *address) {
-    struct netlink_request request;
-    struct ifaddrmsg *message = start_request(&request, add ? RTM_NEWADDR : RTM_DELADDR, add, sizeof(*message));
-    uint8_t bytes[16];
-    size_t size = address_bytes(address, bytes);
-    message->ifa_family = address->family == 4 ? AF_INET : AF_INET6;
-    message->ifa_prefixlen = (uint8_t)(size * 8);
-    message->ifa_index = (uint32_t)interface_index;
-    // The caller has probed: the kernel's own probe would only delay.
-    message->ifa_flags = address->family == 6 ? IFA_F_NODAD : 0;
-    add_attribute(&request, IFA_ADDRESS, bytes, size);
-    add_attribute(&request, IFA_LOCAL, bytes, size);
-    return carry_out(&request);
-}
-
-int linuxnet_port_rule_change(int add, const linuxnet_address *address, uint16_t port, uint32_t table) {
-    struct netlink_request request;
-    struct fib_rule_hdr *message = start_request(&request, add ? RTM_NEWRULE : RTM_DELRULE, add, sizeof(*message));
-    uint8_t bytes[16];
-    size_t size = address_bytes(address, bytes);
-    message->family = address->family == 4 ? AF_INET : AF_INET6;
-    message->dst_len = (uint8_t)(size * 8);
-    message->action = FR_ACT_TO_TBL;
-    uint8_t protocol = IPPROTO_UDP;
-    struct fib_rule_port_range ports = {.start = port, .end = port};
-    // Before the main table's, which has 32766. Nothing else depends on it.
-    uint32_t priority = 5400;
-    add_attribute(&request, FRA_DST, bytes, size);
-    add_attribute(&request, FRA_IP_PROTO, &protocol, sizeof(protocol));
-    add_attribute(&request, FRA_DPORT_RANGE, &ports, sizeof(ports));
-    add_attribute(&request, FRA_TABLE, &table, sizeof(table));
-    add_attribute(&request, FRA_PRIORITY, &priority, sizeof(priority));
-    return carry_out(&request);
-}
-
-int linuxnet_local_route_change(int add, const linuxnet_address *address, uint32_t table) {
-    struct netlink_request request;
-    struct rtmsg *message = start_request(&request, add ? RTM_NEWROUTE : RTM_DELROUTE, add, sizeof(*message));
-    uint8_t bytes[16];
-    size_t size = address_bytes(address, bytes);
-    message->rtm_family = address->family == 4 ? AF_INET : AF_INET6;
-    message->rtm_dst_len = (uint8_t)(size * 8);
-    message->rtm_protocol = RTPROT_STATIC;
-    message->rtm_scope = RT_SCOPE_HOST;
-    message->rtm_type = RTN_LOCAL;
-    uint32_t loopback = if_nametoindex("lo");
-    add_attribute(&request, RTA_DST, bytes, size);
-    add_attribute(&request, RTA_TABLE, &table, sizeof(table));
-    add_attribute(&request, RTA_OIF, &loopback, sizeof(loopback));
-    return carry_out(&request);
-}
-
 int linuxnet_packet_open(int interface_index, uint16_t ethertype) {
     int descriptor = socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, htons(ethertype));
     if (descriptor < 0) return -errno;
@@ -704,6 +616,26 @@ int linuxnet_memory_lock(void) {
     if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) < 0) return mlockall(MCL_CURRENT | MCL_FUTURE) < 0 ? -errno : 0;
     dl_iterate_phdr(read_segments, NULL);
     return 0;
+}
+
+int linuxnet_entry_open(int directory, const char *name) {
+    int descriptor = openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    return descriptor < 0 ? -errno : descriptor;
+}
+
+void linuxnet_process_name(const char *name) {
+    prctl(PR_SET_NAME, name);
+}
+
+int linuxnet_host_reset(void) {
+    // reboot(2) first shuts devices down, the watchdog among them, and can hang there while processes go on writing.
+    int trigger = open("/proc/sysrq-trigger", O_WRONLY | O_CLOEXEC);
+    if (trigger >= 0) {
+        (void)!write(trigger, "b", 1);
+        close(trigger);
+    }
+    reboot(RB_AUTOBOOT);
+    return -errno;
 }
 
 void linuxnet_resolve_without_modules(void) {

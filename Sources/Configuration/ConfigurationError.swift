@@ -23,6 +23,8 @@ public struct ConfigurationError: Error, Sendable, Hashable, CustomStringConvert
     public var problem: String
     /// What to do about it.
     public var remedy: String
+    /// Whether trying again later may succeed without any change to a file.
+    package var canPass = false
     /// What else is wrong, so that all of it can be mended at once.
     public private(set) var others: [ConfigurationError] = []
 

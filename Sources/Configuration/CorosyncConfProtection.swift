@@ -62,6 +62,23 @@ extension CorosyncConfReader {
         }
         settings.usesNSS = totem.value("crypto_type")?.value == "nss" && totem.value("crypto_accept")?.value == "new"
         settings.keyFile = totem.value("keyfile")?.value
+        // The daemons prefer `keyfile` to `key`, and `key` to the default key file (totemconfig.c:1549@ne).
+        let needsKey = settings.scheme(of: generation, over: isOverKnet ? .knet : .udpu)?.needsKey ?? false
+        if let entry = totem.value("key"), needsKey, settings.keyFile == nil { throw entry.inlineKeyRefusal(isInUse: true) }
         return settings
+    }
+}
+
+extension CorosyncSection.Entry {
+    /// The refusal of this `key:` line, which never quotes its value. `isInUse` tells whether the daemon encrypts with it.
+    package func inlineKeyRefusal(isInUse: Bool) -> ConfigurationError {
+        let replacement =
+            "create a key file with `corosync-keygen`, copy it to all nodes, remove the line everywhere, and restart corosync on all nodes "
+            + "together, with Pacemaker in maintenance-mode"
+        return ConfigurationError(
+            place,
+            "holds a secret key, and Ringbridge takes keys only from key files",
+            remedy: isInUse ? replacement : "remove the line; corosync does not use it"
+        )
     }
 }

@@ -142,7 +142,8 @@ package struct CorosyncSection: Sendable {
         var name = trimmed(line[..<brace])
         // `totem: {` opens the section totem.
         while name.last == ":" { name = trimmed(name.dropLast()) }
-        guard !name.isEmpty, trimmed(line[line.index(after: brace)...]).isEmpty else {
+        // A secret that ends in a brace must not become a name, which messages quote.
+        guard !name.isEmpty, !name.hasPrefix("key:"), trimmed(line[line.index(after: brace)...]).isEmpty else {
             throw ConfigurationError(
                 place,
                 "a section must open as `name {` alone on its line",

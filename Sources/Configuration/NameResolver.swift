@@ -66,15 +66,27 @@ extension CorosyncConf {
         var result: [IPAddress] = []
         for (ring, text) in node.addresses.enumerated() {
             guard let resolved = standIns[text] ?? NameResolver.address(of: text, addressOrder) else {
-                throw ConfigurationError(
+                var error = ConfigurationError(
                     node.place,
                     "ring\(ring)_addr \(text) is unknown to the resolver",
-                    remedy: "write the address in numbers"
+                    remedy: "add the name to /etc/hosts, or write the address in numbers"
                 )
+                error.canPass = true
+                throw error
             }
             result.append(resolved)
         }
         return result
+    }
+
+    /// Asks once for each host name of the nodelist that `known` lacks, and adds it there. Later questions are answered from `known`.
+    mutating func resolveNames(_ known: inout [String: String]) throws(ConfigurationError) {
+        standIns = known.compactMapValues { IPAddress($0) }
+        for node in nodes {
+            for (name, address) in zip(node.addresses, try resolvedAddresses(of: node)) where IPAddress(name) == nil {
+                (standIns[name], known[name]) = (address, address.description)
+            }
+        }
     }
 
     /// The address of `node` on the first ring.

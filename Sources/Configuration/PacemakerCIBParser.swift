@@ -41,10 +41,10 @@ final class PacemakerCIBParser: XMLElementHandler {
         switch element {
         case "node" where path == ["cib", "configuration", "nodes", "node"]: beginNode(attributes, place)
         case "cluster_property_set": propertySet = attributes["id"]
-        case "primitive" where path.contains("resources"):
+        case "primitive" where path.contains("resources"), "template" where path.contains("resources"):
             let agent = ["class", "provider", "type"].compactMap { attributes[$0] }.joined(separator: ":")
             if cib.agents[agent] == nil { cib.agents[agent] = place }
-            if attributes["class"] == "stonith" {
+            if element == "primitive", attributes["class"] == "stonith" {
                 device = PacemakerCIB.FencingDevice(id: attributes["id"] ?? "", agent: attributes["type"] ?? "", place: place)
             }
         case "nvpair": if let name = attributes["name"], let value = attributes["value"] { set(name, value) }

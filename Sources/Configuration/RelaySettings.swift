@@ -56,10 +56,14 @@ public struct RelaySettings: Sendable, Hashable {
     package var networkMTU: Int
     /// The time after which a ring loses its token, the same everywhere.
     public var token: Interval
+    /// `totem.consensus` of the new file.
+    package var consensus: Interval
     /// Whether corosync gives itself real-time priority on upgraded nodes (`system.sched_rr`).
     public var usesRealTimePriority: Bool
     /// The name of the node that the relay stands beside; nil where the host's addresses tell.
     public var nodeBeside: String?
+    /// A difference in timeout or `config_version`. No relay starts with one, but a running relay is better off following the rest.
+    package var difference: ConfigurationError?
     /// What had no effect.
     public var warnings: [ConfigurationWarning]
 
@@ -74,9 +78,17 @@ public struct RelaySettings: Sendable, Hashable {
 
     /// The same for whoever sends nothing, with `isRehearsal`: no key is read, so that packets count as plain, and no resolver is asked.
     package init(old oldPath: String, new newPath: String, isRehearsal: Bool) throws(ConfigurationError) {
+        var inputs = try RelayInputs(old: oldPath, new: newPath)
+        try self.init(&inputs, isRehearsal: isRehearsal)
+        if let difference { throw difference }
+    }
+
+    /// Brings the two files of `inputs` together. Addresses and keys that `inputs` lacks are looked up, and added to it. It leaves
+    /// a `difference` to the caller.
+    package init(_ inputs: inout RelayInputs, isRehearsal: Bool = false) throws(ConfigurationError) {
         // Old nodes may run corosync 3, too, to which silence means something else (docs/udpu-to-knet.md).
-        var old = try CorosyncConf(contentsOf: oldPath, generation: .corosync2)
-        var new = try CorosyncConf(contentsOf: newPath, generation: .corosync3)
+        var old = try CorosyncConf(text: inputs.old.text, file: inputs.old.path, generation: .corosync2)
+        var new = try CorosyncConf(text: inputs.new.text, file: inputs.new.path, generation: .corosync3)
         if isRehearsal {
             (old.security, new.security) = (SecuritySettings(isOn: false), SecuritySettings(isOn: false))
             let names = AddressStandIns.table(old, new)
@@ -84,6 +96,10 @@ public struct RelaySettings: Sendable, Hashable {
         }
         try RelaySettings.check(old, [.udpu, .udp])
         try RelaySettings.check(new, [.udpu, .knet])
+        if !isRehearsal {
+            try inputs.old.complete(&old)
+            try inputs.new.complete(&new)
+        }
         cluster = new.clusterName
         nodes = try RelaySettings.matchingNodes(old, new)
         oldNetworks = Array(old.networks.prefix(nodes[0].addresses.count))
@@ -92,6 +108,7 @@ public struct RelaySettings: Sendable, Hashable {
         knet = new.knet
         networkMTU = new.networkMTU
         token = new.timers.token
+        consensus = new.timers.consensus
         usesRealTimePriority = new.usesRealTimePriority
         warnings = old.warnings + new.warnings
         guard let security = try old.security.security(of: .corosync2, over: .udpu, place: old.place, warnings: &warnings) else {
@@ -99,8 +116,10 @@ public struct RelaySettings: Sendable, Hashable {
         }
         oldSecurity = security
         newSecurity = try new.security.security(of: .corosync3, over: new.transport, place: new.place, warnings: &warnings)
+        inputs.old.remember(oldSecurity, of: old)
+        inputs.new.remember(newSecurity, of: new)
         try checkPorts(old, new)
-        try RelaySettings.refuseDifferences(old, new)
+        do { try RelaySettings.refuseDifferences(old, new) } catch { difference = error }
     }
 
     /// What a relay cannot join yet.
@@ -123,7 +142,7 @@ public struct RelaySettings: Sendable, Hashable {
             throw ConfigurationError(
                 conf.place,
                 "packets may have \(conf.networkMTU) bytes, of which old nodes take \(largestPacket)",
-                remedy: "write netmtu: 8000 until the last node is upgraded"
+                remedy: "write the netmtu that `ringbridge convert` chooses, until the last node is upgraded"
             )
         }
     }

@@ -37,6 +37,8 @@ struct SecuritySettings: Sendable, Hashable {
     var usesNSS = false
     /// `keyfile`.
     var keyFile: String?
+    /// What that file held when it was read before; it is not read again.
+    var knownKey: SecurityKey?
     /// The cluster whose name is the key where there is no key file: cman's way.
     var clusterName: String?
     /// What packets of corosync 2 are in.
@@ -85,6 +87,7 @@ struct SecuritySettings: Sendable, Hashable {
         if keyFile == nil, let clusterName {
             return try Self.checked(RingSecurity(scheme: scheme, key: SecurityKey(clusterName: clusterName)), place: place)
         }
+        if let knownKey { return try Self.checked(RingSecurity(scheme: scheme, key: knownKey), place: place) }
         let path = keyFile ?? Self.defaultKeyFile(of: generation)
         let loaded: SecurityKeyFile.Loaded
         do throws(SecurityKeyFile.Failure) {

@@ -14,8 +14,7 @@ public enum ProgramStatus: Sendable {
             if let status = RelayStatusClient.read(answer, guardAction: .recorded(beside: path)) { return .relay(status) }
             return .bridge(try StatusClient.document(in: answer, of: path))
         } catch {
-            // The usual message would advise a restart.
-            throw GuardAction.recorded(beside: path)?.failure("no answer at \(path)") ?? error
+            throw NoAnswer(at: path, cause: "no answer at \(path)") ?? error
         }
     }
 

@@ -1,132 +1,142 @@
 import Configuration
 import EngineKit
+import Glibc
 import HostRuntime
 import Logging
 import RingRelay
 import WireFormat
 
-/// Runs a relay beside the corosync 3 of an upgraded node: sockets, rules of the kernel, and the engine between them, on one thread.
-public struct RelayProcess: LoopParticipant {
-    private let settings: RelaySettings
-    private let node: RelaySettings.Node
+/// Runs a relay beside the corosync 3 of an upgraded node: sockets, routing rules, and the engine between them, on one thread.
+struct RelayProcess: LoopParticipant {
+    private var setup: RelaySetup
+    private let upgrade: CompletionRecord.Upgrade
+    private let isStandIn: Bool
+    private let mayIntercept: Bool
     private let logger: Logger
     private let sockets: RelaySockets
-    private let interceptions: [PortInterception]
-    private let routing: RoutingWatch
+    private let routing: RoutingKeeper
+    private let files: RelayFileWatch
     private let heartbeat: Heartbeat
+    private let daemon: PortWatch
     private let status: RelayStatusBoard
-    private let recorder: RelayRecorder
-    /// How many rings the recorder was told of.
-    private var notedRings = 0
+    /// What was last made of the routing.
+    private var routed = RoutingKeeper.Report()
     private var engine: RelayEngine
     private var effects = RelayEffects()
-    private var refusals = RefusalLog()
-    private var unconfirmed = RefusalLog()
     private var latency = AddedLatency()
-    /// Whether it has found out how far the upgrade is.
+    private var beatPeriod: Interval
+    /// Whether it has told systemd that corosync can start.
     private var isReady = false
     /// Whether the daemon's packets come here.
     private var intercepts = false
+    /// Whether a running daemon does not reach this relay. It then stops beating, and the guard fails the node.
+    private var isCutOff = false
+    private var isStopping = false
+    private var saveFailure: String?
     private var nextCheck = Instant.zero
     private var lastBeat = Instant.zero
     private var nextLookAhead = Instant.zero
-    private var isStopping = false
+    private var nextEarlyLook = Instant.zero
 
-    public private(set) var isFinished = false
+    private(set) var isFinished = false
 
-    /// How often rules are mended that others have removed, tools for networks and firewalls, or operators; and how often it is told how
-    /// things stand.
+    /// How often the files are looked at, and the status is renewed.
     private static let checkPeriod = Interval.seconds(1)
-    /// The guard hears of this relay whenever that wakes up, and after so long at the latest: a quarter of the guard's patience, so that a short
-    /// pause of this process or its host does not end a healthy corosync.
-    private var beatPeriod: Interval { settings.patience / 4 }
+    /// How often at most an unknown node has the files looked at.
+    private static let reactionPeriod = Interval.milliseconds(50)
     /// What is due within this time is sent when a packet has woken the relay: to wake up costs more than to send. Even an idle ring has a
     /// packet so often, by corosync's `merge`.
     private static let lookAhead = Interval.milliseconds(200)
-    /// Whether the last attempt to put the rules failed.
-    private var lacksRules = false
+    private static let routingToken = EventLoop.Token(rawValue: RelaySockets.firstFreeToken)
+    private static let filesToken = EventLoop.Token(rawValue: RelaySockets.firstFreeToken + 1)
 
-    /// Runs the relay that `settings` describes, until a signal; returns the exit code.
-    public static func run(_ settings: RelaySettings) throws -> Int32 {
-        let excess = Privileges.membership.keep()
-        var logger = Logger(label: "relay", factory: LineLogHandler.init)
-        logger[metadataKey: "cluster"] = settings.cluster.map { "\($0)" }
-        if let excess { logger.warning("\(excess)") }
-        for warning in settings.warnings { logger.warning("\(warning)") }
-        let loop = try EventLoop(handlingSignals: true)
-        var process = try RelayProcess(settings, registry: loop.registry, logger: logger)
-        if settings.usesRealTimePriority { for problem in RealTimePriority.take() { logger.warning("\(problem)") } }
-        process.begin()
-        try loop.run(&process)
-        logger.info("stopped")
-        return 0
-    }
-
-    private init(_ settings: RelaySettings, registry: EventLoop.Registry, logger: Logger) throws {
-        self.settings = settings
-        self.logger = logger
-        node = try settings.ownNode()
-        try RuntimeFolder.make(containing: settings.heartbeatFile)
-        heartbeat = try Heartbeat(path: settings.heartbeatFile)
-        // A daemon that was alone has gone on by itself: members with an older Pacemaker quit when it comes back.
-        let daemon = PortWatch(Endpoint(node.address, settings.newPort))
-        let now = MonotonicClock.now()
-        guard !daemon.isTaken || heartbeat.isRecent(at: now, within: settings.token) else { throw RelayError.daemonWasCutOff }
-        // The guard waits for it.
-        heartbeat.beat(at: now)
-        for (network, address) in zip(settings.oldNetworks, node.addresses) {
-            for port in [network.port, settings.relayPort] where PortWatch(Endpoint(address, port)).isTaken {
-                throw RelayError.portInUse(port, isOld: port == network.port)
-            }
-        }
-        recorder = try RelayRecorder(logger: logger)
-        sockets = try RelaySockets(settings, beside: node, registry: registry, recorder: recorder)
-        status = try RelayStatusBoard(settings, node: node, daemon: daemon, recorder: recorder)
-        interceptions = settings.interceptions(beside: node)
-        routing = try RoutingWatch()
-        engine = RelayEngine(
-            RelayConfiguration(
-                node: node.id,
-                nodes: settings.nodes.map { RelayNode(id: $0.id, addresses: $0.addresses, name: $0.name) },
-                relayPort: settings.relayPort
-            )
+    init(
+        _ setup: RelaySetup,
+        _ record: CompletionRecord,
+        _ succession: RelayLaunch.Succession,
+        isStandIn: Bool,
+        heartbeat: Heartbeat,
+        registry: EventLoop.Registry,
+        logger: Logger
+    ) throws {
+        let (settings, node) = (setup.settings, setup.node)
+        (self.setup, upgrade, self.isStandIn, self.heartbeat, self.logger) = (setup, record.upgrade, isStandIn, heartbeat, logger)
+        daemon = PortWatch(Endpoint(node.address, settings.newPort))
+        let recorder = try RelayRecorder(logger: logger)
+        // Beside a daemon that has been on its own since the bypass, the relay must not say a word in the other nodes' names.
+        let isSilent = heartbeat.timeouts == nil && (record.completion.isBypassed || daemon.isTaken)
+        sockets = try RelaySockets(settings, beside: node, isSilent: isSilent, registry: registry, recorder: recorder)
+        try sockets.setOldPort(isOpen: record.completion.phase != .committed)
+        if succession.overlaps { unlink(RelayPaths.statusSocket) }
+        status = try RelayStatusBoard(setup, isStandIn: isStandIn, hasDaemon: daemon.isTaken, recorder: recorder, logger: logger)
+        routing = try RoutingKeeper(setup, logger: logger)
+        mayIntercept = succession.mayIntercept
+        files = try RelayFileWatch(setup.saved.inputs, record)
+        try registry.watch(routing.wakeUp.reading, as: Self.routingToken)
+        try registry.watch(files.wakeUp.reading, as: Self.filesToken)
+        beatPeriod = setup.saved.timeouts.forGuard.beatPeriod
+        var configuration = RelayConfiguration(
+            node: node.id,
+            nodes: settings.nodes.map { RelayNode(id: $0.id, addresses: $0.addresses, name: $0.name) },
+            relayPort: settings.relayPort
         )
+        (configuration.links, configuration.isOverKnet) = (settings.isTrial ? 0 : node.links.count, settings.knet != nil)
+        (configuration.completion, configuration.inheritsDaemon) = (record.completion, succession.inheritsDaemon)
+        configuration.memory = succession.inheritsDaemon ? setup.saved.memory : nil
+        configuration.incarnation = UInt64.random(in: 1...UInt64.max)
+        engine = RelayEngine(configuration)
     }
 
-    private mutating func begin() {
+    mutating func begin() {
+        let settings = setup.settings
+        func list(_ ports: [UInt16]) -> String { ports.map { "\($0)" }.joined(separator: " and ") }
         logger.info(
-            "relay of node \(node.id) (\(node.name)): old nodes at port \(settings.oldNetworks.map { "\($0.port)" }.joined(separator: " and ")), corosync 3 at port \(settings.newPorts.map { "\($0)" }.joined(separator: " and ")), relays at port \(settings.relayPort)"
+            "relay of node \(setup.node.id) (\(setup.node.name)): old nodes at port \(list(settings.oldNetworks.map(\.port))), corosync 3 at port \(list(settings.newPorts)), relays at port \(settings.relayPort)"
         )
         if settings.isTrial { logger.notice("all nodes are on the loopback interface: no rules are set, and one node can be upgraded") }
         let now = MonotonicClock.now()
-        if heartbeat.isExpected { sockets.resume(at: now) }
+        lastBeat = now
+        if heartbeat.timeouts != nil { sockets.resume(at: now) }
         engine.start(at: now, into: &effects)
         carryOut(at: now)
         sockets.flush()
+        beat(at: now)
+        claimHeartbeat()
+        if settings.usesRealTimePriority { for problem in RealTimePriority.take() { logger.warning("\(problem)") } }
     }
 
     // MARK: The loop
 
-    public var nextDeadline: Instant? {
+    var nextDeadline: Instant? {
         var next = min(nextCheck + beatPeriod / 2, lastBeat + beatPeriod)
         if let deadline = engine.nextDeadline { next = min(next, deadline) }
         if let deadline = sockets.nextDeadline { next = min(next, deadline) }
         return next
     }
 
-    public mutating func ready(_ token: EventLoop.Token, at now: Instant) {
+    mutating func ready(_ token: EventLoop.Token, at now: Instant) {
+        exitIfReplaced()
+        guard token.rawValue < RelaySockets.firstFreeToken else { return notice(token, at: now) }
         latency.begin()
         sockets.receive(token, at: now) { datagram, source, way in
             switch way {
             case .old: engine.receiveOld(datagram, from: source, at: now, into: &effects)
-            case .relay: engine.receiveFromRelay(datagram, from: source.address, at: now, into: &effects)
+            case .relay(let isAtOldPort):
+                engine.receiveFromRelay(datagram, from: source.address, on: isAtOldPort ? .oldPort : .relayPort, at: now, into: &effects)
+            case .probe(let node, let link): engine.receiveProbe(datagram, from: node, link: Int(link), at: now, into: &effects)
             case .daemon(let id): engine.receiveFromDaemon(datagram, to: id, at: now, into: &effects)
             }
         }
         carryOut(at: now)
     }
 
-    public mutating func finishTurn(at now: Instant) {
+    private mutating func notice(_ token: EventLoop.Token, at now: Instant) {
+        (token == Self.filesToken ? files.wakeUp : routing.wakeUp).wait(atMost: .zero)
+        followRouting(at: now)
+        nextCheck = now
+    }
+
+    mutating func finishTurn(at now: Instant) {
         engine.finishTurn(at: now, into: &effects)
         carryOut(at: now)
         sockets.flush()
@@ -135,7 +145,8 @@ public struct RelayProcess: LoopParticipant {
         doWhatIsRegular(at: now)
     }
 
-    public mutating func advance(to now: Instant) {
+    mutating func advance(to now: Instant) {
+        exitIfReplaced()
         engine.advance(to: now, into: &effects)
         carryOut(at: now)
         sockets.advance(to: now)
@@ -154,33 +165,55 @@ public struct RelayProcess: LoopParticipant {
     private mutating func doWhatIsRegular(at now: Instant) {
         // The loop wakes when a beat is due at the latest, unless this process has stood still.
         if intercepts, now > lastBeat + beatPeriod * 3 / 2 { sockets.resume(at: now) }
-        lastBeat = now
-        heartbeat.beat(at: now)
-        if nextCheck <= now {
+        beat(at: now)
+        if nextCheck <= now, !isFinished {
             nextCheck = now + Self.checkPeriod
             check(at: now)
         }
     }
 
-    public mutating func recordingRequested(at now: Instant) { recorder.record("request", at: now) }
+    mutating func recordingRequested(at now: Instant) { status.recorder.record("request", at: now) }
 
-    public mutating func stopRequested(at now: Instant) {
-        if !intercepts || !status.hasDaemon || isStopping { return stop(at: now) }
+    // MARK: The guard, and the end
+
+    private mutating func beat(at now: Instant) {
+        lastBeat = now
+        if !isCutOff { heartbeat.beat(at: now) }
+    }
+
+    private func claimHeartbeat() {
+        let (limit, started) = (setup.saved.timeouts.forGuard.limit, HostProcesses.startTime(of: getpid()))
+        heartbeat.claim(Heartbeat.Details(limit: limit, started: started, isStandIn: isStandIn, daemon: daemon.endpoint))
+    }
+
+    /// Rules, files and status socket belong to the successor, so nothing is cleaned up.
+    private func exitIfReplaced() {
+        guard !heartbeat.isOwn else { return }
+        logger.notice("process \(heartbeat.process) has taken over from this relay")
+        exit(isStandIn ? 0 : 1)
+    }
+
+    mutating func stopRequested(at now: Instant) {
+        exitIfReplaced()
+        if !intercepts || !daemon.isTaken || isStopping { return stop(at: now) }
         isStopping = true
         if let action = GuardAction.recorded(), action.needsFencing {
             return logger.warning("shutdown deferred while corosync runs; \(action.notice)")
         }
         logger.warning(
-            "corosync still runs, and can say goodbye to the others only through this relay: stop it first; the relay ends then. At a second signal it ends at once, and the guard ends corosync"
+            "corosync still runs, and can say goodbye to the others only through this relay: stop it first; the relay ends then. At a second signal it ends at once, and the guard starts a stand-in"
         )
     }
 
     private mutating func stop(at now: Instant) {
         isFinished = true
+        defer { logger.info("stopped") }
         // A daemon that is left alone is the guard's affair.
-        let isLeftAlone = intercepts && status.hasDaemon
+        guard !intercepts || !daemon.isTaken else { return }
+        if !daemon.isTaken { engine.leave(at: now, into: &effects) }
+        carryOut(at: now)
         release(at: now)
-        if isLeftAlone { heartbeat.expect(within: settings.patience, at: now) }
+        sockets.flush()
     }
 
     // MARK: Effects
@@ -202,108 +235,134 @@ public struct RelayProcess: LoopParticipant {
     }
 
     private mutating func handle(_ event: RelayEvent, at now: Instant) {
+        status.note(event, at: now)
         switch event {
-        case .standing(let node, let standing):
-            tell(.notice, standing == .silent ? .down : .up, node: node, "\(name(of: node)) is \(standing)")
-        case .progress(.mixed): tell(.notice, .progress, "not every node is upgraded: packets go through the relays")
-        case .progress(.complete): tell(.notice, .progress, "every node is upgraded: the relays agree to step aside")
-        case .progress(.aside):
-            tell(.notice, .progress, "every node is upgraded: the daemons talk to each other, and this relay can be stopped")
+        case .completion(let completion):
+            // The copy on disk follows, and `status` reports if that fails.
+            try? CompletionRecord(completion, of: upgrade).write(.ofThisBoot)
+            setOldPort(for: completion)
+            nextCheck = now
         case .intercepts(let intercepts):
             if intercepts { intercept(at: now) } else { release(at: now) }
-            guard !isReady else { return }
-            isReady = true
-            if let action = GuardAction.recorded() {
-                logger.warning("ready, but \(action.notice)")
-            } else {
-                logger.info("ready: corosync can be started")
-            }
-            ServiceReadiness.announce()
-        case .otherConfiguration(let node):
-            tell(
-                .error,
-                .alarm,
-                node: node,
-                "the relay of \(name(of: node)) has other nodes, names or addresses and is not listened to; give both nodes the same corosync.conf"
-            )
-        case .startedToken(let sequence):
-            tell(.info, .ring, "no member would have begun ring \(sequence): its commit token was started in the name of \(node.name)")
-        case .refused(let node, let error):
-            status.note(error)
-            guard let others = refusals.admit(at: now) else { return }
-            recorder.note("refused-packet", at: now)
-            tell(
-                .warning,
-                .refused,
-                node: node,
-                "refused: a packet\(node.map { " of \(name(of: $0))" } ?? ""): \(error)\(Self.more(others))"
-            )
+            announceReadiness()
+            nextCheck = now
+        case .refused(_, .unknownAddress), .refused(_, .unknownNode):
+            // The node may just have been added to the files.
+            guard now >= nextEarlyLook else { return }
+            nextEarlyLook = now + Self.reactionPeriod
+            files.look(setup.saved.inputs, engine.completion)
+        case .standing, .progress, .otherConfiguration, .startedToken, .refused: break
         }
     }
 
-    /// Writes `text` to the log, and has `ringbridge status` tell it.
-    private func tell(_ level: Logger.Level, _ kind: StatusEvent.Kind, node: UInt32? = nil, _ text: String) {
-        logger.log(level: level, "\(text)", metadata: node.map { ["node": "\($0)"] })
-        status.note(kind, node: node, text)
-    }
-
-    private func name(of id: UInt32) -> String {
-        settings.nodes.first { $0.id == id }.map { "node \(id) (\($0.name))" } ?? "node \(id)"
-    }
-
-    private static func more(_ count: UInt64) -> String { count > 0 ? " (\(count) more since the last such line)" : "" }
-
-    // MARK: What happens regularly
-
-    private mutating func check(at now: Instant) {
-        if intercepts, routing.hasChanged || lacksRules { putRules(isRepair: true) }
-        if let reason = status.update(engine, sockets, latency.take(), isWatched: heartbeat.isWatched(at: now)),
-            let others = unconfirmed.admit(at: now)
-        {
-            logger.warning("refused: datagrams that the key of \(reason) does not confirm\(Self.more(others))")
-            recorder.note("refused-packet", at: now)
+    private mutating func announceReadiness() {
+        guard !isReady, !intercepts || (routed.isEstablished && !routed.isCutOff) else { return }
+        isReady = true
+        if let action = GuardAction.recorded(), action.needsFencing {
+            logger.warning("ready, but \(action.notice)")
+        } else {
+            logger.info("ready: corosync can be started")
         }
-        if engine.ringCount != notedRings { recorder.note("new-ring", at: now) }
-        notedRings = engine.ringCount
-        recorder.advance(to: now)
-        if isStopping, !status.hasDaemon { stop(at: now) }
+        ServiceReadiness.announce()
     }
-
-    // MARK: Rules
 
     /// Has the daemon's packets come here.
     private mutating func intercept(at now: Instant) {
+        if !mayIntercept, !isReady, daemon.isTaken {
+            logger.error(
+                "no other relay confirms the bypass. If the upgrade is complete, leave this one stopped. Otherwise \(RelayError.daemonWasCutOff)"
+            )
+            exit(2)
+        }
         intercepts = true
         sockets.setAside(false, at: now)
-        putRules(isRepair: false)
-        heartbeat.expect(within: settings.patience, at: now)
-    }
-
-    private mutating func putRules(isRepair: Bool) {
-        do throws(SystemCallError) {
-            var missing: [IPAddress] = []
-            for interception in interceptions { missing += try interception.begin() }
-            if isRepair, !missing.isEmpty {
-                logger.warning("the rules for \(missing.map(\.description).joined(separator: ", ")) were gone, and are there again")
-            }
-            lacksRules = false
-        } catch {
-            lacksRules = true
-            logger.error("\(error): this node's corosync does not reach the others")
-        }
+        save()
+        routing.establish()
+        routed = routing.report
+        isCutOff = routed.isCutOff && daemon.isTaken
+        beat(at: now)
+        heartbeat.expect(within: setup.saved.timeouts.forGuard.patience)
     }
 
     /// Lets the daemon's packets go to the other hosts.
     private mutating func release(at now: Instant) {
-        intercepts = false
-        heartbeat.expect(within: nil, at: now)
+        (intercepts, isCutOff, saveFailure) = (false, false, nil)
         sockets.setAside(true, at: now)
-        for interception in interceptions {
-            do throws(SystemCallError) {
-                try interception.end()
-            } catch {
-                logger.error("\(error): upgraded nodes do not reach this one until it is removed")
-            }
+        // Removing the rules can take any time.
+        heartbeat.expect(within: nil)
+        routing.remove()
+        routed = routing.report
+        SavedRelay.remove()
+    }
+
+    // MARK: Changes around the relay
+
+    private mutating func followRouting(at now: Instant) {
+        let before = routed
+        routed = routing.report
+        if routed.interfaces != before.interfaces { sockets.renewGroups() }
+        guard intercepts else { return }
+        if routed.repairs != before.repairs { sockets.resume(at: now) }
+        announceReadiness()
+    }
+
+    /// `status` names a port that cannot be opened again, and each check tries anew.
+    private func setOldPort(for completion: RelayCompletion) { try? sockets.setOldPort(isOpen: completion.phase != .committed) }
+
+    private mutating func save() {
+        do {
+            try setup.saved.write()
+            saveFailure = nil
+        } catch {
+            saveFailure = "a restart of the relay would depend on its files and on DNS: \(error)"
         }
+    }
+
+    private mutating func check(at now: Instant) {
+        let (found, hasDaemon) = (files.result, daemon.isTaken)
+        let isFinal = found.completion.phase == .committed && found.completion == engine.completion
+        if (isStopping && isFinal) || ((isStopping || isStandIn) && !hasDaemon) { return stop(at: now) }
+        engine.noteRecord(found.completion, isOnDisk: found.isRecorded, at: now, into: &effects)
+        carryOut(at: now)
+        sockets.flush()
+        setOldPort(for: engine.completion)
+        if sockets.lacksGroup { sockets.renewGroups() }
+        isCutOff = routed.isCutOff && hasDaemon
+        let ring = engine.ring.state(at: now, token: setup.saved.timeouts.token)
+        let reload = RelayReload(engine.completion.phase == .committed ? nil : found.edit, of: setup, ring: hasDaemon ? ring : nil)
+        if !isStopping { follow(reload) }
+        files.look(setup.saved.inputs, engine.completion)
+        let limit = setup.saved.timeouts.forGuard.limit
+        let host = RelayFindings.Host(
+            hasDaemon: hasDaemon,
+            isWatched: heartbeat.isWatched(at: now),
+            ring: ring,
+            isRecorded: found.isRecorded && found.completion == engine.completion,
+            recordFailure: found.recordFailure,
+            problems: routed.problems + [sockets.problem, saveFailure, reload.problem].compactMap(\.self),
+            shortenedLimit: limit < GuardTimeouts(token: setup.settings.token, consensus: setup.settings.consensus).limit ? limit : nil
+        )
+        status.update(engine, sockets, latency.take(), host, at: now)
+    }
+
+    private mutating func follow(_ reload: RelayReload) {
+        let before = setup
+        (setup.saved, setup.settings) = (reload.saved, reload.settings)
+        setup.saved.memory = engine.memory
+        let isNew = setup.saved != before.saved
+        if intercepts, isNew || saveFailure != nil { save() }
+        if setup.saved.timeouts != before.saved.timeouts {
+            beatPeriod = setup.saved.timeouts.forGuard.beatPeriod
+            claimHeartbeat()
+            if intercepts { heartbeat.expect(within: setup.saved.timeouts.forGuard.patience) }
+        }
+        guard reload.restarts else { return }
+        // The successor would find the old settings, and the next check tries again.
+        guard saveFailure == nil else { return setup = before }
+        logger.notice("the configuration has changed: restarting with it")
+        routing.remove(except: setup.settings.nodes.first { $0.id == setup.node.id }.map(setup.settings.interceptions) ?? [])
+        BackgroundOutput.log.finish(within: .milliseconds(20))
+        logger.error("\(ThisProcess.restart())")
+        exit(1)
     }
 }

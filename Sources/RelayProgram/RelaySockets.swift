@@ -12,7 +12,10 @@ final class RelaySockets {
     /// Where a datagram came in.
     enum Way {
         case old
-        case relay
+        /// From another relay.
+        case relay(isAtOldPort: Bool)
+        /// From the relay of a node, at the daemon's port of a link.
+        case probe(from: UInt32, link: UInt8)
         /// From the daemon beside the relay, for a node.
         case daemon(to: UInt32)
     }
@@ -29,6 +32,9 @@ final class RelaySockets {
     /// The other nodes, by id.
     private let others: [RelaySettings.Node]
     private let daemon: any DaemonWire
+    private let probes: LinkProbes
+    private let registry: EventLoop.Registry
+    private let relayPort: UInt16
     private let mayHaveCorosync3: Bool
     private let recorder: RelayRecorder
     /// Where the daemon is, on its first link.
@@ -41,6 +47,7 @@ final class RelaySockets {
     private var salts = SaltSource()
     private var sealed: [UInt8] = []
     private var opened: [UInt8]
+    private var oldPortFailure: SystemCallError?
 
     private(set) var refusals = Refusals()
 
@@ -57,11 +64,23 @@ final class RelaySockets {
     private static let firstRelayToken: UInt64 = 0
     private static let firstGroupToken: UInt64 = 4
     private static let firstOldToken: UInt64 = 8
-    private static let firstNodeToken: UInt64 = 16
+    private static let firstProbeToken: UInt64 = 16
+    private static let firstNodeToken: UInt64 = 32
+    /// Tokens from this one on are not those of sockets.
+    static let firstFreeToken: UInt64 = 1 << 32
 
-    /// Opens the sockets beside node `node` and has them watched.
-    init(_ settings: RelaySettings, beside node: RelaySettings.Node, registry: EventLoop.Registry, recorder: RelayRecorder) throws {
+    /// Opens the sockets beside node `node`, but for those of the old port, and has them watched. With `isSilent` the other nodes speak to
+    /// the daemon themselves.
+    init(
+        _ settings: RelaySettings,
+        beside node: RelaySettings.Node,
+        isSilent: Bool,
+        registry: EventLoop.Registry,
+        recorder: RelayRecorder
+    ) throws {
         self.recorder = recorder
+        self.registry = registry
+        relayPort = settings.relayPort
         let others = settings.nodes.filter { $0.id != node.id }
         self.others = others
         networks = try settings.oldNetworks.enumerated().map { number, network in
@@ -83,7 +102,7 @@ final class RelaySockets {
             // Those of one node behind each other.
             sockets = try others.flatMap { other in
                 try zip(other.links, settings.newPorts).map {
-                    try DatagramSocket(bindingTo: Endpoint($0, $1), role: settings.isTrial ? .node : .otherHost)
+                    try DatagramSocket(takingOver: Endpoint($0, $1), role: settings.isTrial ? .node : .otherHost)
                 }
             }
         } catch let error as SystemCallError where error.code == EPERM {
@@ -91,21 +110,58 @@ final class RelaySockets {
         }
         let ends = zip(node.links, settings.newPorts).map { Endpoint($0, $1) }
         daemonEnd = ends[0]
+        probes = LinkProbes(ends: ends, others: others, relayPort: relayPort, registry: registry, firstToken: Self.firstProbeToken)
         if let knet = settings.knet {
-            daemon = try KnetDaemonWire(to: ends, of: node.id, for: others, through: sockets, knet, envelope)
+            daemon = try KnetDaemonWire(to: ends, of: node.id, for: others, through: sockets, knet, envelope, isSilent: isSilent)
         } else {
             daemon = UDPUDaemonWire(to: ends[0], through: sockets)
         }
-        for socket in sockets + networks.flatMap({ [$0.old, $0.relay, $0.group].compactMap(\.self) }) { socket.noteArrivals() }
-        for (number, network) in networks.enumerated() {
-            try registry.watch(network.relay.descriptor, as: EventLoop.Token(rawValue: Self.firstRelayToken + UInt64(number)))
-            try registry.watch(network.old.descriptor, as: EventLoop.Token(rawValue: Self.firstOldToken + UInt64(number)))
-            guard let group = network.group else { continue }
-            try registry.watch(group.descriptor, as: EventLoop.Token(rawValue: Self.firstGroupToken + UInt64(number)))
+        for (number, network) in networks.enumerated() { try watch(network.relay, Self.firstRelayToken, number) }
+        for (index, socket) in sockets.enumerated() { try watch(socket, Self.firstNodeToken, index) }
+    }
+
+    private func watch(_ socket: DatagramSocket?, _ firstToken: UInt64, _ number: Int) throws(SystemCallError) {
+        guard let socket else { return }
+        socket.noteArrivals()
+        try registry.watch(socket.descriptor, as: EventLoop.Token(rawValue: firstToken + UInt64(number)))
+    }
+
+    // MARK: The old port
+
+    /// Opens or closes the old port on every network.
+    func setOldPort(isOpen: Bool) throws(SystemCallError) {
+        oldPortFailure = nil
+        for (number, network) in networks.enumerated() where (network.old != nil) != isOpen {
+            guard isOpen else {
+                network.closeOldPort()
+                latest = nil
+                continue
+            }
+            do throws(SystemCallError) {
+                try watch(network.openOldPort(), Self.firstOldToken, number)
+                try watch(network.renewGroup(), Self.firstGroupToken, number)
+            } catch {
+                oldPortFailure = error
+                throw error
+            }
         }
-        for (index, socket) in sockets.enumerated() {
-            try registry.watch(socket.descriptor, as: EventLoop.Token(rawValue: Self.firstNodeToken + UInt64(index)))
-        }
+    }
+
+    /// Joins the old nodes' groups again on interfaces that have been recreated.
+    func renewGroups() {
+        // Nothing must keep a replaced socket open.
+        latest = nil
+        for (number, network) in networks.enumerated() { try? watch(network.renewGroup(), Self.firstGroupToken, number) }
+    }
+
+    var lacksGroup: Bool { networks.contains(where: \.lacksGroup) }
+
+    /// What keeps a socket from being open.
+    var problem: String? {
+        if let oldPortFailure { return "the old port is closed: \(oldPortFailure)" }
+        if let failure = probes.failure { return "the direct path cannot be tested: \(failure)" }
+        guard let network = networks.first(where: \.lacksGroup), let group = network.network.group else { return nil }
+        return "the relay cannot join the group \(group): check the interface of \(network.relay.local.address)"
     }
 
     // MARK: Time
@@ -120,7 +176,10 @@ final class RelaySockets {
     func pingAhead(until limit: Instant, at now: Instant) { daemon.pingAhead(until: limit, at: now) }
 
     /// From now on the other nodes speak to the daemon themselves, or the relay does it for them again.
-    func setAside(_ isAside: Bool, at now: Instant) { daemon.setSilent(isAside, at: now) }
+    func setAside(_ isAside: Bool, at now: Instant) {
+        daemon.setSilent(isAside, at: now)
+        if isAside { probes.close() }
+    }
 
     /// The relay is back after a time in which nobody answered the daemon.
     func resume(at now: Instant) { daemon.resume(at: now) }
@@ -132,12 +191,21 @@ final class RelaySockets {
         switch token.rawValue {
         case Self.firstRelayToken..<Self.firstGroupToken:
             read(networks[Int(token.rawValue - Self.firstRelayToken)].relay)
-            for index in 0..<incoming.count { open(incoming.bytes(index)) { body($0, incoming.source(index), .relay) } }
+            for index in 0..<incoming.count
+            where !open(incoming.bytes(index), { body($0, incoming.source(index), .relay(isAtOldPort: false)) }) {
+                refusals.relay += 1
+            }
         case Self.firstGroupToken..<Self.firstOldToken:
             guard let group = networks[Int(token.rawValue - Self.firstGroupToken)].group else { return }
-            receiveOld(group, body)
-        case Self.firstOldToken..<Self.firstNodeToken:
-            receiveOld(networks[Int(token.rawValue - Self.firstOldToken)].old, body)
+            receiveOld(group.socket, body)
+        case Self.firstOldToken..<Self.firstProbeToken:
+            guard let socket = networks[Int(token.rawValue - Self.firstOldToken)].old else { return }
+            receiveOld(socket, body)
+        case Self.firstProbeToken..<Self.firstNodeToken:
+            let link = UInt8(token.rawValue - Self.firstProbeToken)
+            probes.receive(link: Int(link)) { datagram, node in
+                if !open(datagram, { body($0, daemonEnd, .probe(from: node, link: link)) }) { refusals.relay += 1 }
+            }
         default:
             let place = Int(token.rawValue - Self.firstNodeToken)
             guard place < daemon.sockets.count else { return }
@@ -157,23 +225,34 @@ final class RelaySockets {
     private func receiveOld(_ socket: DatagramSocket, _ body: (UnsafeRawBufferPointer, Endpoint, Way) -> Void) {
         read(socket)
         for index in 0..<incoming.count {
-            let datagram = incoming.bytes(index)
-            recorder.old.received(datagram, from: incoming.source(index), at: socket.local)
+            let (datagram, source) = (incoming.bytes(index), incoming.source(index))
+            // A relay that takes this node for an old one uses the old format.
+            if source.port == relayPort, envelope != nil || RelayEngine.isBetweenRelays(datagram),
+                open(datagram, { body($0, source, .relay(isAtOldPort: true)) })
+            {
+                continue
+            }
+            recorder.old.received(datagram, from: source, at: socket.local)
             // corosync 3 has no envelope over udpu.
             let isBare = mayHaveCorosync3 && Corosync3.byteOrder(of: datagram) != nil
             guard let plain = isBare ? datagram : opener.open(datagram) else {
                 refusals.old += 1
                 continue
             }
-            body(plain, incoming.source(index), .old)
+            body(plain, source, .old)
         }
     }
 
-    /// Takes a datagram of another relay out of the upgraded nodes' envelope.
-    private func open(_ datagram: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) -> Void) {
-        guard let envelope else { return body(datagram) }
-        opened.withUnsafeMutableBytes { room in
-            if let plain = envelope.open(datagram, to: room) { body(plain) } else { refusals.relay += 1 }
+    /// Takes a datagram of another relay out of the upgraded nodes' envelope. False if their key does not confirm it.
+    private func open(_ datagram: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) -> Void) -> Bool {
+        guard let envelope else {
+            body(datagram)
+            return true
+        }
+        return opened.withUnsafeMutableBytes { room in
+            guard let plain = envelope.open(datagram, to: room) else { return false }
+            body(plain)
+            return true
         }
     }
 
@@ -185,15 +264,19 @@ final class RelaySockets {
         case .old(let id):
             guard let index = index(of: id) else { return }
             try sendOld(datagram) { datagram in for network in networks { network.send(datagram, toOld: index) } }
-        case .relay(let id):
+        case .relay(let id, .direct(let link)):
             guard let index = index(of: id) else { return }
-            try sendRelay(datagram) { datagram in for network in networks { network.send(datagram, toRelay: index) } }
+            try sendRelay(datagram) { probes.send($0, to: index, link: link) }
+        case .relay(let id, let path):
+            guard let index = index(of: id) else { return }
+            let atOldPort = path == .oldPort
+            try sendRelay(datagram) { datagram in for network in networks { network.send(datagram, toRelay: index, atOldPort: atOldPort) } }
         case .successor(let id, let isOld, let network):
             guard let index = index(of: id), networks.indices.contains(network) else { return }
             if isOld {
                 try sendOld(datagram) { networks[network].send($0, toOld: index) }
             } else {
-                try sendRelay(datagram) { networks[network].send($0, toRelay: index) }
+                try sendRelay(datagram) { networks[network].send($0, toRelay: index, atOldPort: false) }
             }
         case .daemon(let id):
             guard let index = index(of: id) else { return }

@@ -9,6 +9,19 @@ public struct RelayConfiguration: Sendable, Hashable {
     /// The port of the relays themselves: packets from it come from an upgraded node.
     public var relayPort: UInt16
 
+    /// The number of the daemons' links, each of which must be proven before the bypass.
+    public var links = 0
+    /// Whether the daemons use knet, and not udpu.
+    public var isOverKnet = true
+    /// A random number that tells this relay process from all earlier ones.
+    public var incarnation: UInt64 = 0
+    /// What this node has recorded of the end of the upgrade.
+    public var completion = RelayCompletion()
+    /// Whether it replaces a relay on which a running daemon depends.
+    public var inheritsDaemon = false
+    /// What that relay knew.
+    public var memory: RelayMemory?
+
     /// The relay beside `node`, which is one of `nodes`.
     public init(node: UInt32, nodes: [RelayNode], relayPort: UInt16) {
         self.node = node
@@ -18,6 +31,8 @@ public struct RelayConfiguration: Sendable, Hashable {
 
     /// Whether packets may come twice.
     var hasTwoNetworks: Bool { nodes.contains { $0.addresses.count > 1 } }
+
+    var directPaths: [RelayPath] { (0..<min(links, RelayPath.count - 2)).map { .direct(link: $0) } }
 
     /// Stands for what all relays must agree on: FNV-1a over ids, addresses and names.
     var fingerprint: UInt64 {

@@ -5,8 +5,8 @@ import WireFormat
 public enum RelayDestination: Sendable, Hashable {
     /// An old node, over every network, without a security envelope. That a datagram is corosync 3's its first bytes tell.
     case old(UInt32)
-    /// The relay beside an upgraded node, over every network.
-    case relay(UInt32)
+    /// The relay beside an upgraded node: at one of its ports over every network, or at the daemon's port of one link.
+    case relay(UInt32, RelayPath)
     /// The node that gets the daemon's tokens, old or upgraded, over one of two networks only, which is being tested.
     case successor(UInt32, isOld: Bool, over: Int)
     /// The daemon beside this relay, which takes the packet for one of `inNameOf`: corosync 3.
@@ -29,6 +29,8 @@ public enum RelayEvent: Sendable, Hashable {
     case standing(node: UInt32, RelayStanding)
     /// Packets of the daemon to other nodes have to come to the relay from now on, or go to them directly.
     case intercepts(Bool)
+    /// The end of the upgrade has been committed or reopened. It must be recorded before the effects that follow are carried out.
+    case completion(RelayCompletion)
     /// How far the upgrade is.
     case progress(RelayProgress)
     /// The relay of a node was given other nodes or addresses, so that it is not listened to.

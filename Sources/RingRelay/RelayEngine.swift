@@ -9,6 +9,9 @@ import WireFormat
 /// corosync 2, whose packets are translated, or corosync 3 over udpu, whose packets are not: the first one tells. Security envelopes are the
 /// caller's affair.
 public struct RelayEngine: Sendable {
+    /// What fits into an Ethernet frame behind the headers of IPv6 and UDP, in the largest envelope.
+    private static let largestSealed = 1500 - 48 - 96
+
     private let configuration: RelayConfiguration
     /// Which other node has an address, and on which network.
     private let senders: [IPAddress: (node: UInt32, network: Int)]
@@ -24,14 +27,12 @@ public struct RelayEngine: Sendable {
     private var successor: UInt32?
     private var join = MemberJoin<Corosync3>()
     private var token = OrfToken<Corosync3>()
-    /// The ring that is being formed, and who will be in it.
-    private var forming: (ring: RingID, members: [UInt32])?
 
-    /// The members of the ring; nil before one has formed since the relay began.
-    public private(set) var members: [UInt32]?
+    /// What the tokens say of the ring.
+    public private(set) var ring: RingWatch
 
-    /// How many rings have formed since the relay began.
-    public private(set) var ringCount = 0
+    /// When a packet of the ring last came from another node.
+    public private(set) var lastPacket: Instant?
 
     /// What has come and gone.
     public private(set) var counters = RelayCounters()
@@ -47,16 +48,39 @@ public struct RelayEngine: Sendable {
         translator = RingTranslator(configuration.nodes)
         election = Election(beside: configuration.node, of: configuration.nodes)
         neighbours = Neighbours(configuration)
+        ring = RingWatch(remembering: configuration.memory?.ring)
     }
 
     /// How long the token took to come back to the daemon, with the time for which an idle ring holds it.
     package var tokenRotations: DurationHistogram { rotation.histogram }
 
     /// How far the upgrade is.
-    public var progress: RelayProgress { neighbours.progress }
+    public var progress: RelayProgress { neighbours.bypass.progress }
+
+    /// Whether the end of the upgrade has been committed.
+    public var completion: RelayCompletion { neighbours.bypass.completion }
 
     /// What is heard of the other nodes, by id.
-    public var standings: [UInt32: RelayStanding] { neighbours.standings }
+    public var standings: [UInt32: RelayStanding] {
+        Dictionary(neighbours.all.map { ($0.node, $0.standing) }, uniquingKeysWith: { first, _ in first })
+    }
+
+    /// What a successor should know.
+    public var memory: RelayMemory {
+        RelayMemory(
+            ring: ring.memory,
+            oldNodes: neighbours.all.filter { $0.standing == .old }.map(\.node),
+            oldForm: neighbours.oldForm?.rawValue
+        )
+    }
+
+    /// What the other relays' greetings reveal.
+    public func findings(at now: Instant) -> PeerFindings { neighbours.findings(at: now) }
+
+    /// The node's record has `completion`, which this relay or `ringbridge reopen` has written.
+    public mutating func noteRecord(_ completion: RelayCompletion, isOnDisk: Bool, at now: Instant, into effects: inout RelayEffects) {
+        neighbours.noteRecord(completion, isOnDisk: isOnDisk, at: now, into: &effects)
+    }
 
     // MARK: Time
 
@@ -65,7 +89,14 @@ public struct RelayEngine: Sendable {
 
     /// Makes itself known to the other relays.
     public mutating func start(at now: Instant, into effects: inout RelayEffects) {
+        // The ring has a token timeout to show itself.
+        if configuration.inheritsDaemon { ring.noteToken(at: now) }
         neighbours.start(at: now, into: &effects)
+    }
+
+    /// Tells the other relays that this one stops, and that no daemon is left beside it.
+    public mutating func leave(at now: Instant, into effects: inout RelayEffects) {
+        neighbours.leave(at: now, into: &effects)
     }
 
     /// Lets every timer that is due at `now` expire.
@@ -80,13 +111,14 @@ public struct RelayEngine: Sendable {
 
     // MARK: Packets
 
-    /// Takes a datagram of an old node, out of its security envelope, that came to the node's old address and port.
+    /// Takes a datagram in the old nodes' format, out of its security envelope, that came to the node's old address and port.
     public mutating func receiveOld(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
         at now: Instant,
         into effects: inout RelayEffects
     ) {
+        guard completion.phase != .committed else { return }
         guard let (node, network) = senders[source.address] else {
             return refuse(.unknownAddress(source.address), from: nil, into: &effects)
         }
@@ -94,39 +126,74 @@ public struct RelayEngine: Sendable {
         let form = RingForm(of: datagram)
         if source.port == configuration.relayPort {
             // The relay there does not know yet that this node is upgraded.
-            neighbours.greet(node, into: &effects)
-        } else {
-            neighbours.hearOld(node, form, at: now, into: &effects)
+            neighbours.hearRelay(of: node, at: now)
+        } else if neighbours.standing(of: node) != .old || neighbours.oldForm != form {
+            guard !neighbours.isVerified(node) else { return refuse(.notOld, from: node, into: &effects) }
+            let sender = form == .addressed ? Self.sender(datagram, of: Corosync2.self) : Self.sender(datagram, of: Corosync3.self)
+            // No envelope covers the source address.
+            if sender == node { neighbours.hearOld(node, form, at: now, into: &effects) }
         }
-        guard isFirstCopy(datagram, of: node, over: network, at: now) else { return }
+        guard !completion.isBypassed, isFirstCopy(datagram, of: node, over: network, at: now) else { return }
+        lastPacket = now
         let isToken = form == .addressed ? Self.isToken(datagram, of: Corosync2.self) : Self.isToken(datagram, of: Corosync3.self)
         if isToken { return tokens.hold(datagram, from: .old(node)) }
         upgrade(datagram, from: node, at: now, into: &effects)
     }
 
-    /// Takes a datagram that came from another relay, at its port of `source`, to this one's port.
+    /// Whether `datagram` has the format that relays use between them. Without an envelope nothing else tells that at the old port.
+    public static func isBetweenRelays(_ datagram: UnsafeRawBufferPointer) -> Bool {
+        RelayGreeting.begins(datagram) || Corosync3.byteOrder(of: datagram) != nil
+    }
+
+    /// Takes a datagram of the relay at `source`, out of the upgraded nodes' envelope, that came to one of this relay's two ports.
     public mutating func receiveFromRelay(
         _ datagram: UnsafeRawBufferPointer,
         from source: IPAddress,
+        on path: RelayPath = .relayPort,
         at now: Instant,
         into effects: inout RelayEffects
     ) {
         guard let (node, network) = senders[source] else {
             return refuse(.unknownAddress(source), from: nil, into: &effects)
         }
-        guard !RelayGreeting.begins(datagram) else {
-            do throws(WireError) {
-                let greeting = try RelayGreeting(reading: datagram)
-                if neighbours.take(greeting, from: node, at: now, into: &effects) { translator.memory.names.forget(node) }
-            } catch {
-                refuse(.unreadable(error), from: node, into: &effects)
-            }
-            return
-        }
+        guard !RelayGreeting.begins(datagram) else { return take(greeting: datagram, from: node, on: path, at: now, into: &effects) }
+        guard completion.phase != .committed else { return }
         guard RingTest.identify(datagram) == nil else { return passOn(test: datagram, from: node, over: network, into: &effects) }
+        neighbours.hearRelay(of: node, at: now)
         guard isFirstCopy(datagram, of: node, over: network, at: now) else { return }
+        lastPacket = now
         if Self.isToken(datagram, of: Corosync3.self) { return tokens.hold(datagram, from: .relay(node)) }
         hand(datagram, from: node, at: now, into: &effects)
+    }
+
+    /// Takes a datagram of the relay of `node`, out of the upgraded nodes' envelope, that came to the daemon's port on `link`.
+    public mutating func receiveProbe(
+        _ datagram: UnsafeRawBufferPointer,
+        from node: UInt32,
+        link: Int,
+        at now: Instant,
+        into effects: inout RelayEffects
+    ) {
+        guard neighbours.directPaths.indices.contains(link) else { return }
+        let greeting = datagram.dropFirst(configuration.isOverKnet ? 0 : Greeter.udpuPrefixLength)
+        take(greeting: UnsafeRawBufferPointer(rebasing: greeting), from: node, on: .direct(link: link), at: now, into: &effects)
+    }
+
+    private mutating func take(
+        greeting datagram: UnsafeRawBufferPointer,
+        from node: UInt32,
+        on path: RelayPath,
+        at now: Instant,
+        into effects: inout RelayEffects
+    ) {
+        do throws(WireError) {
+            let greeting = try RelayGreeting(reading: datagram)
+            let rest = UnsafeRawBufferPointer(rebasing: datagram.dropFirst(GreetingExtension.offset))
+            let tail = rest.isEmpty ? nil : try GreetingExtension(reading: rest)
+            if neighbours.take(greeting, tail, from: node, on: path, at: now, into: &effects) { translator.memory.names.forget(node) }
+        } catch {
+            refuse(.unreadable(error), from: node, into: &effects)
+        }
     }
 
     /// Takes a datagram that the daemon beside the relay sent to `node`.
@@ -149,9 +216,11 @@ public struct RelayEngine: Sendable {
             switch origin {
             case .old(let node):
                 rotation.arrive(at: now)
+                ring.noteToken(at: now)
                 upgrade(datagram, from: node, at: now, into: &effects)
             case .relay(let node):
                 rotation.arrive(at: now)
+                ring.noteToken(at: now)
                 hand(datagram, from: node, at: now, into: &effects)
             case .daemon(let node):
                 rotation.leave()
@@ -175,12 +244,18 @@ public struct RelayEngine: Sendable {
             // One that the node beside the relay began before it was upgraded would go round for ever.
             UInt32(bitPattern: test.activator) != configuration.node, let successor
         else { return }
-        let isOld = neighbours.standing(of: successor) != .upgraded
+        let isOld = neighbours.route(to: successor) != .relayPort
         effects.transmit(effects.keep(datagram), to: .successor(successor, isOld: isOld, over: network))
     }
 
     private static func isToken<Dialect: TotemDialect>(_ datagram: UnsafeRawBufferPointer, of dialect: Dialect.Type) -> Bool {
         (try? TotemPacket<Dialect>.identify(datagram))?.0 == .token
+    }
+
+    /// The node that a well-formed packet names as its sender.
+    private static func sender<Dialect: TotemDialect>(_ datagram: UnsafeRawBufferPointer, of dialect: Dialect.Type) -> UInt32? {
+        guard let packet = try? TotemPacket<Dialect>(reading: datagram) else { return nil }
+        return (try? Dialect.Header(reading: datagram, byteOrder: packet.byteOrder))?.sender
     }
 
     private mutating func refuse(_ error: TranslationError, from node: UInt32?, into effects: inout RelayEffects) {
@@ -232,9 +307,14 @@ public struct RelayEngine: Sendable {
         if case .start(let token, let source) = weigh(datagram, of: configuration.node, at: now) {
             start(token, from: source, into: &effects)
         }
-        guard neighbours.standing(of: node) != .upgraded else {
+        if let path = neighbours.route(to: node) {
             counters.passedOn += 1
-            return effects.transmit(effects.keep(datagram), to: .relay(node))
+            // An old node's full packet that the daemon retransmits would need IP fragments in the relays' envelope.
+            let isTooLarge = datagram.count > Self.largestSealed && neighbours.oldForm == .numbered
+            if isTooLarge, path == .oldPort, neighbours.bypass.allUpgradedSince == nil {
+                return effects.transmit(effects.keep(datagram), to: .old(node))
+            }
+            return effects.transmit(effects.keep(datagram), to: .relay(node, path))
         }
         guard neighbours.oldForm != .numbered else {
             counters.downgraded += 1
@@ -290,13 +370,10 @@ public struct RelayEngine: Sendable {
             var token = CommitToken<Corosync3>()
             guard (try? token.visit(&reader)) != nil else { return .passOn }
             election.noteRing(token.ring.sequence)
-            forming = (token.ring, token.addresses.map(\.nodeID).sorted())
+            ring.note(token)
             return .passOn
         case .token:
-            guard let ring = forming, (try? self.token.visit(&reader)) != nil, self.token.ring == ring.ring else { return .passOn }
-            // The token of the new ring goes round.
-            (members, forming) = (ring.members, nil)
-            ringCount += 1
+            if ring.wantsSample(at: now), (try? self.token.visit(&reader)) != nil { ring.sample(self.token, at: now) }
             return .passOn
         case .join:
             // Nodes with corosync 3 all elect the same.

@@ -1,7 +1,10 @@
 /// UDP ports of a ring that is joined by relays.
-enum ClusterPorts {
-    /// What the service `high-availability` of firewalld opens.
+package enum ClusterPorts {
+    /// The range that firewalls usually open for corosync.
     static let open: ClosedRange<UInt16> = 5404...5412
+
+    /// The option of `firewall-cmd` that opens it.
+    package static let firewalldOption = "--add-port=5404-5412/udp"
 
     /// What a ring of corosync 2 with networks on `ports` takes: multicasts leave from the port below (totemudp.c:837@ne).
     static func taken(by ports: [UInt16]) -> Set<UInt16> { Set(ports.flatMap { [$0, $0 &- 1] }) }

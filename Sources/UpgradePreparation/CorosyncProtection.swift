@@ -13,4 +13,17 @@ extension CorosyncSettings {
 
     /// The key file. Both generations look at the same place when the file names none.
     var keyPath: String { values["totem.keyfile"]?.value ?? "/etc/corosync/authkey" }
+
+    /// Why a file that holds a key cannot be used: copies of it go to every node, where all users can read them. A key that is misplaced
+    /// or unused is as secret as one that works.
+    var inlineKeyRefusals: [ConfigurationError] {
+        let isInUse = isProtected && values["totem.keyfile"] == nil
+        return Self.inlineKeys(in: root).map { $0.inlineKeyRefusal(isInUse: isInUse) }
+    }
+
+    private static func inlineKeys(in section: CorosyncSection) -> [Entry] {
+        let own: [Entry] = section.entries.filter { ["key", "totem.key"].contains($0.key.lowercased()) }
+        let inner: [Entry] = section.sections.flatMap { inlineKeys(in: $0) }
+        return own + inner
+    }
 }

@@ -5,8 +5,8 @@ import TotemWire
 enum RelayLimits {
     /// Why the ring of `settings` cannot take part in an upgrade node by node; empty when it can.
     static func reasons(against settings: CorosyncSettings) -> [ConfigurationError] {
-        (settings.generation < .corosync3 ? oldTransport(settings) : newTransport(settings))
-            + secondRings(settings) + addresses(settings)
+        let transport = settings.generation < .corosync3 ? oldTransport(settings) : newTransport(settings)
+        return transport + secondRings(settings) + addresses(settings) + settings.inlineKeyRefusals
     }
 
     private static func oldTransport(_ settings: CorosyncSettings) -> [ConfigurationError] {

@@ -97,7 +97,7 @@ package struct NetworkFindings: Sendable {
 
     private var firewall: [CheckResult] {
         let subject = "firewall"
-        let remedy = "open UDP 5404 to 5412 between all nodes (firewalld: --add-service=high-availability)"
+        let remedy = "open UDP 5404 to 5412 between all nodes (firewalld: \(ClusterPorts.firewalldOption))"
         var results = endpoints(ports, .forbidden).map { port, hosts in
             CheckResult.fail("\(names(hosts)) \(hosts.count == 1 ? "refuses" : "refuse") port \(port)", remedy: remedy, about: subject)
         }
@@ -129,7 +129,7 @@ package struct NetworkFindings: Sendable {
             return [
                 .fail(
                     "\(largestSize) bytes do not reach \(names(lost)), and small packets do: fragments are dropped on the way",
-                    remedy: "let the firewall pass fragments, or write netmtu: 1380 into the new file",
+                    remedy: "let the firewall pass fragments, or lower netmtu in the new file (docs/preparing.md#packet-size)",
                     about: subject
                 )
             ]

@@ -49,12 +49,12 @@ struct ConvertCommand: ParsableCommand {
         if let members, let oldCopy {
             text = try CompletedConfiguration(text, file: old, running: try RunningMembers(contentsOf: members), cib: cib).text
             // First, because what is said of the conversion names its lines.
-            try NewFile.write(text, to: oldCopy, replaces: force)
+            try NewFile.write(text, to: oldCopy, replaces: force, madeFrom: old)
             file = oldCopy
         }
         let conversion = try CorosyncConversion(text, file: file, to: udpu ? .udpu : .knet, cib: cib)
         if let output {
-            try NewFile.write(conversion.text, to: output, replaces: force)
+            try NewFile.write(conversion.text, to: output, replaces: force, madeFrom: old)
         } else {
             try Self.print(conversion.text)
         }

@@ -1,16 +1,15 @@
 import ArgumentParser
-import Configuration
 import RelayProgram
 
 /// `ringbridge guard`: no corosync without its relay.
 struct GuardCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "guard",
-        abstract: "End this host's corosync and Pacemaker when its relay is gone for too long.",
+        abstract: "Replace a relay that has crashed or hangs, and fail the node if that does not work.",
         discussion: """
-            A node that is cut off could stay quorate and have healthy ones fenced. The guard sees to it that the others find it dead instead. \
-            With SBD or the DLM, once the guard has acted, start nothing and stop nothing on the node: fence it or power-cycle it. \
-            It takes the files of the relay. Exit status: 0 it was stopped, 2 a file cannot be used. See docs/relay.md.
+            A node that is cut off could stay quorate and have healthy ones fenced. If no relay comes back in time, the guard therefore kills \
+            corosync. If SBD or a DLM lockspace is active, it also resets the host, so that the node cannot write after it counts as fenced. \
+            It takes the files of the relay. Exit status: 0 it was stopped, 1 the system lacks resources for now, 2 a file cannot be used. See docs/relay.md.
 
             Files:
               /etc/corosync/corosync-old.conf  what the services have for --old
@@ -25,7 +24,12 @@ struct GuardCommand: ParsableCommand {
     @Option(help: ArgumentHelp("corosync.conf of the upgraded nodes.", valueName: "file"), completion: .file())
     var new: String
 
+    @Flag(
+        help: "Never reset the host; only keep corosync from starting again. Stopping the cluster stack afterwards can then destroy data."
+    )
+    var noReset = false
+
     func run() throws {
-        throw ExitCode(try GuardProcess.run(try RelaySettings(old: old, new: new)))
+        throw ExitCode(try GuardProcess.run(old: old, new: new, mayReset: !noReset))
     }
 }

@@ -23,7 +23,7 @@ struct ProgramChoice: ParsableArguments {
         do {
             return try StatusClient.onlySocket()
         } catch {
-            throw GuardAction.recorded()?.failure("\(error)") ?? error
+            throw NoAnswer(at: nil, cause: "\(error)") ?? error
         }
     }
 }

@@ -1,5 +1,4 @@
 import ArgumentParser
-import Configuration
 import RelayProgram
 
 /// `ringbridge relay`: one ring of old and upgraded nodes.
@@ -10,12 +9,13 @@ struct RelayCommand: ParsableCommand {
         discussion: """
             Old nodes, with corosync 2 or with corosync 3 over udpu, and upgraded ones with corosync 3 form one ring. Start it before \
             corosync, with the same two files on every upgraded node. Logs to its standard error. SIGTERM ends it when corosync has ended. \
-            Exit status: 0 it was stopped, 2 a file or a port cannot be used. See docs/relay.md.
+            Exit status: 0 it was stopped, 1 another relay has taken over, 2 a file or a port cannot be used. See docs/relay.md.
 
             Files:
               /etc/corosync/corosync-old.conf  what the services have for --old
               /etc/corosync/corosync.conf      what they have for --new
-              /run/ringbridge                  signs of life, and where `ringbridge status` asks
+              /run/ringbridge                  the heartbeat, the saved settings, and where `ringbridge status` asks
+              /var/lib/ringbridge              the completion record, and recordings
             """
     )
 
@@ -30,9 +30,15 @@ struct RelayCommand: ParsableCommand {
     )
     var node: String?
 
+    @Flag(help: "Wait for a missing address, the resolver or a port that is in use, instead of exiting with status 2.")
+    var retry = false
+
+    @Flag(help: ArgumentHelp("Carry the ring only until a regular relay runs. The guard uses this.", visibility: .hidden))
+    var standIn = false
+
     func run() throws {
-        var settings = try RelaySettings(old: old, new: new)
-        settings.nodeBeside = node
-        throw ExitCode(try RelayProcess.run(settings))
+        var launch = RelayLaunch(old: old, new: new)
+        (launch.node, launch.retries, launch.isStandIn) = (node, retry, standIn)
+        throw ExitCode(try launch.run())
     }
 }

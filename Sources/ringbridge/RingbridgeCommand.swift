@@ -14,7 +14,7 @@ struct RingbridgeCommand: ParsableCommand {
         version: Version.text,
         subcommands: [
             DemoCommand.self, CheckCommand.self, ConvertCommand.self, RehearseCommand.self, RelayCommand.self, GuardCommand.self,
-            SetCIBAsideCommand.self, RunCommand.self, StatusCommand.self, MonitorCommand.self,
+            SetCIBAsideCommand.self, WaitForRingCommand.self, ReopenCommand.self, RunCommand.self, StatusCommand.self, MonitorCommand.self,
             NodeSubcommand.self, DecodeCommand.self, AnalyzeCommand.self, FixturesCommand.self, FieldsCommand.self, DialectsCommand.self,
             WiresharkPluginCommand.self, ExtcapCommand.self, ManualCommand.self,
         ]

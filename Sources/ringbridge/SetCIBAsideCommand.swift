@@ -8,8 +8,9 @@ struct SetCIBAsideCommand: ParsableCommand {
         commandName: "set-cib-aside",
         abstract: "Before Pacemaker starts on an upgraded node: move its CIB away while old nodes have it.",
         discussion: """
-            A CIB that an upgraded Pacemaker has written alone is not taken by older ones, and nothing would be managed any more. Without old \
-            nodes in the ring, and without a relay, nothing happens. See docs/relay.md.
+            A CIB that an upgraded Pacemaker has written alone is not taken by older ones, and nothing would be managed any more. The files \
+            are moved only while corosync has an old node's Pacemaker in its process groups, and no symbolic link is followed that root does \
+            not own. See docs/relay.md.
             """
     )
 
@@ -19,7 +20,7 @@ struct SetCIBAsideCommand: ParsableCommand {
     @Option(help: ArgumentHelp("The relay's socket.", valueName: "path"), completion: .file())
     var socket: String?
 
-    @Option(help: ArgumentHelp("How long to wait for an old node in the ring.", valueName: "seconds"))
+    @Option(help: ArgumentHelp("How long to wait for Pacemaker on an old node.", valueName: "seconds"))
     var wait = 10
 
     func run() throws {
@@ -28,11 +29,11 @@ struct SetCIBAsideCommand: ParsableCommand {
         switch try CIBFolder(path: folder).setAside(socket: socket, patience: max(0, wait)) {
         case .moved(let target): print("moved the CIB of this node to \(target); Pacemaker gets it from the others")
         case .kept: break
-        case .keptWithoutOldNodes:
+        case .keptAsOnlyCopy(let reason):
             if let action = GuardAction.recorded(beside: socket), action.needsFencing {
-                return print("no old node is in the ring, so the CIB stays; \(action.notice)")
+                return print("\(reason), so the CIB stays; \(action.notice)")
             }
-            print("no old node is in the ring, so the CIB stays; if some run elsewhere, stop Pacemaker here and move \(folder) away first")
+            print("\(reason), so the CIB stays; a newer Pacemaker that becomes the DC lets no older one join")
         }
     }
 }

@@ -3,6 +3,7 @@ import Foundation
 import HostRuntime
 import TestSupport
 import Testing
+import WireFormat
 
 /// A package upgrade restarts neither the relay nor the guard, so either may later share `relay.beat` with a released version of the other.
 @Suite struct HeartbeatCompatibilityTests {
@@ -35,11 +36,7 @@ import Testing
             let file = URL(fileURLWithPath: "\(folder.path)/relay.beat")
             try Data(sample.content).write(to: file)
             let heartbeat = try Heartbeat(path: file.path)
-            let limit = sample.beat + (sample.timeout ?? .seconds(3600))
-            #expect(heartbeat.isExpected == (sample.timeout != nil))
-            #expect(heartbeat.overdue(at: limit) == nil)
-            #expect((heartbeat.overdue(at: limit + .milliseconds(1)) != nil) == (sample.timeout != nil))
-            #expect(heartbeat.isRecent(at: sample.beat, within: .seconds(1)))
+            #expect(heartbeat.patience == sample.timeout && heartbeat.lastBeat == sample.beat && heartbeat.details == nil)
             #expect(heartbeat.isWatched(at: sample.watch) && !heartbeat.isWatched(at: sample.watch + .seconds(60)))
             // The released process still has the file mapped.
             #expect(try Data(contentsOf: file).starts(with: sample.content))
@@ -51,7 +48,9 @@ import Testing
             let folder = try TemporaryFolder()
             let file = URL(fileURLWithPath: "\(folder.path)/relay.beat")
             let heartbeat = try Heartbeat(path: file.path)
-            heartbeat.expect(within: sample.timeout, at: sample.beat)
+            heartbeat.beat(at: sample.beat)
+            heartbeat.claim(.init(limit: .seconds(1), started: nil, isStandIn: false, daemon: Endpoint(IPAddress(ipv4: 1), 5406)))
+            heartbeat.expect(within: sample.timeout)
             heartbeat.watch(at: sample.watch)
             var expected = sample.content
             withUnsafeBytes(of: Int64(getpid())) { expected.replaceSubrange(24..<32, with: $0) }

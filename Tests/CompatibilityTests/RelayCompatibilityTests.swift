@@ -125,12 +125,12 @@ import WireFormat
         let released = try JSONValue(try release.text(of: "outputs/relay-status-alone.json"))
         #expect(try #require(cluster.status).missingKeys(of: released) == [])
         let heartbeat = try Heartbeat(path: "\(cluster.folder.path)/relay.beat")
-        try Program.wait(for: "a heartbeat", in: cluster.folder.path) { heartbeat.isExpected }
-        #expect(heartbeat.isRecent(at: MonotonicClock.now(), within: .seconds(40)))
+        try Program.wait(for: "a heartbeat", in: cluster.folder.path) { heartbeat.patience != nil }
+        #expect(MonotonicClock.now() - heartbeat.lastBeat < .seconds(40))
 
         relay.send(signal: SIGTERM)
         try Program.wait(for: "the relay's exit", in: cluster.folder.path) { relay.exitStatus() != nil }
-        #expect(relay.exitStatus() == 0 && !heartbeat.isExpected)
+        #expect(relay.exitStatus() == 0 && heartbeat.patience == nil)
     }
 
     @Test(arguments: Release.having("relay")) func statusUnderstandsAReleasedRelay(_ release: Release) throws {

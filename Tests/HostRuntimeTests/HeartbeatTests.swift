@@ -2,27 +2,33 @@ import EngineKit
 import Foundation
 import TestSupport
 import Testing
+import WireFormat
 
 @testable import HostRuntime
 
 @Suite struct HeartbeatTests {
     private let start = Instant(nanoseconds: 5_000_000_000)
 
-    @Test func silenceIsOverdueOnlyWhereItDoesHarm() throws {
+    @Test(arguments: ["10.0.0.1", "fd00::1:2"]) func theWatcherReadsWhatTheRelayWrites(_ address: String) throws {
         let folder = try TemporaryFolder()
         let (relay, watcher) = (try Heartbeat(path: folder.path + "/beat"), try Heartbeat(path: folder.path + "/beat"))
-        #expect(watcher.overdue(at: start) == nil && !watcher.isRecent(at: start, within: .seconds(9)))
-        #expect(!watcher.isExpected)
-        relay.expect(within: .milliseconds(600), at: start)
-        #expect(watcher.isExpected)
-        #expect(watcher.overdue(at: start + .milliseconds(600)) == nil)
-        #expect(watcher.overdue(at: start + .milliseconds(700)) == .milliseconds(700))
-        relay.beat(at: start + .milliseconds(500))
-        #expect(watcher.overdue(at: start + .milliseconds(700)) == nil)
-        #expect(watcher.isRecent(at: start + .seconds(1), within: .seconds(1)))
-        #expect(!watcher.isRecent(at: start + .seconds(2), within: .seconds(1)))
-        relay.expect(within: nil, at: start)
-        #expect(watcher.overdue(at: start + .seconds(99)) == nil && watcher.isRecent(at: start + .seconds(99), within: .seconds(1)))
+        #expect(watcher.patience == nil && watcher.details == nil && !relay.isOwn)
+        let daemon = Endpoint(try #require(IPAddress(address)), 5406)
+        let details = Heartbeat.Details(limit: .seconds(2), started: 77, isStandIn: true, daemon: daemon)
+        relay.beat(at: start)
+        relay.claim(details)
+        relay.expect(within: .milliseconds(600))
+        #expect(watcher.lastBeat == start && watcher.patience == .milliseconds(600) && watcher.details == details)
+        #expect(watcher.process == getpid() && relay.isOwn)
+        relay.expect(within: nil)
+        #expect(watcher.patience == nil)
+    }
+
+    @Test func aProcessIsKilledOnlyIfItIsTheOneThatWasMeant() throws {
+        let child = try ChildProcess("/bin/sleep", ["600"])
+        let started = try #require(HostProcesses.startTime(of: child.processID))
+        #expect(!HostProcesses.kill(child.processID, startedAt: started + 1) && HostProcesses.exists(child.processID))
+        #expect(HostProcesses.kill(child.processID, startedAt: started))
     }
 
     @Test func tellsWhetherSomebodyWatches() throws {

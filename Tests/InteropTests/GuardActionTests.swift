@@ -4,10 +4,10 @@ import LaboratorySupport
 import TestSupport
 import Testing
 
-/// What the guard, the relay and `ringbridge status` tell the operator after the guard has killed the cluster stack. The guard knows
-/// processes only by name, so idle processes stand in for the daemons, and nothing here can reset a host.
+/// What the guard, the relay and `ringbridge status` tell the operator after the guard has failed the node. The guard knows processes only
+/// by name and port, so idle processes stand in for the daemons. It runs with `--no-reset`: only the machines may reset a host.
 @Suite(.needsLaboratory, Lanes(3)) struct GuardActionTests {
-    private static let notice = "the guard killed the cluster stack"
+    private static let notice = "the guard killed corosync"
     private static let fencing = "start nothing and stop nothing on this node; fence it from another node, or power-cycle it"
 
     /// An upgraded node with a working relay and guard.
@@ -30,7 +30,7 @@ import Testing
                 return ["--\(name)", path]
             }
             (self.testbed, self.host, self.files) = (testbed, host, files)
-            guardProcess = try Self.start("guard", files, on: host, until: "guard of node 1")
+            guardProcess = try Self.start("guard", files + ["--no-reset"], on: host, until: "guard of this node")
             relay = try Self.start("relay", files, on: host, until: "ready")
         }
 
@@ -42,7 +42,16 @@ import Testing
 
         func restartGuard() throws {
             guardProcess.killAndWait()
-            guardProcess = try Self.start("guard", files, on: host, until: "guard of node 1")
+            guardProcess = try Self.start("guard", files + ["--no-reset"], on: host, until: "guard of this node")
+        }
+
+        /// Kills the relay, after making sure that no stand-in can start.
+        func loseRelay() throws {
+            try FileManager.default.moveItem(atPath: files[1], toPath: files[1] + ".away")
+            defer { try? FileManager.default.moveItem(atPath: files[1] + ".away", toPath: files[1]) }
+            try host.run(["rm", "/run/ringbridge/relay-settings.json"])
+            relay.killAndWait()
+            _ = try line(of: guardProcess, with: "the relay has been silent")
         }
 
         func restartRelay() throws {
@@ -50,11 +59,12 @@ import Testing
             relay = try Self.start("relay", files, on: host, until: "ready")
         }
 
-        /// Starts an idle process called `name`.
-        func startDaemon(_ name: String) throws -> TestProcess {
-            try host.run(["ln", "-sf", "/bin/sleep", "/tmp/\(name)"])
-            let daemon = try host.start(name, ["/tmp/\(name)", "infinity"])
-            try #require(waitUntil(within: 40) { !daemon.isRunning || host.processes.contains { $0.name == name } })
+        /// Starts an idle process called `name`, which holds a UDP port.
+        func startDaemon(_ name: String, port: Int = 0) throws -> TestProcess {
+            try host.run(["ln", "-sf", "/usr/bin/perl", "/tmp/\(name)"])
+            let script = "my $s = IO::Socket::INET->new(Proto => 'udp', LocalAddr => '10.77.1.1:\(port)') or die; warn 'bound'; sleep"
+            let daemon = try host.start(name, ["/tmp/\(name)", "-MIO::Socket::INET", "-e", script])
+            try #require(waitUntil(within: 40) { !daemon.isRunning || daemon.errorLines.contains { $0.hasPrefix("bound") } })
             return daemon
         }
 
@@ -83,53 +93,51 @@ import Testing
         return try #require(process.errorLines.first { $0.contains(text) }, "\(process.errorLines)")
     }
 
-    @Test(arguments: [("sbd", "SBD"), ("dlm_controld", "DLM"), ("lockspace", "DLM")])
-    func withSharedStorageOnlyFencingIsAdvised(_ evidence: String, _ name: String) throws {
+    @Test(arguments: ["SBD", "DLM"]) func withSharedStorageTheNodeIsLatched(_ name: String) throws {
         let node = try Node()
-        let bystander = evidence == "lockspace" ? nil : try node.startDaemon(evidence)
-        if bystander == nil { try node.host.run(["sh", "-ec", "mount -t tmpfs tmpfs /sys/kernel; mkdir -p /sys/kernel/dlm/shared"]) }
-        let corosync = try node.startDaemon("corosync")
-        node.relay.killAndWait()
+        let bystander = try node.startDaemon(name == "SBD" ? "sbd" : "dlm_controld")
+        if name == "DLM" { try node.host.run(["sh", "-ec", "mount -t tmpfs tmpfs /sys/kernel; mkdir -p /sys/kernel/dlm/shared"]) }
+        let (corosync, pacemaker) = (try node.startDaemon("corosync", port: 5406), try node.startDaemon("pacemakerd"))
+        try node.loseRelay()
 
         let advice = "\(name) active: \(Self.fencing)"
         let logged = try Self.line(of: node.guardProcess, with: "the relay has been silent")
         #expect(logged.contains(advice) && logged.contains("never run `reboot`"))
         #expect(waitUntil(within: 40) { !corosync.isRunning })
-        #expect(bystander?.isRunning != false)
+        #expect(bystander.isRunning && pacemaker.isRunning)
         let unanswered = try node.status()
         #expect(unanswered.contains(Self.notice) && unanswered.contains(advice) && unanswered.hasSuffix("exit 2"), "\(unanswered)")
 
-        // Against that advice the operator stops the daemon, restarts the guard and starts corosync. The node still is not safe.
-        bystander?.killAndWait()
+        // Against that advice the operator stops the daemon, restarts guard and relay, and starts corosync. The node still is not safe.
+        bystander.killAndWait()
         try node.restartGuard()
-        let second = try node.startDaemon("corosync")
-        #expect(try Self.line(of: node.guardProcess, with: "the relay has been silent").contains(advice))
-        #expect(waitUntil(within: 40) { !second.isRunning })
-
         try node.restartRelay()
         #expect(try Self.line(of: node.relay, with: "ready").contains(advice))
+        let second = try node.startDaemon("corosync", port: 5406)
+        #expect(try Self.line(of: node.guardProcess, with: "has not been fenced").contains(advice))
+        #expect(waitUntil(within: 40) { !second.isRunning })
         let answered = try node.statusOfRunningRelay()
         #expect(answered.contains("next step: \(Self.fencing)") && !answered.contains("start it"), "\(answered)")
 
-        // A relay that stops cleanly removes its socket.
-        #expect(node.relay.stop())
-        let withoutSocket = try node.status()
-        #expect(withoutSocket.contains(advice) && withoutSocket.hasSuffix("exit 2"), "\(withoutSocket)")
+        try node.host.run(["rm", "/run/ringbridge/fence-required"])
+        let third = try node.startDaemon("corosync", port: 5406)
+        _ = try Self.line(of: node.guardProcess, with: "corosync is running again")
+        #expect(third.isRunning)
     }
 
     @Test func withoutSharedStorageTheNoticeEndsWhenCorosyncRunsAgain() throws {
         let node = try Node()
         #expect(try !node.statusOfRunningRelay().contains(Self.notice))
-        let corosync = try node.startDaemon("corosync")
-        node.relay.kill(SIGSTOP)
+        let corosync = try node.startDaemon("corosync", port: 5406)
+        try node.loseRelay()
         #expect(try Self.line(of: node.guardProcess, with: "the relay has been silent").contains("then start corosync and Pacemaker"))
         #expect(waitUntil(within: 40) { !corosync.isRunning })
-        node.relay.kill(SIGCONT)
+        try node.restartRelay()
         let status = try node.statusOfRunningRelay()
         #expect(status.contains(Self.notice) && !status.contains(Self.fencing), "\(status)")
 
         try node.restartGuard()
-        let restarted = try node.startDaemon("corosync")
+        let restarted = try node.startDaemon("corosync", port: 5406)
         _ = try Self.line(of: node.guardProcess, with: "corosync is running again")
         #expect(try !node.statusOfRunningRelay().contains(Self.notice))
         #expect(restarted.isRunning)

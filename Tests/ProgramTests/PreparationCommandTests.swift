@@ -64,6 +64,28 @@ import Testing
         )
     }
 
+    @Test(arguments: [0o600, 0o640, 0o400]) func writesNothingMoreReadableThanItsInput(_ mode: Int) throws {
+        try FileManager.default.setAttributes([.posixPermissions: mode], ofItemAtPath: "\(folder.path)/old.conf")
+        try folder.write("new.conf", "readable")
+        #expect(try run(["convert", "old.conf", "--cib", "cib.xml", "--output", "new.conf", "--force"]).status == 0)
+        var status = stat()
+        let result = stat("\(folder.path)/new.conf", &status)
+        let others: mode_t = status.st_mode & 0o077
+        #expect(result == 0 && others == 0)
+    }
+
+    @Test func neitherCopiesNorPrintsAnInlineKey() throws {
+        try folder.write("secret.conf", "totem {\nversion: 2\ncluster_name: a\nkey: opensesame\n}\n")
+        try folder.write(
+            "members.txt",
+            "runtime.totem.pg.mrp.srp.members.1.ip (str) = r(0) ip(10.0.0.1) \nruntime.totem.pg.mrp.srp.members.1.status (str) = joined\n"
+        )
+        let result = try run(["convert", "secret.conf", "--cib", "cib.xml", "--members", "members.txt", "--old-copy", "copy.conf"])
+        #expect(result.status == 2 && result.output.isEmpty)
+        #expect(result.errors.contains("secret.conf:4: holds a secret key") && !result.errors.contains("opensesame"), "\(result.errors)")
+        #expect(!FileManager.default.fileExists(atPath: "\(folder.path)/copy.conf"))
+    }
+
     @Test func rehearses() throws {
         // Nobody needs keys for it.
         #expect(try run(["convert", "old.conf", "--cib", "cib.xml", "--output", "new.conf"]).status == 0)

@@ -1,3 +1,4 @@
+import EngineKit
 import Foundation
 import HostRuntime
 import TestSupport
@@ -6,15 +7,60 @@ import Testing
 @testable import RelayProgram
 
 @Suite struct CIBFolderTests {
-    @Test func theCIBGoesOnlyWhereAnOldNodeHasIt() {
-        typealias Tests = RelayAdviceTests
-        #expect(CIBFolder.decide(Tests.status("uoo")) == .moveAway)
-        #expect(CIBFolder.decide(Tests.status("uoo", missing: [3])) == .moveAway)
-        // It may be the only one.
-        #expect(CIBFolder.decide(Tests.status("uoo", missing: [2, 3])) == .wait)
-        #expect(CIBFolder.decide(Tests.status("uoo", knowsRing: false)) == .moveAway)
-        #expect(CIBFolder.decide(Tests.status("u--", knowsRing: false)) == .wait)
-        #expect(CIBFolder.decide(Tests.status("uuu", progress: "aside")) == .keep)
+    /// What `corosync-cpgtool -d '|'` prints when Pacemaker runs on `nodes`.
+    private static func listing(_ nodes: [Int], groups: [String] = ["attrd", "cib", "crmd"]) -> String {
+        "GRP_NAME|PID|NODEID\n" + groups.flatMap { group in nodes.map { "\(group)\\x00|2|\($0)\n" } }.joined()
+    }
+
+    @Test func onlyAnOldNodesPacemakerHasTheCIB() {
+        let status = RelayAdviceTests.status("uuo")
+        #expect(CIBFolder.hasOldPacemaker(Self.listing([2, 3]), status))
+        for listing in ["", Self.listing([]), Self.listing([1, 2]), Self.listing([33]), Self.listing([3], groups: ["cib", "dlm"])] {
+            #expect(!CIBFolder.hasOldPacemaker(listing, status), "\(listing)")
+        }
+    }
+
+    @Test func theCIBStaysUnlessPacemakerIsKnownToRunOnAnOldNode() throws {
+        let temporary = try TemporaryFolder()
+        try FileManager.default.createDirectory(atPath: temporary.path + "/cib", withIntermediateDirectories: false)
+        let file = try temporary.write("cib/cib.xml", "<cib/>")
+        let (socket, folder) = (temporary.path + "/relay.sock", CIBFolder(path: temporary.path + "/cib"))
+        let endpoint = try StatusEndpoint(path: socket, of: "relay")
+        defer { withExtendedLifetime(endpoint) {} }
+        endpoint.publish { try? RelayStatusClient.encode(RelayAdviceTests.status("uo")) }
+        let unknown = try folder.setAside(socket: socket, patience: 0) { () throws(ClusterTool.Failure) in
+            try ClusterTool.output(of: "false", [], timeout: .seconds(30))
+        }
+        #expect("\(unknown)".contains("it is unknown whether"))
+        #expect("\(try folder.setAside(socket: socket, patience: 0) { Self.listing([]) })".contains("does not run on any old node"))
+        #expect(FileManager.default.fileExists(atPath: file))
+        _ = try folder.setAside(socket: socket, patience: 0) { Self.listing([2]) }
+        #expect(!FileManager.default.fileExists(atPath: file))
+    }
+
+    @Test(.enabled(if: geteuid() == 0), arguments: ["link", "link/inner", "roots"])
+    func noLinkOfAnotherUserIsFollowed(_ path: String) throws {
+        let temporary = try TemporaryFolder()
+        try FileManager.default.createDirectory(atPath: temporary.path + "/victim/inner", withIntermediateDirectories: true)
+        let file = try temporary.write("victim/inner/shadow", "secret")
+        try FileManager.default.createSymbolicLink(atPath: temporary.path + "/link", withDestinationPath: "victim")
+        try FileManager.default.createSymbolicLink(atPath: temporary.path + "/roots", withDestinationPath: temporary.path + "/link")
+        try #require(lchown(temporary.path + "/link", 65_534, 65_534) == 0)
+        #expect(throws: SystemCallError.self) { try CIBFolder(path: "\(temporary.path)/\(path)").moveAway() }
+        #expect(FileManager.default.fileExists(atPath: file))
+    }
+
+    @Test func filesAreCopiedFromAnotherFileSystem() throws {
+        let (temporary, volume) = (try TemporaryFolder(), "/dev/shm/ringbridge-\(UUID())")
+        try FileManager.default.createDirectory(atPath: volume, withIntermediateDirectories: false)
+        defer { try? FileManager.default.removeItem(atPath: volume) }
+        let content = Data(repeating: 7, count: 200_000)
+        _ = FileManager.default.createFile(atPath: volume + "/cib.xml", contents: content, attributes: [.posixPermissions: 0o640])
+        try FileManager.default.createSymbolicLink(atPath: temporary.path + "/cib", withDestinationPath: volume)
+        let copy = try #require(try CIBFolder(path: temporary.path + "/cib").moveAway()) + "/cib.xml"
+        #expect(FileManager.default.contents(atPath: copy) == content)
+        #expect(try FileManager.default.attributesOfItem(atPath: copy)[.posixPermissions] as? Int == 0o640)
+        #expect(try FileManager.default.contentsOfDirectory(atPath: volume).isEmpty)
     }
 
     @Test func filesAreMovedAndNotLost() throws {

@@ -7,6 +7,7 @@ import Testing
 /// How the guard's record changes the status of a relay.
 @Suite struct GuardAdviceTests {
     private static let now = StatusTime.fresh
+    private static let record = #"{"active":["SBD"],"killed":[{"id":812,"name":"corosync"}],"needsFencing":true,"time":1798258440.5}"#
 
     /// What the client makes of a relay that saw a healthy ring at `time`, after the guard acted at `actedAt`.
     private func status(at time: Double, hasDaemon: Bool, actedAt: Double, active: [String]?) throws -> RelayStatus {
@@ -14,7 +15,7 @@ import Testing
         (status.time, status.hasDaemon) = (time, hasDaemon)
         let advice = RelayAdvice(status)
         (status.problems, status.nextStep) = (advice.problems, advice.nextStep)
-        let action = GuardAction(time: actedAt, killed: [], active: active)
+        let action = GuardAction(time: actedAt, killed: [], active: active, needsFencing: active != [])
         return try #require(RelayStatusClient.read(try RelayStatusClient.encode(status), guardAction: action))
     }
 
@@ -48,14 +49,20 @@ import Testing
         let folder = try TemporaryFolder()
         let socket = "\(folder.path)/relay.sock"
         #expect(GuardAction.recorded(beside: socket) == nil)
-        try folder.write("guard-action.json", #"{"active":["SBD"],"killed":[{"id":812,"name":"corosync"}],"time":1798258440.5}"#)
-        let expected = GuardAction(time: 1_798_258_440.5, killed: [.init(id: 812, name: "corosync")], active: ["SBD"])
+        try folder.write("guard-action.json", Self.record)
+        var expected = GuardAction(time: 1_798_258_440.5, killed: [.init(id: 812, name: "corosync")], active: ["SBD"])
+        #expect(GuardAction.recorded(beside: socket) == expected)
+        // Without the latch the node has been reset since.
+        #expect(expected.remedy.hasSuffix("then start corosync and Pacemaker"))
+        try folder.write("fence-required", "")
+        expected.needsFencing = true
         #expect(GuardAction.recorded(beside: socket) == expected)
     }
 
-    @Test func aDamagedRecordCountsAsTheWorstCase() throws {
+    @Test func theLatchCountsEvenWithADamagedRecord() throws {
         let folder = try TemporaryFolder()
         try folder.write("guard-action.json", "{")
+        try folder.write("fence-required", "")
         #expect(GuardAction.recorded(beside: "\(folder.path)/relay.sock")?.needsFencing == true)
     }
 }

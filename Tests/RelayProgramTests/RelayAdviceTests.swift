@@ -49,7 +49,7 @@ import Testing
     @Test func namesNobodyWhileANodeIsMissing() {
         let advice = RelayAdvice(Self.status("uoo", missing: [2]))
         #expect(advice.problems == ["not in the ring: node2"])
-        #expect(advice.nextStep == "mend this first: not in the ring: node2")
+        #expect(advice.nextStep == "fix this first: not in the ring: node2")
     }
 
     @Test func claimsNothingOfARingThatItDoesNotKnow() {
@@ -58,6 +58,13 @@ import Testing
 
     @Test func endsWithTheRelays() {
         #expect(RelayAdvice(Self.status("uuu", progress: "aside")).nextStep.contains("stop the guards, then the relays"))
+    }
+
+    @Test func noRelayIsStoppedBeforeAllHaveRecordedTheEnd() {
+        var status = Self.status("uuu", progress: "aside")
+        status.unrecorded = ["node2"]
+        #expect(RelayAdvice(status).nextStep.hasPrefix("wait: the relay of node2"))
+        #expect(!RelayStatusClient.text(status).contains("not needed any more"))
     }
 
     @Test func asksForTheGuard() {

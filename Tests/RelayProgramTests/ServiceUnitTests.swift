@@ -12,9 +12,23 @@ import Testing
         return settings.filter { $0.hasPrefix("\(key)=") }.flatMap { $0.dropFirst(key.count + 1).split(separator: " ") }
     }
 
-    /// A restarted Pacemaker starts corosync too. SBD then turns healthy, and the node survives although it counts as fenced.
-    @Test func systemdDoesNotRestartAPacemakerThatTheGuardKilled() throws {
-        #expect(try values(of: "Restart", in: "Service", of: "pacemaker-ringbridge.conf") == ["no"])
+    @Test func corosyncDoesNotStartWhileTheLatchIsSet() throws {
+        #expect(try values(of: "AssertPathExists", in: "Unit", of: "corosync-ringbridge.conf") == ["!/run/ringbridge/fence-required"])
+    }
+
+    @Test func theGuardCanStartARelayThatOutlivesIt() throws {
+        let (relay, guardian) = ("ringbridge-relay.service", "ringbridge-guard.service")
+        for key in ["CapabilityBoundingSet", "StateDirectory", "RuntimeDirectory", "RestrictAddressFamilies", "SystemCallFilter"] {
+            #expect(
+                Set(try values(of: key, in: "Service", of: relay)).isSubset(of: try values(of: key, in: "Service", of: guardian)),
+                "\(key)"
+            )
+        }
+        #expect(try values(of: "KillMode", in: "Service", of: guardian) == ["process"])
+    }
+
+    @Test(arguments: ["pacemaker-ringbridge.conf", "dlm-ringbridge.conf"]) func lockspacesWaitForTheRing(_ dropIn: String) throws {
+        #expect(try values(of: "ExecStartPre", in: "Service", of: dropIn).prefix(2) == ["/usr/bin/ringbridge", "wait-for-ring"])
     }
 
     /// Older systemd versions do not list `clone3` and `epoll_pwait2`. glibc and the event loop fall back only on ENOSYS.
@@ -24,8 +38,7 @@ import Testing
         for unit in units { #expect(try values(of: "SystemCallErrorNumber", in: "Service", of: unit) == ["ENOSYS"], "\(unit)") }
     }
 
-    /// Without the node's address they exit with status 2, after which systemd does not restart them.
-    @Test(arguments: ["ringbridge-guard.service", "ringbridge-relay.service", "ringbridge-bridge@.service"])
+    @Test(arguments: ["ringbridge-relay.service", "ringbridge-bridge@.service"])
     func servicesThatNeedAnAddressWaitForTheNetwork(_ unit: String) throws {
         for key in ["Wants", "After"] { #expect(try values(of: key, in: "Unit", of: unit).contains("network-online.target"), "\(key)") }
     }

@@ -55,9 +55,10 @@ import WireFormat
         packet.withUnsafeBytes { first.receiveOld($0, from: Endpoint(Self.nodes[0].address, 40_000), at: Self.now, into: &effects) }
         effects.removeAll()
         first.start(at: Self.now, into: &effects)
-        let greeting = try #require(Self.sent(effects, to: .relay(3)).first)
+        let greeting = try #require(Self.sent(effects, to: .relay(3, .relayPort)).first)
         effects.removeAll()
-        greeting.withUnsafeBytes { second.receiveFromRelay($0, from: Self.nodes[1].address, at: Self.now, into: &effects) }
+        // As 3a82cd2 sends it, which needs no answer to be believed.
+        greeting.prefix(17).withUnsafeBytes { second.receiveFromRelay($0, from: Self.nodes[1].address, at: Self.now, into: &effects) }
         effects.removeAll()
         packet.withUnsafeBytes { second.receiveFromDaemon($0, to: 1, at: Self.now, into: &effects) }
         #expect(Self.sent(effects, to: .old(1)) == [packet])

@@ -53,7 +53,7 @@ import TotemWire
         #expect(try converted(OldConfiguration.text())["totem.consensus"] == nil)
     }
 
-    /// The link and the relay above it have ports that corosync 2 does not use, all within those that firewalld opens.
+    /// The link and the relay above it have ports that corosync 2 does not use, all within the usual range.
     @Test(arguments: [(5405, 5406), (5404, 5406), (5406, 5410), (5407, 5410), (5408, 5410), (5410, 5406), (694, 5406)]) func findsAFreePort(
         _ old: Int,
         _ new: UInt16
@@ -84,7 +84,7 @@ import TotemWire
         let text = OldConfiguration.text(totem: "transport: udpu\nsecauth: on")
         let new = try converted(text, to: .udpu)
         #expect(new["totem.transport"]?.value == "udpu" && new["totem.secauth"] == nil && new["totem.crypto_cipher"] == nil)
-        #expect(new["totem.netmtu"]?.value == "1380")
+        #expect(new["totem.netmtu"]?.value == "1260")
         #expect(try notes(text, .toDo, to: .udpu).contains { $0.text.contains("without encryption") })
     }
 
@@ -108,6 +108,12 @@ import TotemWire
         let nodes = (1...2).map { "ring0_addr: node\($0)\nnodeid: \($0)" }
         let text = OldConfiguration.text(totem: "secauth: off\ntransport: udpu\n\(line)", nodes: nodes)
         #expect(try converted(text)["totem.ip_version"]?.value == version)
+    }
+
+    @Test func keepsTheAddressFamilyOfTheSecondRing() throws {
+        let nodes = (1...2).map { "nodeid: \($0)\nname: n\($0)\nring0_addr: 10.0.0.\($0)\nring1_addr: n\($0)-b" }
+        let text = OldConfiguration.text(totem: "transport: udpu\nrrp_mode: passive", nodes: nodes)
+        #expect(try converted(text)["totem.ip_version"]?.value == "ipv4")
     }
 
     /// What has no counterpart is named with its line, once.

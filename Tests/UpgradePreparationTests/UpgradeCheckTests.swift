@@ -7,6 +7,7 @@ import Testing
 
 @Suite struct UpgradeCheckTests {
     static let nodes = OldConfiguration.nodes(3)
+    static let dlm = "<primitive id=\"dlm\" class=\"ocf\" provider=\"pacemaker\" type=\"controld\"/>"
 
     /// A plan of files that go together, with what `old` and `new` change in them.
     private func plan(
@@ -72,7 +73,7 @@ import Testing
         ("name: node2", "name: node2.example.com", "nodes"), ("nodeid: 3", "nodeid: 4", "nodes"), ("127.0.0.2", "127.0.0.9", "nodes"),
         ("nodeid: 3", "nodeid: 3\nquorum_votes: 2", "nodes"), ("token: 1650", "token: 1000", "token"),
         ("token_coefficient: 0", "token_coefficient: 650", "token"), ("config_version: 4", "config_version: 3", "config_version"),
-        ("netmtu: 8000", "netmtu: 9800", "netmtu"), ("netmtu: 8000", "", "netmtu"), ("mcastport: 5406", "mcastport: 5404", "ports"),
+        ("netmtu: 1260", "netmtu: 9800", "netmtu"), ("netmtu: 1260", "", "netmtu"), ("mcastport: 5406", "mcastport: 5404", "ports"),
         ("transport: knet", "transport: udp", "new ring"), ("nodeid: 3", "nodeid: 70000", "new ring"),
         ("linknumber: 0", "linknumber: 1", "ports"), ("token: 1650", "token: 1650\nconsensus: 5000", "consensus"),
         ("authkey", "nokey", "keys"),
@@ -85,6 +86,82 @@ import Testing
         })
         #expect(report.results.contains { $0.verdict == .fail && $0.subject == fault.subject && $0.remedy != nil }, "\(report.text)")
         #expect(report.hasFailed)
+    }
+
+    @Test(arguments: [1261, 8000]) func warnsOfPacketsThatNeedFragments(_ size: Int) throws {
+        let report = try plan(new: { $0.replacing("netmtu: 1260", with: "netmtu: \(size)") })
+        let result = try #require(report.results.first { $0.subject == "netmtu" })
+        #expect(result.verdict == .warn && !report.hasFailed, "\(report.text)")
+        #expect(result.remedy?.contains("netmtu: 1260") == true)
+    }
+
+    /// The verdicts on `subject` with the DLM in the CIB, without it, and without a CIB.
+    private func verdicts(_ subject: String, old: (String) -> String = { $0 }, new: (String) -> String = { $0 }) throws -> [String] {
+        let cibs: [String?] = [Self.cib().replacing("<resources>", with: "<resources>\(Self.dlm)"), Self.cib(), nil]
+        var found: [String] = []
+        for cib in cibs {
+            let report = try plan(old: old, new: new, cib: cib)
+            let result = report.results.first { $0.subject == subject }
+            found.append(result?.verdict.rawValue ?? "none")
+        }
+        return found
+    }
+
+    /// Adds `lines` behind the first line of `section`.
+    private func adding(_ lines: String, to section: String = "totem") -> (String) -> String {
+        { $0.replacing("\(section) {\n", with: "\(section) {\n\(lines)\n") }
+    }
+
+    @Test func wantsOneProtocolForTheDLM() throws {
+        let passive = adding("rrp_mode: passive")
+        #expect(try verdicts("rrp_mode", old: passive) == ["fail", "warn", "fail"])
+        #expect(try verdicts("rrp_mode", new: passive) == ["fail", "warn", "fail"])
+        #expect(try verdicts("rrp_mode", old: passive, new: adding("rrp_mode: active")) == ["none", "none", "none"])
+        #expect(try verdicts("rrp_mode", old: adding("rrp_mode: none")) == ["none", "none", "none"])
+        #expect(try plan(old: passive).text.contains("write rrp_mode: passive into"))
+    }
+
+    @Test(arguments: ["cluster_name: other", ""]) func wantsOneClusterName(_ line: String) throws {
+        let found = try verdicts("cluster_name", new: { $0.replacing("cluster_name: example", with: line) })
+        #expect(found == ["fail", "warn", "fail"])
+    }
+
+    @Test func wantsTheSameAddressesForTheDLM() throws {
+        func addLink(_ text: String) -> String {
+            var text = text
+            for node in 1...3 { text = text.replacing("name: node\(node)", with: "name: node\(node)\nring1_addr: 127.1.0.\(node)") }
+            return text
+        }
+        #expect(try verdicts("links", new: addLink) == ["fail", "none", "warn"])
+        #expect(try verdicts("links", old: addLink, new: addLink) == ["none", "none", "none"])
+    }
+
+    @Test func warnsWhenHostNamesResolveDifferently() throws {
+        let nodes = ["ring0_addr: localhost\nname: node1\nnodeid: 1"]
+        let kept = try plan(nodes: nodes)
+        let lost = try plan(new: { $0.replacing("ip_version: ipv4", with: "") }, nodes: nodes)
+        #expect(!kept.results.contains { $0.subject == "ip_version" })
+        #expect(lost.results.first { $0.subject == "ip_version" }?.verdict == .warn)
+    }
+
+    static let quorumOptions: [(old: String, new: String, verdict: String)] = [
+        ("two_node: 1", "", "fail"), ("", "wait_for_all: 1", "fail"), ("two_node: 1", "two_node: 1\nwait_for_all: 0", "fail"),
+        ("two_node: 1", "two_node: 1\nwait_for_all: 1", "ok"), ("two_node: 0", "", "ok"), ("device {\nmodel: net\n}", "", "fail"),
+        ("", "last_man_standing_window: 20000", "warn"),
+    ]
+
+    @Test(arguments: quorumOptions) func comparesTheQuorumOptionsInForce(_ options: (old: String, new: String, verdict: String)) throws {
+        let report = try plan(old: adding(options.old, to: "quorum"), new: adding(options.new, to: "quorum"))
+        let found: [String] = report.results.filter { $0.subject == "quorum" }.map { $0.verdict.rawValue }
+        #expect(found == [options.verdict], "\(report.text)")
+    }
+
+    @Test func refusesAnInlineKeyWithoutQuotingIt() throws {
+        let report = try plan(old: adding("key: opensesame"), new: adding("key: opensesame"))
+        let failed: [String] = report.results.filter { $0.verdict == .fail }.map { $0.subject }
+        let json = try report.json()
+        #expect(failed == ["old ring", "new ring"], "\(report.text)")
+        #expect(!report.text.contains("opensesame") && !json.contains("opensesame"))
     }
 
     @Test func warnsOfKnetWithoutKey() throws {
@@ -135,7 +212,9 @@ import Testing
         #expect(try subjects() == [])
         #expect(try subjects("", "<nvpair id=\"w\" name=\"have-watchdog\" value=\"true\"/>") == ["sbd"])
         #expect(try subjects("<primitive id=\"s\" class=\"stonith\" type=\"external/sbd\"/>") == ["sbd"])
-        for agent in ["controld", "remote", "booth-site"] {
+        #expect(try subjects(Self.dlm) == ["dlm"])
+        #expect(try subjects(Self.dlm.replacing("primitive", with: "template")) == ["dlm"])
+        for agent in ["remote", "booth-site"] {
             let resource = "<group id=\"g\"><primitive id=\"x\" class=\"ocf\" provider=\"pacemaker\" type=\"\(agent)\"/></group>"
             #expect(try subjects(resource) == ["not tried"])
         }

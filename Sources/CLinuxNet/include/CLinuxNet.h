@@ -38,9 +38,21 @@ typedef struct {
 #define LINUXNET_BROADCAST 2
 /// The address may be another host's (IP_TRANSPARENT).
 #define LINUXNET_TRANSPARENT 4
+/// The address may be missing for now, and a second socket of the same user with this option takes over all datagrams.
+#define LINUXNET_HANDOVER 8
 
 /// A non-blocking UDP socket bound to (`address`, `port`) with SO_PRIORITY 6. A link-local address is that of the interface.
 int linuxnet_udp_open(const linuxnet_address *address, uint16_t port, int options, int interface_index);
+
+/// A raw socket that gets a copy of each UDP datagram from `source_port` to (`address`, `port`) that has passed the firewall, whoever has
+/// that port. Needs CAP_NET_RAW.
+int linuxnet_tap_open(const linuxnet_address *address, uint16_t source_port, uint16_t port);
+
+/// Sends a UDP datagram through such a socket. Routing rules that select ports do not see it.
+int linuxnet_tap_send(int socket, uint16_t source_port, const linuxnet_address *target, uint16_t port, const void *bytes, uint16_t count);
+
+/// Takes the next datagram. Returns where its payload ends in `room`; it begins at `offset`.
+int linuxnet_tap_receive(int socket, uint8_t *room, size_t capacity, linuxnet_address *source, int *offset);
 
 /// Lets the kernel hand over datagrams of one sender that follow each other together (udp(7), UDP_GRO), or forbids it with 0.
 int linuxnet_udp_receive_together(int socket, int is_wanted);
@@ -135,8 +147,14 @@ int linuxnet_local_addresses(linuxnet_address *addresses, int capacity, int only
 int linuxnet_address_change(int add, int interface_index, const linuxnet_address *address);
 
 /// Adds (`add` not 0) or removes the rule by which datagrams of this host to (`address`, `port`) are routed by `table`, over netlink;
-/// -EEXIST where it is there already, -ENOENT where it is not.
-int linuxnet_port_rule_change(int add, const linuxnet_address *address, uint16_t port, uint32_t table);
+/// -EEXIST where it is there already, -ENOENT where it is not. A negative `priority` removes a rule of any priority.
+int linuxnet_port_rule_change(int add, const linuxnet_address *address, uint16_t port, uint32_t table, int32_t priority);
+
+/// The same for a rule by which datagrams of `family` 4 or 6 from `source_port` to `port` are routed by the main table.
+int linuxnet_port_exemption_change(int add, int family, uint16_t source_port, uint16_t port, int32_t priority);
+
+/// Asks the kernel where a UDP datagram from `port` of `source` to `port` of `target` would go: 1 if it stays on this host, 0 if not.
+int linuxnet_route_is_local(const linuxnet_address *source, const linuxnet_address *target, uint16_t port);
 
 /// Adds or removes the route of `table` by which `address` is this host's own; errors as above, but -ESRCH where it is not there.
 int linuxnet_local_route_change(int add, const linuxnet_address *address, uint32_t table);
@@ -205,6 +223,15 @@ int linuxnet_capabilities_keep(uint64_t kept, int binds_children);
 
 /// Keeps in memory all of the program and its libraries, and every other page from its first use on: no later step waits for a disk.
 int linuxnet_memory_lock(void);
+
+/// Opens the entry `name` of a directory without following it if it is a link, and without access to its content (O_PATH).
+int linuxnet_entry_open(int directory, const char *name);
+
+/// Sets the name that ps(1) shows for the calling thread.
+void linuxnet_process_name(const char *name);
+
+/// Resets this host at once, without writing anything to disk. Returns only if that is not permitted.
+int linuxnet_host_reset(void);
 
 /// Names of hosts are looked up in /etc/hosts and by DNS only, whatever /etc/nsswitch.conf says: a static executable cannot load the
 /// modules of this host, which were built for its own C library. Without effect in a program that is linked dynamically.

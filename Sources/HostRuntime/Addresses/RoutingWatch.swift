@@ -1,8 +1,9 @@
 import CLinuxNet
 
 /// Tells whether anybody has changed this host's routing: rules, routes, addresses or interfaces.
-public final class RoutingWatch {
-    private let changes: FileDescriptor
+public final class RoutingWatch: Sendable {
+    /// Can be read after a change.
+    package let changes: FileDescriptor
 
     /// Watches from now on.
     public init() throws(SystemCallError) {

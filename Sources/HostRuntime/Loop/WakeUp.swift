@@ -3,35 +3,37 @@ import EngineKit
 import Glibc
 
 /// Wakes another thread. What is raised while nobody waits is not lost, and raising never waits.
-final class WakeUp: Sendable {
-    private let reading: Int32
-    private let writing: Int32
+package final class WakeUp: Sendable {
+    /// Can be read after `raise`, so that an event loop can wait for it.
+    package let reading: FileDescriptor
+    private let writing: FileDescriptor
 
     /// Takes two descriptors.
-    init() throws(SystemCallError) {
+    package init() throws(SystemCallError) {
         var ends: (reading: Int32, writing: Int32) = (0, 0)
         try SystemCallError.check(linuxnet_pipe(&ends.reading, &ends.writing), "make a pipe")
-        (reading, writing) = ends
-        for end in [reading, writing] { _ = fcntl(end, F_SETFL, O_NONBLOCK) }
-    }
-
-    deinit {
-        close(reading)
-        close(writing)
+        for end in [ends.reading, ends.writing] { _ = fcntl(end, F_SETFL, O_NONBLOCK) }
+        reading = FileDescriptor(owning: ends.reading)
+        writing = FileDescriptor(owning: ends.writing)
     }
 
     /// Lets `wait` return, now or when it is called.
-    func raise() {
+    package func raise() {
         var byte: UInt8 = 0
         // A full pipe wakes as well.
-        _ = write(writing, &byte, 1)
+        _ = write(writing.number, &byte, 1)
     }
 
     /// Waits until somebody has called `raise` since the last call, or `limit` is over.
-    func wait(atMost limit: Interval? = nil) {
-        var watched = pollfd(fd: reading, events: Int16(POLLIN), revents: 0)
-        poll(&watched, 1, limit.map { Int32(clamping: $0.milliseconds) } ?? -1)
+    package func wait(atMost limit: Interval? = nil) { wait([reading.number], limit) }
+
+    /// The same, or until `other` can be read.
+    package func wait(atMost limit: Interval?, or other: borrowing FileDescriptor) { wait([reading.number, other.number], limit) }
+
+    private func wait(_ descriptors: [Int32], _ limit: Interval?) {
+        var watched = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
+        poll(&watched, nfds_t(watched.count), limit.map { Int32(clamping: $0.milliseconds) } ?? -1)
         var bytes = [UInt8](repeating: 0, count: 512)
-        while read(reading, &bytes, bytes.count) == bytes.count {}
+        while read(reading.number, &bytes, bytes.count) == bytes.count {}
     }
 }

@@ -21,7 +21,7 @@ public final class BackgroundOutput: Sendable {
     }
 
     /// The log of this process. Its last lines are written when the process ends, if that takes no longer than a second.
-    static let log: BackgroundOutput = {
+    package static let log: BackgroundOutput = {
         let output = BackgroundOutput(to: STDERR_FILENO, limit: 1 << 20, whenFull: .loses)
         atexit { BackgroundOutput.log.finish(within: .seconds(1)) }
         return output

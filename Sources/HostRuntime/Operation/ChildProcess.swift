@@ -31,6 +31,8 @@ public final class ChildProcess {
     /// What the child writes to its output, with `.pipe`; non-blocking.
     package let output: PipeEnd?
     private var status: Int32?
+    /// Whether it keeps running when this object goes.
+    package var isDetached = false
 
     /// Runs `executable` with `arguments` (without the program's own name).
     public init(
@@ -79,7 +81,7 @@ public final class ChildProcess {
 
     deinit {
         // Nobody can wait for it any more.
-        if exitStatus() == nil {
+        if !isDetached, exitStatus() == nil {
             kill(processID, SIGKILL)
             waitpid(processID, nil, 0)
         }

@@ -1,25 +1,49 @@
 import EngineKit
 import Glibc
+import WireFormat
 
 /// A sign of life that one process gives and another one watches: a time in a memory-mapped file, so that a beat is one memory write and
-/// a process that hangs is as silent as one that is dead.
+/// a process that hangs is as silent as one that is dead (docs/formats.md#the-heartbeat-file).
 public final class Heartbeat {
-    /// What the file holds.
+    /// What a process of release 3a82cd2 does not say of itself.
+    public struct Details: Sendable, Equatable {
+        /// After how long a silence the node must be gone.
+        public var limit: Interval
+        /// When the process started, as `HostProcesses.startTime` has it.
+        public var started: Int64?
+        /// Whether it only stands in until systemd starts a relay.
+        public var isStandIn: Bool
+        /// The address and port of the daemon that depends on it.
+        public var daemon: Endpoint
+
+        /// Details with all their values.
+        public init(limit: Interval, started: Int64?, isStandIn: Bool, daemon: Endpoint) {
+            (self.limit, self.started, self.isStandIn, self.daemon) = (limit, started, isStandIn, daemon)
+        }
+    }
+
+    /// What the file holds. Times are nanoseconds of CLOCK_MONOTONIC.
     private struct Content {
         var magic: UInt64 = 0
-        /// When the process was last alive (CLOCK_MONOTONIC, nanoseconds).
         var beat: Int64 = 0
-        /// How long it may be silent, in nanoseconds; 0 when nobody need care.
+        /// 0 when nobody need care.
         var patience: Int64 = 0
-        /// Its process id.
         var process: Int64 = 0
-        /// When somebody last watched.
         var watch: Int64 = 0
+        /// The process that wrote the rest, which is void if that is not `process`.
+        var detailsOf: Int64 = 0
+        var limit: Int64 = 0
+        var started: Int64 = 0
+        var isStandIn: Int64 = 0
+        var port: Int64 = 0
+        var family: Int64 = 0
+        var address: (high: UInt64, low: UInt64) = (0, 0)
     }
 
     private static let magic: UInt64 = 0x3154_4145_4252_4252
 
     private let content: UnsafeMutablePointer<Content>
+    private let own = Int64(getpid())
 
     /// Opens the file at `path`, or makes it with mode 0600.
     public init(path: String) throws(SystemCallError) {
@@ -40,41 +64,60 @@ public final class Heartbeat {
         munmap(content, MemoryLayout<Content>.size)
     }
 
+    // MARK: The process that beats
+
     /// The process is alive at `now`.
-    public func beat(at now: Instant) {
-        content.pointee.beat = now.nanoseconds
+    public func beat(at now: Instant) { content.pointee.beat = now.nanoseconds }
+
+    /// From now on the heartbeat is this process's.
+    public func claim(_ details: Details) {
+        let address = details.daemon.address
+        content.pointee.limit = details.limit.nanoseconds
+        content.pointee.started = details.started ?? 0
+        content.pointee.isStandIn = details.isStandIn ? 1 : 0
+        content.pointee.port = Int64(details.daemon.port)
+        content.pointee.family = Int64(address.family.rawValue)
+        content.pointee.address = address.ipv6Numbers ?? (0, UInt64(address.ipv4Number ?? 0))
+        content.pointee.detailsOf = own
+        content.pointee.process = own
     }
 
     /// From now on this process must not be silent for longer than `patience`; nil when its silence does no harm.
-    public func expect(within patience: Interval?, at now: Instant) {
-        beat(at: now)
-        content.pointee.process = Int64(getpid())
-        content.pointee.patience = patience?.nanoseconds ?? 0
-    }
+    public func expect(within patience: Interval?) { content.pointee.patience = patience?.nanoseconds ?? 0 }
 
-    /// Whether silence does harm. To a process that begins it tells that the one before it died at work.
-    public var isExpected: Bool { content.pointee.patience > 0 }
-
-    /// For how long the process has been silent at `now`, when that is longer than it may be.
-    public func overdue(at now: Instant) -> Interval? {
-        guard isExpected else { return nil }
-        let silence = now - Instant(nanoseconds: content.pointee.beat)
-        return silence.nanoseconds > content.pointee.patience ? silence : nil
-    }
-
-    /// Whether a process has beaten within `span` before `now`, or has ended when its silence did no harm.
-    public func isRecent(at now: Instant, within span: Interval) -> Bool {
-        guard content.pointee.process != 0 else { return false }
-        return content.pointee.patience == 0 || now - Instant(nanoseconds: content.pointee.beat) <= span
-    }
-
-    /// This process watches at `now`.
-    public func watch(at now: Instant) {
-        content.pointee.watch = now.nanoseconds
-    }
+    /// Whether this process was the last to claim it.
+    public var isOwn: Bool { content.pointee.process == own }
 
     /// Whether somebody watches, or did within a second before `now`.
     public func isWatched(at now: Instant) -> Bool {
         content.pointee.watch > 0 && now - Instant(nanoseconds: content.pointee.watch) < .seconds(1)
     }
+
+    // MARK: Those who look
+
+    /// The process that claimed it last; 0 if none has.
+    public var process: Int32 { Int32(truncatingIfNeeded: content.pointee.process) }
+
+    /// When that was last alive.
+    public var lastBeat: Instant { Instant(nanoseconds: content.pointee.beat) }
+
+    /// For how long it may be silent; nil while its silence does no harm.
+    public var patience: Interval? { content.pointee.patience > 0 ? Interval(nanoseconds: content.pointee.patience) : nil }
+
+    /// Nil for a process of release 3a82cd2.
+    public var details: Details? {
+        let content = content.pointee
+        guard content.process != 0, content.detailsOf == content.process else { return nil }
+        let (high, low) = content.address
+        let address = content.family == 4 ? IPAddress(ipv4: UInt32(truncatingIfNeeded: low)) : IPAddress(ipv6High: high, low: low)
+        return Details(
+            limit: Interval(nanoseconds: content.limit),
+            started: content.started == 0 ? nil : content.started,
+            isStandIn: content.isStandIn != 0,
+            daemon: Endpoint(address, UInt16(truncatingIfNeeded: content.port))
+        )
+    }
+
+    /// This process watches at `now`.
+    public func watch(at now: Instant) { content.pointee.watch = now.nanoseconds }
 }

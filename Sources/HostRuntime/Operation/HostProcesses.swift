@@ -25,18 +25,29 @@ public enum HostProcesses {
         return found.sorted { ($0.place, $0.process.id) < ($1.place, $1.process.id) }.map(\.process)
     }
 
+    /// Whether process `id` exists, be it stopped or dying.
+    package static func exists(_ id: Int32) -> Bool { id > 0 && (Glibc.kill(id, 0) == 0 || errno == EPERM) }
+
+    /// When process `id` started, in clock ticks since the boot. It tells the process from a later one with the same id (proc(5)).
+    package static func startTime(of id: Int32) -> Int64? {
+        guard let bytes = try? SmallFile.read("/proc/\(id)/stat"), let end = bytes.lastIndex(of: UInt8(ascii: ")")) else { return nil }
+        let fields = bytes[end...].split(separator: UInt8(ascii: " "))
+        return fields.count > 20 ? Int64(String(decoding: fields[20], as: UTF8.self)) : nil
+    }
+
+    /// Kills process `id` if it started at `time`, or, where that is not known, if it has the name of this process.
+    package static func kill(_ id: Int32, startedAt time: Int64?) -> Bool {
+        guard id > 1, id != getpid(), time.map({ $0 == startTime(of: id) }) ?? (name(of: "\(id)") == name(of: "self")) else { return false }
+        return Glibc.kill(id, SIGKILL) == 0
+    }
+
     /// Ends them at once.
     public static func kill(_ processes: [Found]) {
         for process in processes { _ = Glibc.kill(process.id, SIGKILL) }
     }
 
     private static func name(of process: String) -> String? {
-        let number = open("/proc/\(process)/comm", O_RDONLY | O_CLOEXEC)
-        guard number >= 0 else { return nil }
-        defer { close(number) }
-        var bytes = [UInt8](repeating: 0, count: 64)
-        let count = read(number, &bytes, bytes.count)
-        return count > 0 ? String(decoding: bytes[..<count].prefix { $0 != 0x0A }, as: UTF8.self) : nil
+        (try? SmallFile.read("/proc/\(process)/comm")).map { String(decoding: $0.prefix { $0 != 0x0A }, as: UTF8.self) }
     }
 
     private static func namespace(of process: String) -> String? {

@@ -24,6 +24,8 @@ public struct Privileges: OptionSet, Sendable {
     public static let memory = Self(capability: 14)
     /// See which network another user's processes are in (CAP_SYS_PTRACE).
     public static let processes = Self(capability: 19)
+    /// Reset the host (CAP_SYS_BOOT).
+    public static let reset = Self(capability: 22)
     /// Real-time priority (CAP_SYS_NICE).
     public static let priority = Self(capability: 23)
 

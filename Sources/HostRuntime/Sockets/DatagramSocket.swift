@@ -32,11 +32,18 @@ public final class DatagramSocket: Sendable {
         try self.init(bindingTo: local, role: role, on: interface, nil)
     }
 
+    /// A socket that takes over from one that was opened in the same way by a process of this user, which need not have exited yet.
+    /// The address need not be on an interface yet.
+    package convenience init(takingOver local: Endpoint, role: Role) throws(SystemCallError) {
+        try self.init(bindingTo: local, role: role, on: nil, nil, options: LINUXNET_HANDOVER)
+    }
+
     private init(
         bindingTo local: Endpoint,
         role: Role,
         on interface: NetworkInterface?,
-        _ multicasting: Multicasting?
+        _ multicasting: Multicasting?,
+        options extra: Int32 = 0
     ) throws(SystemCallError) {
         self.multicasting = multicasting
         var address = linuxnet_address(local.address)
@@ -47,7 +54,7 @@ public final class DatagramSocket: Sendable {
             case .otherHost: LINUXNET_TRANSPARENT
             }
         let number = try SystemCallError.check(
-            linuxnet_udp_open(&address, local.port, options, interface?.index ?? 0),
+            linuxnet_udp_open(&address, local.port, options | extra, interface?.index ?? 0),
             "bind a UDP socket to \(local)"
         )
         descriptor = FileDescriptor(owning: number)

@@ -1,6 +1,7 @@
 import ClusterServices
 import Configuration
 import EngineKit
+import RingRelay
 import Simulation
 import TotemNode
 import TotemWire
@@ -25,6 +26,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
     private var wasQuorate: [Bool]
     private var storedRingSequences: [UInt64]
     private var storedExpectedVotes: [UInt32]
+    private var completions: [RelayCompletion]
     private var sent: [Int]
     private var random: RandomSource
 
@@ -42,6 +44,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         wasQuorate = Array(repeating: false, count: count)
         storedRingSequences = Array(repeating: 0, count: count)
         storedExpectedVotes = Array(repeating: 0, count: count)
+        completions = Array(repeating: RelayCompletion(), count: count)
         sent = Array(repeating: 0, count: count)
         for (number, node) in networks.nodes.enumerated() {
             let host = EngineHost(environment: self, network: network, number: number)
@@ -81,7 +84,16 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         configuration.configurationVersion = side.configVersion == 0 ? nil : side.configVersion
         configuration.quorum = side.quorum(of: files.votes[node], stored: storedExpectedVotes[node])
         let processor = RelayedProcessor(ClusterProcessor(of: generation, configuration: configuration, seed: random.next()))
-        host.start(RelayedNode(processor, isUpgraded: isUpgraded[node], node: id, timers: side.timers, networks: networks))
+        host.start(
+            RelayedNode(
+                processor,
+                isUpgraded: isUpgraded[node],
+                node: id,
+                timers: side.timers,
+                networks: networks,
+                completion: completions[node]
+            )
+        )
         sent[node] = 0
         wasQuorate[node] = false
         host.command { engine, now, effects in engine.start(at: now, into: &effects) }
@@ -94,7 +106,14 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         hosts[node].command { engine, now, effects in engine.leave(at: now, into: &effects) }
     }
 
-    func change(_ node: Int) { isUpgraded[node].toggle() }
+    /// A rollback after the bypass begins with `ringbridge reopen`.
+    func change(_ node: Int) {
+        isUpgraded[node].toggle()
+        for host in hosts where !isUpgraded[node] {
+            completions[host.number] = completions[host.number].reopened
+            host.command { engine, now, effects in engine.reopen(at: now, into: &effects) }
+        }
+    }
 
     func isMoved(_ node: Int) -> Bool { isUpgraded[node] }
 
@@ -110,11 +129,10 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         hosts[node].command { engine, now, effects in engine.replaceRelay(at: now, into: &effects) }
     }
 
-    /// The guard ends corosync when its relay has been silent for too long (docs/relay.md#when-a-relay-fails).
+    /// The guard kills corosync when no relay comes back. A node whose relay is bypassed does not need one, and simply crashes.
     func loseGateway(beside node: Int) {
-        network.isolate([node])
-        run(for: files.new.timers.token * 6 / 10)
-        network.heal()
+        hosts[node].command { engine, now, _ in engine.hangRelay(isReplaceable: false, at: now) }
+        while !completions[node].isBypassed, hosts[node].engine?.hasFailed == false { run(for: .milliseconds(25)) }
         crash(node)
     }
 
@@ -185,6 +203,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         case .processor(.message(let sender, _, _, _), let label):
             history.add(label.map { .delivered($0) } ?? .deliveredDamaged(from: sender), of: process(host), at: network.now)
         case .processor(.storeRingSequence(let sequence), _): storedRingSequences[host.number] = sequence
+        case .relay(.completion(let completion)): completions[host.number] = completion
         case .processor, .relay, .network: break
         }
     }

@@ -8,12 +8,13 @@ struct RelayAdvice {
     /// What may be done next.
     private(set) var nextStep = ""
 
-    /// Judges `status`, whose own advice is not looked at. `quorum` is the number of votes that the cluster needs.
-    init(_ status: RelayStatus) {
+    /// Judges `status`, whose own advice is not looked at. `found` are the problems that it does not show.
+    init(_ status: RelayStatus, found: [String] = []) {
         let old = status.nodes.filter { $0.standing == "old" }
         let missing = status.nodes.filter { $0.isMember == false }
         if !status.hasDaemon { problems.append("corosync does not run on this node: start it") }
-        if !status.hasGuard, status.progress == "mixed" {
+        problems += found
+        if !status.hasGuard, status.progress != "aside" {
             problems.append(
                 "no guard watches this relay: start ringbridge-guard, or a relay that fails leaves this node cut off but running"
             )
@@ -21,7 +22,7 @@ struct RelayAdvice {
         if status.hasDaemon, !missing.isEmpty {
             problems.append("not in the ring: \(Self.names(missing))")
         }
-        nextStep = problems.isEmpty ? Self.next(status, old) : "mend this first: \(problems[0])"
+        nextStep = problems.isEmpty ? Self.next(status, old) : "fix this first: \(problems[0])"
     }
 
     /// The relay hears the ring, and not the resource manager above it, which takes longer to come back.
@@ -29,12 +30,24 @@ struct RelayAdvice {
 
     private static func next(_ status: RelayStatus, _ old: [RelayStatus.Node]) -> String {
         switch status.progress {
-        case "aside": return "every node is upgraded and the daemons talk to each other: stop the guards, then the relays"
-        case "complete": return "wait: every node is upgraded, and the relays are about to step aside"
+        case "aside" where !(status.unrecorded ?? []).isEmpty:
+            return "wait: the relay of \((status.unrecorded ?? []).joined(separator: ", ")) has not recorded the state of the upgrade yet"
+        case "aside" where status.completion == "reopened":
+            return "the upgrade is reopened: roll back a node, or remove the drop-ins and stop the guards, then the relays"
+        case "aside":
+            return
+                "the relays are bypassed: when corosync-quorumtool lists every node, remove the drop-ins, and stop the guards, then the relays"
         default: break
+        }
+        if status.nodes.allSatisfy({ $0.standing == "upgraded" }) {
+            return "wait: every node is upgraded, and the relays are testing the direct paths"
         }
         guard status.nodes.allSatisfy({ $0.isMember != nil }) else {
             return "ask corosync-quorumtool: the ring is older than this relay, which therefore does not know its members"
+        }
+        guard !old.isEmpty else {
+            return
+                "wait: the relay of \(names(status.nodes.filter { $0.standing == "silent" })) is not heard, although that node is in the ring"
         }
         // A node that moves is away for a while; the others must go on without it.
         let votes = status.nodes.reduce(UInt64(0)) { $0 + UInt64($1.votes) }

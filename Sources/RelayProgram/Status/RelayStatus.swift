@@ -11,7 +11,7 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         public var votes: UInt32
         /// `old`, `upgraded`, or `silent`: down, or not heard yet.
         public var standing: String
-        /// Whether it is in the ring; nil while the relay does not know, because the ring is older than it is.
+        /// Whether it is in the ring; nil while the relay does not know: no token passes, or the ring is older than the relay.
         public var isMember: Bool?
     }
 
@@ -65,6 +65,16 @@ public struct RelayStatus: Codable, Sendable, Equatable {
     public var tokenRotation: StatusHistogram?
     /// The files with the last packets that were written last, one for each wire. A relay of an earlier version does not tell it.
     public var recordings: [String]?
+    /// `open`, `committed` or `reopened`. This key and the next four are missing from a relay of 3a82cd2.
+    public var completion: String?
+    /// The nodes whose relay is known not to have `completion` on disk.
+    public var unrecorded: [String]?
+    /// Whether a token has come from another node within the token timeout; nil without a daemon, and after the bypass.
+    public var hasToken: Bool?
+    /// Whether packets of the ring have come from another node in the last seconds.
+    public var hearsOthers: Bool?
+    /// What is worth knowing, but no problem.
+    public var notes: [String]?
     /// What the guard did on this node, while that still matters. The client adds it; the relay does not send it.
     public var guardAction: GuardAction?
 

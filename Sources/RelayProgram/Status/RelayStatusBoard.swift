@@ -2,86 +2,157 @@ import Configuration
 import EngineKit
 import FoundationEssentials
 import HostRuntime
+import Logging
 import RingRelay
 import WireFormat
 
-/// Gathers what a relay tells `ringbridge status`.
+/// Tells what a relay sees and does: to the log, to the flight recorder, and to `ringbridge status`.
 final class RelayStatusBoard {
-    private let settings: RelaySettings
-    private let node: RelaySettings.Node
-    private let daemon: PortWatch
+    let recorder: RelayRecorder
+    private let setup: RelaySetup
+    private let isStandIn: Bool
     private let endpoint: StatusEndpoint
-    private let recorder: RelayRecorder
+    private let logger: Logger
     private var refused: [String: UInt64] = [:]
+    private var refusalLog = RefusalLog()
     private var unconfirmed = RelaySockets.Refusals()
+    private var unconfirmedLog = RefusalLog()
+    private var lastUnconfirmed: Instant?
+    /// The latest packet of a known node that named an unknown one.
+    private var stranger: (error: TranslationError, at: Instant)?
     private var latency: (mean: Interval, longest: Interval)?
     private var events = StatusEvents()
-    /// The ring that was told of last, and whether corosync ran then.
-    private var told: (members: [UInt32]?, hasDaemon: Bool)
-
-    /// Whether corosync runs beside the relay.
-    var hasDaemon: Bool { daemon.isTaken }
+    /// What was told last.
+    private var told: (members: [UInt32]?, hasDaemon: Bool, rings: Int, problems: [String])
 
     /// Reasons that are counted apart; packets can name any.
     private static let reasonLimit = 32
+    /// For how long something that was heard counts. Even an idle ring sends more often.
+    private static let memory = Interval.seconds(5)
 
     /// Opens the relay's socket for questions.
-    init(_ settings: RelaySettings, node: RelaySettings.Node, daemon: PortWatch, recorder: RelayRecorder) throws {
-        self.recorder = recorder
-        self.settings = settings
-        self.node = node
-        self.daemon = daemon
-        told = (nil, daemon.isTaken)
-        endpoint = try StatusEndpoint(path: RelaySettings.statusSocket, of: "relay")
+    init(_ setup: RelaySetup, isStandIn: Bool, hasDaemon: Bool, recorder: RelayRecorder, logger: Logger) throws {
+        (self.setup, self.isStandIn, self.recorder, self.logger) = (setup, isStandIn, recorder, logger)
+        told = (nil, hasDaemon, 0, [])
+        endpoint = try StatusEndpoint(path: RelayPaths.statusSocket, of: "relay")
     }
 
-    /// Something has happened, to `node` if to one.
-    func note(_ kind: StatusEvent.Kind, node: UInt32? = nil, _ text: String) { events.add(kind, node: node, text, at: WallClock.now()) }
+    // MARK: Events
 
-    /// A packet was refused.
-    func note(_ error: TranslationError) {
-        let reason =
+    func note(_ event: RelayEvent, at now: Instant) {
+        switch event {
+        case .standing(let node, let standing):
+            tell(.notice, standing == .silent ? .down : .up, node: node, "\(name(of: node)) is \(standing)")
+        case .progress(.mixed): tell(.notice, .progress, "packets go through the relays")
+        case .progress(.complete): tell(.notice, .progress, "every node is upgraded, and the direct paths of this node are proven")
+        case .progress(.aside): tell(.notice, .progress, "every node is upgraded: the daemons talk to each other")
+        case .completion(let completion) where completion.phase == .reopened:
+            tell(.notice, .progress, "the upgrade is reopened: the relay listens to old nodes again")
+        case .completion, .intercepts: break
+        case .otherConfiguration(let node):
+            let text = "the relay of \(name(of: node)) has other nodes, names or addresses; give both nodes the same corosync.conf"
+            tell(.error, .alarm, node: node, text)
+        case .startedToken(let sequence):
+            let own = setup.node.name
+            tell(.info, .ring, "no member would have begun ring \(sequence): its commit token was started in the name of \(own)")
+        case .refused(let node, let error): noteRefusal(error, of: node, at: now)
+        }
+    }
+
+    private func noteRefusal(_ error: TranslationError, of node: UInt32?, at now: Instant) {
+        let (reason, isUnknown) =
             switch error {
-            case .unreadable(let error): "unreadable (\(error.field))"
-            case .unknownAddress: "of an unknown address"
-            case .unknownNode: "with an unknown node id"
+            case .unreadable(let error): ("unreadable (\(error.field))", false)
+            case .unknownAddress: ("of an unknown address", true)
+            case .unknownNode: ("with an unknown node id", true)
+            case .notOld: ("forged or replayed", false)
             }
+        if isUnknown, node != nil { stranger = (error, now) }
         refused[refused.count < Self.reasonLimit || refused[reason] != nil ? reason : "for other reasons", default: 0] += 1
+        guard let others = refusalLog.admit(at: now) else { return }
+        recorder.note("refused-packet", at: now)
+        tell(.warning, .refused, node: node, "refused: a packet\(node.map { " of \(name(of: $0))" } ?? ""): \(error)\(Self.more(others))")
     }
 
-    /// Shows how things stand. Returns whose key has not confirmed datagrams since the last time.
+    /// Writes `text` to the log, and has `ringbridge status` tell it.
+    private func tell(_ level: Logger.Level, _ kind: StatusEvent.Kind, node: UInt32? = nil, _ text: String) {
+        logger.log(level: level, "\(text)", metadata: node.map { ["node": "\($0)"] })
+        events.add(kind, node: node, text, at: WallClock.now())
+    }
+
+    private func name(of id: UInt32) -> String {
+        setup.settings.nodes.first { $0.id == id }.map { "node \(id) (\($0.name))" } ?? "node \(id)"
+    }
+
+    private static func more(_ count: UInt64) -> String { count > 0 ? " (\(count) more since the last such line)" : "" }
+
+    // MARK: The status
+
+    /// Shows how things stand.
     func update(
         _ engine: RelayEngine,
         _ sockets: RelaySockets,
         _ latency: (mean: Interval, longest: Interval)?,
-        isWatched: Bool
-    ) -> String? {
-        let counters = engine.counters
-        var reasons = refused
-        if sockets.refusals.old > 0 { reasons["not confirmed by the old nodes' key"] = sockets.refusals.old }
-        if sockets.refusals.relay > 0 { reasons["not confirmed by the upgraded nodes' key"] = sockets.refusals.relay }
-        let hasDaemon = hasDaemon
+        _ host: RelayFindings.Host,
+        at now: Instant
+    ) {
         // An idle ring has none of its own.
         if let latency { self.latency = latency }
+        noteUnconfirmed(sockets.refusals, at: now)
         // Daemons that talk to each other form their rings unheard.
-        let (standings, members) = (engine.standings, engine.progress == .aside ? nil : engine.members)
-        noteChanges(members, hasDaemon)
-        var document = RelayStatus(
-            cluster: settings.cluster ?? "",
-            node: node.id,
+        let isCarrying = host.hasDaemon && engine.progress != .aside
+        let members = isCarrying ? host.ring.members : nil
+        let findings = findings(engine, host, at: now)
+        noteChanges(members, host.hasDaemon, engine.ring.count, findings.problems, at: now)
+        recorder.advance(to: now)
+        var document = document(engine, sockets, host, members: members)
+        document.hasToken = isCarrying ? host.ring != .withoutToken : nil
+        document.hearsOthers = engine.lastPacket.map { now - $0 < Self.memory } ?? false
+        (document.completion, document.notes) = ("\(engine.completion.phase)", findings.notes)
+        document.unrecorded = findings.unrecorded
+        let advice = RelayAdvice(document, found: findings.problems)
+        (document.problems, document.nextStep) = (advice.problems, advice.nextStep)
+        endpoint.publish { [document] in try? RelayStatusClient.encode(document) }
+    }
+
+    private func findings(_ engine: RelayEngine, _ host: RelayFindings.Host, at now: Instant) -> RelayFindings {
+        let isRefusingKeys = lastUnconfirmed.map { now - $0 < Self.memory } ?? false
+        var findings = RelayFindings(setup, host, engine.findings(at: now), engine.completion, isRefusingKeys: isRefusingKeys)
+        if let stranger, now - stranger.at < Self.memory {
+            findings.problems.insert(
+                "the relay refuses packets of the ring, because \(stranger.error): add that node to both files on every upgraded node",
+                at: 0
+            )
+        }
+        if isStandIn {
+            findings.problems.append(
+                "the relay has failed, and the guard has started a stand-in: read `journalctl -u ringbridge-relay`, then start ringbridge-relay"
+            )
+        }
+        return findings
+    }
+
+    private func document(_ engine: RelayEngine, _ sockets: RelaySockets, _ host: RelayFindings.Host, members: [UInt32]?) -> RelayStatus {
+        let (counters, standings) = (engine.counters, engine.standings)
+        var reasons = refused
+        if unconfirmed.old > 0 { reasons["not confirmed by the old nodes' key"] = unconfirmed.old }
+        if unconfirmed.relay > 0 { reasons["not confirmed by the upgraded nodes' key"] = unconfirmed.relay }
+        return RelayStatus(
+            cluster: setup.settings.cluster ?? "",
+            node: setup.node.id,
             processID: endpoint.process.id,
             started: Double(endpoint.process.started) / 1e9,
             time: Double(WallClock.now()) / 1e9,
             progress: "\(engine.progress)",
-            hasDaemon: hasDaemon,
-            hasGuard: isWatched,
-            nodes: settings.nodes.map { other in
+            hasDaemon: host.hasDaemon,
+            hasGuard: host.isWatched,
+            nodes: setup.settings.nodes.map { other in
                 RelayStatus.Node(
                     id: other.id,
                     name: other.name,
                     address: other.address.description,
                     votes: other.votes,
-                    standing: other.id == node.id ? "upgraded" : "\(standings[other.id] ?? .silent)",
+                    standing: other.id == setup.node.id ? "upgraded" : "\(standings[other.id] ?? .silent)",
                     isMember: members.map { $0.contains(other.id) }
                 )
             },
@@ -92,7 +163,7 @@ final class RelayStatusBoard {
                 refused: reasons,
                 unsent: sockets.failed
             ),
-            addedLatency: self.latency.map {
+            addedLatency: latency.map {
                 RelayStatus.Latency(meanMicroseconds: $0.mean.nanoseconds / 1000, longestMicroseconds: $0.longest.nanoseconds / 1000)
             },
             problems: [],
@@ -101,23 +172,30 @@ final class RelayStatusBoard {
             tokenRotation: StatusHistogram(engine.tokenRotations),
             recordings: recorder.latestFiles
         )
-        let advice = RelayAdvice(document)
-        (document.problems, document.nextStep) = (advice.problems, advice.nextStep)
-        endpoint.publish { [document] in try? RelayStatusClient.encode(document) }
-        defer { unconfirmed = sockets.refusals }
-        if sockets.refusals.old > unconfirmed.old { return "the old nodes" }
-        return sockets.refusals.relay > unconfirmed.relay ? "the upgraded nodes" : nil
+    }
+
+    private func noteUnconfirmed(_ refusals: RelaySockets.Refusals, at now: Instant) {
+        defer { unconfirmed = refusals }
+        guard refusals.old > unconfirmed.old || refusals.relay > unconfirmed.relay else { return }
+        lastUnconfirmed = now
+        guard let others = unconfirmedLog.admit(at: now) else { return }
+        let whose = refusals.old > unconfirmed.old ? "the old nodes" : "the upgraded nodes"
+        logger.warning("refused: datagrams that the key of \(whose) does not confirm\(Self.more(others))")
+        recorder.note("refused-packet", at: now)
     }
 
     /// Notes what the relay sees and does not report.
-    private func noteChanges(_ members: [UInt32]?, _ hasDaemon: Bool) {
+    private func noteChanges(_ members: [UInt32]?, _ hasDaemon: Bool, _ rings: Int, _ problems: [String], at now: Instant) {
         if hasDaemon != told.hasDaemon {
-            note(hasDaemon ? .up : .down, node: node.id, "corosync \(hasDaemon ? "runs" : "has ended") on this node")
+            let text = "corosync \(hasDaemon ? "runs" : "has ended") on this node"
+            events.add(hasDaemon ? .up : .down, node: setup.node.id, text, at: WallClock.now())
         }
         if let members, members != told.members {
-            let names = settings.nodes.filter { members.contains($0.id) }.map(\.name)
-            note(.ring, "a ring has formed: \(names.joined(separator: ", "))")
+            let names = setup.settings.nodes.filter { members.contains($0.id) }.map(\.name)
+            events.add(.ring, node: nil, "a ring has formed: \(names.joined(separator: ", "))", at: WallClock.now())
         }
-        told = (members, hasDaemon)
+        if rings != told.rings { recorder.note("new-ring", at: now) }
+        for problem in problems where !told.problems.contains(problem) { logger.notice("needs attention: \(problem)") }
+        told = (members, hasDaemon, rings, problems)
     }
 }

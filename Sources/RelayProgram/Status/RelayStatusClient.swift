@@ -13,11 +13,14 @@ public enum RelayStatusClient {
                 "the relay (process \(status.processID)) has done nothing for \(Int(min(age, 1e9))) s: start it again",
                 at: 0
             )
-            status.nextStep = "mend this first: \(status.problems[0])"
+            status.nextStep = "fix this first: \(status.problems[0])"
         }
         if let guardAction { apply(guardAction, to: &status, isHung: age > RelayStatus.ageLimit) }
         return status
     }
+
+    /// The status of the relay at `socket`, by default that of this host; nil if none answers.
+    static func ask(_ socket: String?) -> RelayStatus? { (try? StatusEndpoint.ask(socket ?? RelayPaths.statusSocket)).flatMap { read($0) } }
 
     /// Replaces the advice of the relay, which does not know that the guard has acted.
     private static func apply(_ action: GuardAction, to status: inout RelayStatus, isHung: Bool) {

@@ -31,6 +31,7 @@ enum RelayStatusText {
             let present = status.nodes.reduce(0) { $0 + ($1.isMember == true ? $1.votes : 0) }
             lines.append("votes in the ring: \(present) of \(votes)")
         }
+        for note in status.notes ?? [] { lines.append("note: \(note.visible)") }
         for recording in status.recordings ?? [] { lines.append("recording: \(recording.visible)") }
         lines.append("next step: \(status.nextStep)")
         return lines.joined(separator: "\n") + "\n"
@@ -40,6 +41,8 @@ enum RelayStatusText {
         switch status.progress {
         case "mixed": "\(status.nodes.count { $0.standing == "upgraded" }) of \(status.nodes.count) nodes upgraded"
         case "complete": "every node is upgraded"
+        case _ where status.completion == "reopened": "every node is upgraded, and the upgrade is reopened for a rollback"
+        case _ where !(status.unrecorded ?? []).isEmpty: "every node is upgraded, and the relays are bypassed"
         default: "every node is upgraded, and the relays are not needed any more"
         }
     }

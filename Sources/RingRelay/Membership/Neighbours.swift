@@ -1,54 +1,71 @@
 import EngineKit
 import WireFormat
 
-/// What a relay hears of the other nodes, and how far the upgrade therefore is.
+/// What a relay hears of the other nodes, and the greetings that it exchanges with their relays.
 struct Neighbours: Sendable {
-    private struct Neighbour: Sendable {
-        var node: UInt32
-        var standing = RelayStanding.silent
-        /// When its relay was heard last.
-        var greeted = Instant.zero
-        /// What its relay said.
-        var progress = RelayProgress.mixed
-        /// Whether its relay has other nodes or addresses, as was reported.
-        var hasOtherConfiguration = false
-    }
-
-    /// How often relays greet each other.
+    /// How often relays greet each other on the path that carries the ring.
     private static let period = Interval.milliseconds(500)
-    /// How often while they agree to step aside.
-    private static let shortPeriod = Interval.milliseconds(100)
-    /// How often at most old nodes are greeted, whose kernel or firewall answers with an error. A relay that begins there greets first, and is
-    /// answered at once.
+    /// How often on all paths.
+    private static let periodOfProbes = Interval.milliseconds(900)
+    /// How often, and for how long, when a decision is near.
+    private static let hurry = (period: Interval.milliseconds(100), span: Interval.seconds(2))
+    /// How often at most old nodes are greeted, whose kernel or firewall answers with an error. A relay that starts there greets first.
     private static let periodOfOld = Interval.seconds(2)
-    /// A relay that has been silent for so long is gone.
-    private static let patience = Interval.seconds(3)
-    /// How long a relay that begins waits for the others before it holds some node to be old.
+    /// A relay that has been silent for so long is gone, and an echo of this age proves nothing.
+    static let patience = Interval.seconds(3)
+    /// A path that has been silent for so long is blocked.
+    static let pathPatience = Interval.seconds(4)
+    /// How long a relay that starts waits for the others, which may have been bypassed long ago.
     private static let introduction = Interval.milliseconds(300)
 
-    private let node: UInt32
-    private let fingerprint: UInt64
-    private var neighbours: [Neighbour]
+    let node: UInt32
+    let directPaths: [RelayPath]
+    /// By node id.
+    private(set) var all: [Neighbour]
+    /// Id and route of each of `all`, which is all that a packet needs.
+    private var routes: [(node: UInt32, standing: RelayStanding, path: RelayPath?)]
+    private let inheritsDaemon: Bool
+    private var greeter: Greeter
+    private(set) var bypass: Bypass
+    private var recorded: RelayCompletion?
     private var nextGreeting: Instant?
+    private var nextProbe = Instant.zero
     private var nextGreetingOfOld = Instant.zero
-    /// Until when nothing is decided: the others may have stepped aside long ago.
+    private var hurryEnds = Instant.zero
     private var introductionEnds: Instant?
-    private(set) var progress = RelayProgress.mixed
     /// The form in which old nodes speak, as one of them or another relay has told. A new relay may have to hand on a token before an old
     /// node says anything.
     private(set) var oldForm: RingForm?
 
     init(_ configuration: RelayConfiguration) {
         node = configuration.node
-        fingerprint = configuration.fingerprint
-        neighbours = configuration.nodes.filter { $0.id != configuration.node }.sorted { $0.id < $1.id }.map { Neighbour(node: $0.id) }
+        directPaths = configuration.directPaths
+        all = configuration.nodes.filter { $0.id != configuration.node }.sorted { $0.id < $1.id }.map {
+            Neighbour(node: $0.id, standing: configuration.memory?.oldNodes.contains($0.id) == true ? .old : .silent)
+        }
+        routes = all.map { ($0.node, $0.standing, nil) }
+        oldForm = configuration.memory?.oldForm.flatMap(RingForm.init(rawValue:))
+        inheritsDaemon = configuration.inheritsDaemon
+        greeter = Greeter(configuration)
+        bypass = Bypass(configuration)
     }
 
-    var standings: [UInt32: RelayStanding] {
-        Dictionary(neighbours.map { ($0.node, $0.standing) }, uniquingKeysWith: { first, _ in first })
+    private func index(of node: UInt32) -> Int? {
+        var (low, high) = (0, routes.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if routes[middle].node < node { low = middle + 1 } else { high = middle }
+        }
+        return low < routes.count && routes[low].node == node ? low : nil
     }
 
-    func standing(of node: UInt32) -> RelayStanding { neighbours.first { $0.node == node }?.standing ?? .silent }
+    func standing(of node: UInt32) -> RelayStanding { index(of: node).map { routes[$0].standing } ?? .silent }
+
+    func route(to node: UInt32) -> RelayPath? { index(of: node).flatMap { routes[$0].path } }
+
+    func isVerified(_ node: UInt32) -> Bool { index(of: node).map { all[$0].isVerified } ?? false }
+
+    // MARK: Time
 
     var nextDeadline: Instant? {
         guard let nextGreeting, let introductionEnds else { return nextGreeting }
@@ -56,18 +73,22 @@ struct Neighbours: Sendable {
     }
 
     mutating func start(at now: Instant, into effects: inout RelayEffects) {
-        introductionEnds = now + Self.introduction
+        if bypass.completion.isBypassed || inheritsDaemon {
+            effects.report(.intercepts(!bypass.completion.isBypassed))
+        } else {
+            introductionEnds = now + Self.introduction
+        }
+        hurryEnds = now + Self.introduction
         greetAll(at: now, into: &effects)
     }
 
     mutating func advance(to now: Instant, into effects: inout RelayEffects) {
-        for index in neighbours.indices where neighbours[index].standing == .upgraded && now - neighbours[index].greeted > Self.patience {
-            neighbours[index].standing = .silent
-            effects.report(.standing(node: neighbours[index].node, .silent))
+        for index in all.indices where all[index].standing == .upgraded && now - all[index].greeted > Self.patience {
+            set(.silent, index, into: &effects)
         }
         if let end = introductionEnds, end <= now {
             introductionEnds = nil
-            effects.report(.intercepts(progress != .aside))
+            effects.report(.intercepts(true))
         }
         review(at: now, into: &effects)
         if let nextGreeting, nextGreeting <= now { greetAll(at: now, into: &effects) }
@@ -76,89 +97,175 @@ struct Neighbours: Sendable {
     /// Greets now if that is due by `limit`, and within half a period. Who is about to decide something keeps to the times.
     mutating func greetAhead(until limit: Instant, at now: Instant, into effects: inout RelayEffects) {
         // What is overdue is left to `advance`, before which all that waits is read: nobody must be taken for silent.
-        guard !isDeciding, let nextGreeting, now < nextGreeting, nextGreeting <= min(limit, now + Self.period / 2) else { return }
+        guard now >= hurryEnds, let nextGreeting, now < nextGreeting, nextGreeting <= min(limit, now + Self.period / 2) else { return }
         self.nextGreeting = now
         advance(to: now, into: &effects)
     }
-
-    /// Whether it waits for the others, to begin or to step aside.
-    private var isDeciding: Bool { progress == .complete || introductionEnds != nil }
 
     // MARK: Hearing
 
     /// `node` has spoken as an old node, in `form`.
     mutating func hearOld(_ node: UInt32, _ form: RingForm, at now: Instant, into effects: inout RelayEffects) {
         oldForm = form
-        guard let index = neighbours.firstIndex(where: { $0.node == node }), neighbours[index].standing != .old else { return }
-        neighbours[index].standing = .old
-        neighbours[index].progress = .mixed
-        effects.report(.standing(node: node, .old))
+        guard let index = index(of: node), all[index].standing != .old else { return }
+        all[index].progress = .mixed
+        set(.old, index, into: &effects)
         review(at: now, into: &effects)
     }
 
-    /// The relay of `node` has greeted. True when the node was not known to be upgraded.
-    mutating func take(_ greeting: RelayGreeting, from node: UInt32, at now: Instant, into effects: inout RelayEffects) -> Bool {
-        guard let index = neighbours.firstIndex(where: { $0.node == node }) else { return false }
-        guard greeting.node == node, greeting.fingerprint == fingerprint else {
-            if !neighbours[index].hasOtherConfiguration { effects.report(.otherConfiguration(node: node)) }
-            neighbours[index].hasOtherConfiguration = true
+    /// A packet for the old port has come from the relays' port of `node`. If no greeting follows, the relays' port is closed.
+    mutating func hearRelay(of node: UInt32, at now: Instant) {
+        guard let index = index(of: node), routes[index].standing != .upgraded else { return }
+        all[index].hinted = now
+    }
+
+    /// The relay of `node` has greeted on `path`. True when the node was not known to be upgraded.
+    mutating func take(
+        _ greeting: RelayGreeting,
+        _ tail: GreetingExtension?,
+        from node: UInt32,
+        on path: RelayPath,
+        at now: Instant,
+        into effects: inout RelayEffects
+    ) -> Bool {
+        guard let index = index(of: node), greeting.node == node else { return false }
+        if let tail {
+            guard tail.path == path.number else { return false }
+            guard greeter.recognises(tail.echo, within: Self.patience, at: now) else {
+                // It may be a recording, so it changes nothing. A living relay can prove itself with the answer.
+                guard !tail.isAnswer else { return false }
+                greet(index, on: .relayPort, answering: tail.stamp, at: now, into: &effects)
+                let isOldPortOpen = tail.completion.phase != .committed && bypass.completion.phase != .committed
+                if isOldPortOpen { greet(index, on: .oldPort, answering: tail.stamp, at: now, into: &effects) }
+                return false
+            }
+        } else if all[index].session != nil || path != .relayPort {
             return false
         }
-        neighbours[index].hasOtherConfiguration = false
-        let isNew = neighbours[index].standing != .upgraded
-        neighbours[index].greeted = now
-        neighbours[index].progress = greeting.progress
-        oldForm = oldForm ?? greeting.oldForm
-        if isNew {
-            neighbours[index].standing = .upgraded
-            effects.report(.standing(node: node, .upgraded))
+        guard greeting.fingerprint == greeter.fingerprint else {
+            if all[index].mismatch == nil { effects.report(.otherConfiguration(node: node)) }
+            all[index].mismatch = (all[index].mismatch?.first ?? now, now)
+            return false
         }
-        // One that has just begun again decides soon whether its daemon needs it.
-        if isNew || greeting.progress.rawValue < progress.rawValue { greet(node, into: &effects) }
+        let wasUpgraded = all[index].standing == .upgraded
+        var hasNews = !wasUpgraded
+        if let tail {
+            guard let isNews = admit(tail, on: path, index, at: now) else { return false }
+            hasNews = hasNews || isNews
+        }
+        all[index].mismatch = nil
+        all[index].greeted = now
+        // Another path may have brought a later greeting first.
+        if tail == nil || tail?.stamp == all[index].session?.stamp { all[index].progress = greeting.progress }
+        oldForm = oldForm ?? greeting.oldForm
+        if !wasUpgraded { all[index].expectedSince = now }
+        let isLeaving = tail?.isLeaving ?? false
+        set(isLeaving ? .silent : .upgraded, index, into: &effects)
         review(at: now, into: &effects)
-        return isNew
+        // A relay of 3a82cd2 that has just restarted soon decides whether its daemon needs it.
+        if !isLeaving, hasNews || (tail == nil && bypass.progress == .aside && greeting.progress != .aside) {
+            greet(index, onAllPaths: true, at: now, into: &effects)
+        }
+        return !wasUpgraded && !isLeaving
+    }
+
+    /// Nil if the greeting is a copy; otherwise whether its sender is waiting to learn that it has arrived.
+    private mutating func admit(_ tail: GreetingExtension, on path: RelayPath, _ index: Int, at now: Instant) -> Bool? {
+        if all[index].session == nil { all[index].session = Neighbour.Session() }
+        let isNewProcess = all[index].session?.stamp.incarnation != tail.stamp.incarnation
+        let isNewPath = heard(index, at: now) & path.bit == 0
+        guard all[index].session?.admit(tail, at: now) == true else { return nil }
+        if isNewProcess { all[index].expectedSince = now }
+        if tail.stamp.time > all[index].session?.stamp.time ?? 0 {
+            all[index].session?.stamp = tail.stamp
+            all[index].session?.confirmed = tail.heard
+            all[index].session?.completion = tail.completion
+            all[index].session?.isRecorded = tail.isRecorded
+        }
+        return isNewProcess || isNewPath
+    }
+
+    private func heard(_ index: Int, at now: Instant) -> UInt16 { all[index].session?.heard(since: now - Self.pathPatience) ?? 0 }
+
+    private mutating func set(_ standing: RelayStanding, _ index: Int, into effects: inout RelayEffects) {
+        if all[index].standing != standing { effects.report(.standing(node: all[index].node, standing)) }
+        all[index].standing = standing
+        routes[index] = (all[index].node, standing, all[index].route)
     }
 
     // MARK: Greeting
 
-    /// Tells the relay of `node` that this node is upgraded.
-    func greet(_ node: UInt32, into effects: inout RelayEffects) {
-        var greeting = RelayGreeting()
-        (greeting.node, greeting.progress, greeting.fingerprint, greeting.oldForm) = (self.node, progress, fingerprint, oldForm)
-        // 17 bytes always find room.
-        guard let range = try? effects.keep(&greeting) else { return }
-        effects.transmit(range, to: .relay(node))
+    /// Tells the other relays that this one stops, so that they believe an old corosync here at once.
+    mutating func leave(at now: Instant, into effects: inout RelayEffects) {
+        for index in all.indices where all[index].isVerified {
+            for path in [RelayPath.relayPort, .oldPort] { greet(index, on: path, isLeaving: true, at: now, into: &effects) }
+        }
     }
 
     private mutating func greetAll(at now: Instant, into effects: inout RelayEffects) {
-        nextGreeting = now + (isDeciding ? Self.shortPeriod : Self.period)
-        let greetsOld = now >= nextGreetingOfOld
+        let isInHurry = now < hurryEnds
+        nextGreeting = now + (isInHurry ? Self.hurry.period : Self.period)
+        let (greetsOld, probes) = (now >= nextGreetingOfOld, isInHurry || now + Self.period / 2 >= nextProbe)
         if greetsOld { nextGreetingOfOld = now + Self.periodOfOld }
-        for neighbour in neighbours where greetsOld || neighbour.standing != .old { greet(neighbour.node, into: &effects) }
+        if probes { nextProbe = now + Self.periodOfProbes }
+        for index in all.indices {
+            if let hinted = all[index].hinted, all[index].standing != .upgraded, now - hinted < Self.patience {
+                greet(index, on: .oldPort, at: now, into: &effects)
+            }
+            if greetsOld || all[index].standing != .old { greet(index, onAllPaths: probes, at: now, into: &effects) }
+        }
+    }
+
+    /// Only a known relay is greeted on the daemons' ports, where an old corosync would log the datagram.
+    private mutating func greet(_ index: Int, onAllPaths: Bool, at now: Instant, into effects: inout RelayEffects) {
+        guard all[index].isVerified else { return greet(index, on: .relayPort, at: now, into: &effects) }
+        let isListening = all[index].session?.completion.phase != .committed
+        if isListening { greet(index, on: .oldPort, at: now, into: &effects) }
+        if onAllPaths || !isListening { greet(index, on: .relayPort, at: now, into: &effects) }
+        guard onAllPaths, !bypass.completion.isBypassed else { return }
+        for path in directPaths { greet(index, on: path, at: now, into: &effects) }
+    }
+
+    private mutating func greet(
+        _ index: Int,
+        on path: RelayPath,
+        answering echo: GreetingExtension.Stamp? = nil,
+        isLeaving: Bool = false,
+        at now: Instant,
+        into effects: inout RelayEffects
+    ) {
+        var tail = GreetingExtension()
+        (tail.heard, tail.echo) = (heard(index, at: now), echo ?? all[index].session?.stamp ?? tail.echo)
+        (tail.completion, tail.isRecorded, tail.isLeaving) = (bypass.completion, recorded == bypass.completion, isLeaving)
+        tail.isAnswer = echo != nil
+        greeter.greet(all[index].node, on: path, (bypass.progress, oldForm, tail), at: now, into: &effects)
     }
 
     // MARK: The end of the upgrade
 
-    private mutating func review(at now: Instant, into effects: inout RelayEffects) {
-        let next = reviewedProgress()
-        guard next != progress else { return }
-        let wasAside = progress == .aside
-        progress = next
-        effects.report(.progress(next))
-        if wasAside || next == .aside {
-            introductionEnds = nil
-            effects.report(.intercepts(next != .aside))
-        }
-        // The others wait for it.
-        greetAll(at: now, into: &effects)
+    /// The node's record has `completion`.
+    mutating func noteRecord(_ completion: RelayCompletion, isOnDisk: Bool, at now: Instant, into effects: inout RelayEffects) {
+        recorded = isOnDisk ? completion : nil
+        if completion > bypass.completion { review(adopting: completion, at: now, into: &effects) }
     }
 
-    private func reviewedProgress() -> RelayProgress {
-        guard !neighbours.contains(where: { $0.standing == .old }) else { return .mixed }
-        let upgraded = neighbours.filter { $0.standing == .upgraded }
-        // Whoever is aside has heard everybody. A node that is down meanwhile changes nothing: it was upgraded.
-        if progress == .aside || upgraded.contains(where: { $0.progress == .aside }) { return .aside }
-        guard upgraded.count == neighbours.count else { return .mixed }
-        return upgraded.allSatisfy { $0.progress != .mixed } && progress == .complete ? .aside : .complete
+    private mutating func review(adopting adopted: RelayCompletion? = nil, at now: Instant, into effects: inout RelayEffects) {
+        let before = bypass
+        if let adopted { bypass.adopt(adopted) }
+        bypass.review(all, at: now)
+        if bypass.completion != before.completion {
+            for index in all.indices { all[index].expectedSince = now }
+            effects.report(.completion(bypass.completion))
+        }
+        if bypass.progress != before.progress { effects.report(.progress(bypass.progress)) }
+        if bypass.completion.isBypassed != before.completion.isBypassed {
+            introductionEnds = nil
+            effects.report(.intercepts(!bypass.completion.isBypassed))
+        }
+        let isNearEnd = bypass.allUpgradedSince != nil && before.allUpgradedSince == nil && !bypass.completion.isBypassed
+        guard isNearEnd || bypass.progress != before.progress || bypass.completion != before.completion else { return }
+        // The others are waiting for it.
+        hurryEnds = now + Self.hurry.span
+        greetAll(at: now, into: &effects)
     }
 }

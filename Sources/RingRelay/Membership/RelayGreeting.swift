@@ -1,7 +1,7 @@
 import TotemWire
 import WireFormat
 
-/// What relays tell each other, on their own port: that a node is upgraded, and how far the upgrade is.
+/// What relays tell each other: that a node is upgraded, and how far the upgrade is.
 struct RelayGreeting: WireStructure, Hashable {
     /// The first two bytes. No message of corosync 3, which relays hand each other on the same port, begins so.
     static let magic: UInt16 = 0x4252
@@ -44,9 +44,9 @@ struct RelayGreeting: WireStructure, Hashable {
 
 /// How far a relay sees the upgrade of the cluster.
 public enum RelayProgress: UInt8, Sendable, Hashable {
-    /// Some node is old, or has not been heard: packets go through the relays.
+    /// Some node is old or silent, or a path is not proven: packets go through the relays.
     case mixed = 0
-    /// Every node has been heard as upgraded, but other relays have not said the same.
+    /// Every node is upgraded and every path of this node is proven, but other relays have not said the same.
     case complete = 1
     /// The relays have agreed: daemons talk to each other without them.
     case aside = 2

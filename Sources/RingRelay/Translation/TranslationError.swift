@@ -8,6 +8,8 @@ public enum TranslationError: Error, Sendable, Hashable {
     case unknownAddress(IPAddress?)
     /// It names a node id that the configuration does not have.
     case unknownNode(UInt32)
+    /// It claims to come from an old node, while that node's relay is greeting.
+    case notOld
 
     /// What a translation has thrown: one of these or a `WireError`.
     init(_ error: any Error) {
@@ -28,6 +30,7 @@ extension TranslationError: CustomStringConvertible {
         case .unknownAddress(let address?): "it names \(address), which no node of the configuration has"
         case .unknownAddress(nil): "it names a node without an address"
         case .unknownNode(let id): "it names node \(id), which the configuration does not have"
+        case .notOld: "it has the old format, but that node is upgraded: it is forged or replayed"
         }
     }
 }

@@ -11,7 +11,7 @@ public enum RelayedCommand: Sendable, Hashable, CustomStringConvertible {
     case send(host: Int, length: Int)
     /// A host leaves in order, and comes back with the other corosync after `pause`.
     case change(host: Int, isUpgraded: Bool, pause: Interval)
-    /// The relay of a host dies, and a new one takes its place at once.
+    /// The relay of a host crashes, and a new one takes its place at once; or it hangs until the guard replaces it.
     case replaceRelay(host: Int)
     /// A host loses its connection to one of two networks, until they are healed.
     case unplug(host: Int, network: Int)
@@ -40,6 +40,7 @@ final class RelayedCluster: EngineEnvironment {
     private var isUpgraded: [Bool]
     private var actions: [Action] = []
     private var storedRingSequences: [UInt64]
+    private var completions: [RelayCompletion]
     private var sent: [Int]
 
     private enum Action {
@@ -56,6 +57,7 @@ final class RelayedCluster: EngineEnvironment {
         history = RingHistory(nodeIDs: networks.nodes, ringOrders: [networks.nodes, networks.byAddress])
         isUpgraded = upgraded
         storedRingSequences = Array(repeating: 0, count: count)
+        completions = Array(repeating: RelayCompletion(), count: count)
         sent = Array(repeating: 0, count: count)
         self.random = random
         for (number, node) in networks.nodes.enumerated() {
@@ -113,7 +115,10 @@ final class RelayedCluster: EngineEnvironment {
         case .script(.fault(let fault)): network.apply(fault)
         case .script(.command(.send(let host, let length))): send(length, from: hosts[host])
         case .script(.command(.replaceRelay(let host))):
-            hosts[host].command { engine, now, effects in engine.replaceRelay(at: now, into: &effects) }
+            let hangs = !completions[host].isBypassed && random.chance(0.5)
+            hosts[host].command { engine, now, effects in
+                if hangs { engine.hangRelay(isReplaceable: true, at: now) } else { engine.replaceRelay(at: now, into: &effects) }
+            }
         case .script(.command(.unplug(let host, let network))): self.network.disconnect([host], from: network)
         case .script(.command(.change(let host, let isUpgraded, let pause))):
             self.isUpgraded[host] = isUpgraded
@@ -126,6 +131,7 @@ final class RelayedCluster: EngineEnvironment {
     private func start(_ host: EngineHost<RelayedCluster>) {
         let node = networks.nodes[host.number]
         let isUpgraded = isUpgraded[host.number]
+        if !isUpgraded { reopen() }
         var configuration = TotemConfiguration(nodeID: node, nodes: networks.nodes, generation: isUpgraded ? .corosync3 : .corosync2)
         // Both must lose a token after the same time.
         configuration.timers = TotemTimers(token: .milliseconds(1000))
@@ -137,11 +143,26 @@ final class RelayedCluster: EngineEnvironment {
             ? TotemNode<Corosync3>(configuration: configuration, seed: seed)
             : TotemNode<Corosync2>(configuration: configuration, seed: seed)
         host.start(
-            RelayedNode(RelayedProcessor(processor), isUpgraded: isUpgraded, node: node, timers: configuration.timers, networks: networks)
+            RelayedNode(
+                RelayedProcessor(processor),
+                isUpgraded: isUpgraded,
+                node: node,
+                timers: configuration.timers,
+                networks: networks,
+                completion: completions[host.number]
+            )
         )
         sent[host.number] = 0
         history.add(.state(isUpgraded ? "started as corosync 3" : "started as corosync 2"), of: process(host), at: network.now)
         host.command { engine, now, effects in engine.start(at: now, into: &effects) }
+    }
+
+    /// What an administrator does before an old node comes back.
+    private func reopen() {
+        for host in hosts where completions[host.number].phase == .committed {
+            completions[host.number] = completions[host.number].reopened
+            host.command { engine, now, effects in engine.reopen(at: now, into: &effects) }
+        }
     }
 
     private func end(_ host: EngineHost<RelayedCluster>) {
@@ -182,7 +203,9 @@ final class RelayedCluster: EngineEnvironment {
         on host: EngineHost<RelayedCluster>
     ) {
         switch event {
-        case .relay(let event): history.add(.state("relay: \(event)"), of: process(host), at: network.now)
+        case .relay(let event):
+            if case .completion(let completion) = event { completions[host.number] = completion }
+            history.add(.state("relay: \(event)"), of: process(host), at: network.now)
         case .network(let event): history.add(.state("\(event)"), of: process(host), at: network.now)
         case .processor(.state(let state), _): history.add(.state(state.rawValue), of: process(host), at: network.now)
         case .processor(.membership(var configuration), _):
@@ -211,6 +234,7 @@ final class RelayedCluster: EngineEnvironment {
         let (nodes, rings) = (networks.nodes, rings)
         return hosts.compactMap { host in
             guard let processor = host.engine?.processor else { return Violation("one ring of all", "host \(host.number) is down") }
+            if host.engine?.hasFailed == true { return Violation("a hung relay is replaced", "the guard has failed host \(host.number)") }
             if processor.state == .operational, processor.members.sorted() == nodes, rings[host.number] == rings[0] { return nil }
             return Violation(
                 "one ring of all",

@@ -1,5 +1,6 @@
 import EngineKit
 import KnetNode
+import RingRelay
 import WireFormat
 
 /// knet on an upgraded host: below its processor, and in the relay, which plays every other host towards it, as `ringbridge relay` does.
@@ -16,7 +17,9 @@ struct RelayedKnet {
     typealias Output = Effects<KnetDestination, Event>
 
     /// Whether packets for other hosts come to the relay.
-    var isIntercepted = true
+    private(set) var isIntercepted: Bool
+    /// Whether a relay runs to take them.
+    var hasRelay = true
 
     private let node: UInt32
     private let others: [UInt32]
@@ -24,9 +27,7 @@ struct RelayedKnet {
     private let token: Interval
     private var daemon: KnetNode
     /// The relay's, for each of the others.
-    private var parts: [KnetNode] = []
-    /// Whether the others speak for themselves.
-    private var isSilent = false
+    private var parts: [EmulatedKnetPeer] = []
     private var effects = KnetNode.Output(capacity: 4096)
     private var partEffects = KnetNode.Output(capacity: 4096)
     // The memory of what is being carried out.
@@ -34,22 +35,21 @@ struct RelayedKnet {
     private var spareOfParts = KnetNode.Output(capacity: 4096)
 
     /// knet on the host of `node`, whose token is lost after `token`; nil where the upgraded nodes speak over udpu.
-    init?(beside node: UInt32, _ networks: RelayedNetworks, token: Interval) {
+    init?(beside node: UInt32, _ networks: RelayedNetworks, token: Interval, isIntercepted: Bool) {
         let others = networks.nodes.filter { $0 != node }
-        guard networks.links > 0, let daemon = networks.knetHost(of: node, peers: others, token: token, seed: 0) else { return nil }
+        guard networks.links > 0, let daemon = networks.knetHost(of: node, token: token) else { return nil }
         self.node = node
         self.others = others
         self.networks = networks
         self.token = token
         self.daemon = daemon
+        self.isIntercepted = isIntercepted
         makeParts()
     }
 
     /// A new relay knows nothing of the old one's links.
     mutating func replaceRelay(at now: Instant, into output: inout Output) {
-        let wasAtWork = !isSilent
         makeParts()
-        guard wasAtWork else { return }
         for index in parts.indices {
             parts[index].resume(at: now, into: &partEffects)
             carryOutPart(index, at: now, into: &output)
@@ -58,13 +58,17 @@ struct RelayedKnet {
     }
 
     private mutating func makeParts() {
-        parts = others.compactMap { networks.knetHost(of: $0, peers: [node], token: token, seed: 0) }
-        isSilent = false
+        let ends = (0..<networks.links).map { networks.endpoint(of: node, .new, on: $0) }
+        let links = ends.map { _ in KnetLinkSettings(timers: KnetTimers(token: token), interfaceMTU: 1500) }
+        parts = others.compactMap {
+            try? EmulatedKnetPeer(node: $0, daemon: node, ends: ends, links: links, isSilent: !isIntercepted, salts: RandomSource(seed: 0))
+        }
+        hasRelay = true
     }
 
     var nextDeadline: Instant? {
         var next = daemon.nextDeadline
-        guard !isSilent else { return next }
+        guard hasRelay else { return next }
         for index in parts.indices {
             guard let deadline = parts[index].nextDeadline else { continue }
             next = min(deadline, next ?? deadline)
@@ -74,7 +78,7 @@ struct RelayedKnet {
 
     mutating func advance(to now: Instant, into output: inout Output) {
         daemon.advance(to: now, into: &effects)
-        for index in parts.indices where !isSilent {
+        for index in parts.indices where hasRelay {
             parts[index].advance(to: now, into: &partEffects)
             carryOutPart(index, at: now, into: &output)
         }
@@ -89,8 +93,8 @@ struct RelayedKnet {
 
     /// Gives the processor a packet of the relay in the name of `other`.
     mutating func deliver(_ packet: UnsafeRawBufferPointer, inNameOf other: UInt32, at now: Instant, into output: inout Output) {
-        guard !isSilent, let index = others.firstIndex(of: other) else { return }
-        parts[index].send(packet, to: .host(UInt16(truncatingIfNeeded: node)), at: now, into: &partEffects)
+        guard let index = others.firstIndex(of: other) else { return }
+        parts[index].deliver(packet, at: now, into: &partEffects)
         carryOutPart(index, at: now, into: &output)
         settle(at: now, into: &output)
     }
@@ -101,15 +105,15 @@ struct RelayedKnet {
         settle(at: now, into: &output)
     }
 
-    /// From now on the others speak for themselves, or the relay speaks for them again.
-    mutating func setSilent(_ isSilent: Bool, at now: Instant, into output: inout Output) {
-        guard isSilent != self.isSilent else { return }
+    /// From now on the relay speaks for the others, or they speak for themselves.
+    mutating func setIntercepted(_ intercepts: Bool, at now: Instant, into output: inout Output) {
+        // The relay says goodbye before its rules go, and speaks again before they come.
         for index in parts.indices {
-            parts[index].beginAnew(at: now, into: &partEffects)
+            parts[index].setSilent(!intercepts, at: now, into: &partEffects)
             carryOutPart(index, at: now, into: &output)
         }
-        self.isSilent = isSilent
         settle(at: now, into: &output)
+        isIntercepted = intercepts
     }
 
     // MARK: On this host
@@ -142,11 +146,11 @@ struct RelayedKnet {
     ) {
         guard isIntercepted else { return output.transmit(output.keep(datagram), to: destination) }
         let link = Int(destination.link)
-        guard !isSilent, let index = others.firstIndex(where: { networks.endpoint(of: $0, .new, on: link) == destination.endpoint }) else {
+        guard hasRelay, let index = others.firstIndex(where: { networks.endpoint(of: $0, .new, on: link) == destination.endpoint }) else {
             return
         }
         let source = networks.endpoint(of: node, .new, on: link)
-        parts[index].receive(datagram, from: source, arrival: Arrival(), at: now, into: &partEffects)
+        parts[index].receive(datagram, from: source, at: now, into: &partEffects)
         carryOutPart(index, at: now, into: &output)
     }
 

@@ -82,16 +82,16 @@ package struct RelayedNetworks: Sendable {
         Endpoint(address(of: node, on: network), port.rawValue)
     }
 
-    /// The knet host of `node`, which knows `peers`.
-    func knetHost(of node: UInt32, peers: [UInt32], token: Interval, seed: UInt64) -> KnetNode? {
+    /// The knet host of the daemon of `node`.
+    func knetHost(of node: UInt32, token: Interval) -> KnetNode? {
         let configuration = KnetConfiguration(
             hostID: UInt16(truncatingIfNeeded: node),
-            peers: peers.map { peer in
+            peers: nodes.filter { $0 != node }.map { peer in
                 KnetConfiguration.Peer(id: UInt16(truncatingIfNeeded: peer), links: (0..<links).map { endpoint(of: peer, .new, on: $0) })
             },
             timers: KnetTimers(token: token)
         )
         // Nothing that it could refuse is drawn.
-        return try? KnetNode(configuration: configuration, salts: RandomSource(seed: seed))
+        return try? KnetNode(configuration: configuration, salts: RandomSource(seed: 0))
     }
 }

@@ -28,11 +28,16 @@ package struct RelayedNode: NodeEngine {
     package private(set) var processor: RelayedProcessor
     /// Between an old processor and its networks.
     private(set) var ring: RedundantRing
+    package let isUpgraded: Bool
+    /// What the host has recorded of the end of the upgrade.
+    private var completion: RelayCompletion
+    /// nil on old hosts, and while it hangs.
     private var relay: RelayEngine?
+    private var guardian: SimulatedGuard
     /// nil on old hosts, and where upgraded ones speak over udpu.
     private var knet: RelayedKnet?
     /// Whether the processor's packets come to the relay.
-    private var isIntercepted = true
+    private var isIntercepted: Bool
     private let node: UInt32
     private let networks: RelayedNetworks
     private var effects = TotemEffects(capacity: 4096)
@@ -44,11 +49,22 @@ package struct RelayedNode: NodeEngine {
     private var spareRelayEffects = RelayEffects(capacity: 4096)
     private var spareKnetEffects = RelayedKnet.Output(capacity: 4096)
 
-    /// The host of `node` with `processor`, and with a relay if it is upgraded. Its timers are `timers`.
-    package init(_ processor: RelayedProcessor, isUpgraded: Bool, node: UInt32, timers: TotemTimers, networks: RelayedNetworks) {
+    /// The host of `node` with `processor`, and with a relay if it is upgraded. Its timers are `timers`, and its disk has `completion`.
+    package init(
+        _ processor: RelayedProcessor,
+        isUpgraded: Bool,
+        node: UInt32,
+        timers: TotemTimers,
+        networks: RelayedNetworks,
+        completion: RelayCompletion
+    ) {
         self.processor = processor
+        self.isUpgraded = isUpgraded
         self.node = node
         self.networks = networks
+        self.completion = completion
+        isIntercepted = !completion.isBypassed
+        guardian = SimulatedGuard(GuardTimeouts(token: timers.token, consensus: timers.consensus))
         ring = RedundantRing(
             configuration: RedundantRingConfiguration(
                 nodeID: node,
@@ -57,32 +73,51 @@ package struct RelayedNode: NodeEngine {
                 tokenRetransmit: timers.tokenRetransmit
             )
         )
-        guard isUpgraded else { return }
-        relay = Self.relay(beside: node, networks)
-        knet = RelayedKnet(beside: node, networks, token: timers.token)
+        if isUpgraded { knet = RelayedKnet(beside: node, networks, token: timers.token, isIntercepted: isIntercepted) }
     }
-
-    private static func relay(beside node: UInt32, _ networks: RelayedNetworks) -> RelayEngine {
-        let nodes = networks.nodes.map { RelayNode(id: $0, addresses: networks.addresses(of: $0)) }
-        return RelayEngine(RelayConfiguration(node: node, nodes: nodes, relayPort: RelayedNetworks.Port.relay.rawValue))
-    }
-
-    package var isUpgraded: Bool { relay != nil }
 
     // MARK: Commands
 
     package mutating func start(at now: Instant, into output: inout Output) {
-        relay?.start(at: now, into: &relayEffects)
+        if isUpgraded { startRelay(inheritsDaemon: false, at: now) }
         processor.start(at: now, into: &effects)
         settle(at: now, into: &output)
     }
 
+    /// Whether the guard has killed the daemon; whoever runs the host then ends it.
+    package var hasFailed: Bool { guardian.hasFailedNode }
+
+    private mutating func startRelay(inheritsDaemon: Bool, at now: Instant) {
+        let nodes = networks.nodes.map { RelayNode(id: $0, addresses: networks.addresses(of: $0)) }
+        var configuration = RelayConfiguration(node: node, nodes: nodes, relayPort: RelayedNetworks.Port.relay.rawValue)
+        (configuration.links, configuration.isOverKnet) = (max(1, networks.links), knet != nil)
+        (configuration.completion, configuration.inheritsDaemon) = (completion, inheritsDaemon)
+        configuration.incarnation = UInt64(bitPattern: now.nanoseconds)
+        relay = RelayEngine(configuration)
+        relay?.start(at: now, into: &relayEffects)
+    }
+
     /// Puts a new relay in the place of the one that has died.
     package mutating func replaceRelay(at now: Instant, into output: inout Output) {
-        guard relay != nil else { return }
-        relay = Self.relay(beside: node, networks)
+        guard isUpgraded else { return }
+        guardian.noteReplacement()
         knet?.replaceRelay(at: now, into: &knetEffects)
-        relay?.start(at: now, into: &relayEffects)
+        startRelay(inheritsDaemon: isIntercepted, at: now)
+        settle(at: now, into: &output)
+    }
+
+    /// The relay hangs, and is left to the guard. Unless it `isReplaceable`, no other one starts.
+    package mutating func hangRelay(isReplaceable: Bool, at now: Instant) {
+        guard relay != nil else { return }
+        relay = nil
+        knet?.hasRelay = false
+        if isIntercepted { guardian.noteHang(isReplaceable: isReplaceable, at: now) }
+    }
+
+    /// `ringbridge reopen`.
+    package mutating func reopen(at now: Instant, into output: inout Output) {
+        completion = completion.reopened
+        relay?.noteRecord(completion, isOnDisk: true, at: now, into: &relayEffects)
         settle(at: now, into: &output)
     }
 
@@ -108,10 +143,14 @@ package struct RelayedNode: NodeEngine {
     // MARK: NodeEngine
 
     package var nextDeadline: Instant? {
-        mutating get { [processor.nextDeadline, ring.nextDeadline, relay?.nextDeadline, knet?.nextDeadline].compactMap { $0 }.min() }
+        mutating get {
+            [processor.nextDeadline, ring.nextDeadline, relay?.nextDeadline, knet?.nextDeadline, guardian.nextDeadline].compactMap { $0 }
+                .min()
+        }
     }
 
     package mutating func advance(to now: Instant, into output: inout Output) {
+        if guardian.advance(to: now) { replaceRelay(at: now, into: &output) }
         ring.advance(to: now, into: &ringEffects)
         processor.advance(to: now, into: &effects)
         relay?.advance(to: now, into: &relayEffects)
@@ -128,16 +167,25 @@ package struct RelayedNode: NodeEngine {
         into output: inout Output
     ) {
         guard let entrance = RelayedNetworks.Entrance(number: arrival.interface) else { return }
+        let isFromRelay = source.port == RelayedNetworks.Port.relay.rawValue
         switch entrance.port {
-        case .old where relay == nil:
+        case .old where !isUpgraded:
             let reception = ring.receive(datagram, from: source, over: entrance.network, at: now, into: &ringEffects)
             if reception.passesUp { processor.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects) }
             settle(at: now, into: &output)
             ring.monitor(reception, at: now, into: &ringEffects)
+        case .old where completion.phase == .committed: break
+        case .old where isFromRelay && RelayEngine.isBetweenRelays(datagram):
+            relay?.receiveFromRelay(datagram, from: source.address, on: .oldPort, at: now, into: &relayEffects)
         case .old: relay?.receiveOld(datagram, from: source, at: now, into: &relayEffects)
         case .relay: relay?.receiveFromRelay(datagram, from: source.address, at: now, into: &relayEffects)
+        case .new where isFromRelay:
+            guard let sender = networks.nodes.first(where: { networks.address(of: $0, on: entrance.network) == source.address }) else {
+                break
+            }
+            relay?.receiveProbe(datagram, from: sender, link: entrance.network, at: now, into: &relayEffects)
         // While the relay has its rules, the kernel takes the sender's address for its own host's, and drops what comes from outside.
-        case .new where relay != nil && !isIntercepted:
+        case .new where isUpgraded && !isIntercepted:
             if knet == nil {
                 processor.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects)
             } else {
@@ -198,7 +246,7 @@ package struct RelayedNode: NodeEngine {
         if knet != nil {
             let target: KnetTarget = if case .node(let id) = destination { .host(UInt16(truncatingIfNeeded: id)) } else { .all }
             knet?.send(datagram, to: target, at: now, into: &knetEffects)
-        } else if relay != nil {
+        } else if isUpgraded {
             for target in targets(of: destination) { send(datagram, overUDPUTo: target, at: now, into: &output) }
         } else {
             let interfaces = ring.interfaces(for: destination, at: now, into: &ringEffects)
@@ -269,15 +317,18 @@ package struct RelayedNode: NodeEngine {
             case .transmit(let range, .old(let target)):
                 let packet = wanted.withBytes(range) { output.keep($0) }
                 for network in 0..<networks.count { transmit(packet, from: .relay, to: target, .old, over: network, into: &output) }
-            case .transmit(let range, .relay(let target)):
-                let packet = wanted.withBytes(range) { output.keep($0) }
-                for network in 0..<networks.count { transmit(packet, from: .relay, to: target, .relay, over: network, into: &output) }
+            case .transmit(let range, .relay(let target, .direct(let link))):
+                transmit(wanted.withBytes(range) { output.keep($0) }, from: .relay, to: target, .new, over: link, into: &output)
+            case .transmit(let range, .relay(let target, let path)):
+                let (packet, port) = (wanted.withBytes(range) { output.keep($0) }, path == .oldPort ? RelayedNetworks.Port.old : .relay)
+                for network in 0..<networks.count { transmit(packet, from: .relay, to: target, port, over: network, into: &output) }
             case .transmit(let range, .successor(let target, let isOld, let network)):
                 let packet = wanted.withBytes(range) { output.keep($0) }
                 transmit(packet, from: .relay, to: target, isOld ? .old : .relay, over: network, into: &output)
             case .transmit(let range, .daemon(let source)): wanted.withBytes(range) { deliver($0, inNameOf: source, at: now) }
             case .event(let event):
                 if case .intercepts(let intercepts) = event { setIntercepted(intercepts, at: now) }
+                if case .completion(let completion) = event { self.completion = completion }
                 output.report(.relay(event))
             }
         }
@@ -295,9 +346,7 @@ package struct RelayedNode: NodeEngine {
 
     private mutating func setIntercepted(_ intercepts: Bool, at now: Instant) {
         isIntercepted = intercepts
-        // The relay says goodbye before its rules go, and speaks again before they come.
-        knet?.setSilent(!intercepts, at: now, into: &knetEffects)
-        knet?.isIntercepted = intercepts
+        knet?.setIntercepted(intercepts, at: now, into: &knetEffects)
     }
 
     private mutating func carryOutKnet(at now: Instant, into output: inout Output) {

@@ -23,7 +23,7 @@ extension UpgradeCheck {
                 return [
                     .warn(
                         place,
-                        "firewalld's service high-availability opens \(open), not \(ports[0]) and \(ports[1])",
+                        "firewalls usually open \(open) for corosync, not \(ports[0]) and \(ports[1])",
                         remedy: "\(remedy), or open both ports between all nodes"
                     )
                 ]

@@ -40,31 +40,22 @@ extension UpgradeCheck {
                 remedy: "write config_version: \(plan.old.ring.configVersion) into the new file: a node that joins with a lower one exits"
             )
         },
-        UpgradeCheck(subject: "netmtu") { plan in
-            let entry = plan.new.settings["totem.netmtu"]
-            let size = plan.new.ring.networkMTU ?? PacketSizes.standard(of: plan.new.settings.transport)
-            guard size > PacketSizes.largest else { return [.ok("packets of \(size) bytes reach the old nodes")] }
-            return [
-                .fail(
-                    entry?.place ?? plan.new.settings.place,
-                    "\(size) bytes: once such a packet is lost, an old node never gets it, and the ring stands still",
-                    remedy: "write netmtu: \(PacketSizes.knet) into the new file until all nodes are upgraded"
-                )
-            ]
-        },
-        UpgradeCheck(subject: "quorum") { plan in
-            let (old, new) = (plan.old.settings.entries(of: "quorum"), plan.new.settings.entries(of: "quorum"))
-            let different = Set(old.keys).union(new.keys).filter { old[$0]?.value != new[$0]?.value }.sorted()
-            guard !different.isEmpty else { return [.ok("the same options")] }
-            return different.map { key in
-                .warn(
-                    (new[key] ?? old[key])?.place,
-                    "\(key): \(new[key]?.value ?? "nothing") instead of \(old[key]?.value ?? "nothing")",
-                    remedy: "make it equal, unless you know that old and new nodes may count differently"
-                )
-            }
-        },
+        UpgradeCheck(subject: "netmtu", run: packetSize),
     ]
+
+    private static func packetSize(_ plan: UpgradePlan) -> [CheckResult] {
+        let place = plan.new.settings["totem.netmtu"]?.place ?? plan.new.settings.place
+        let size = plan.new.ring.networkMTU ?? PacketSizes.standard(of: plan.new.settings.transport)
+        let limit = PacketSizes.unfragmented(beside: plan.old.settings, plan.old.ring)
+        guard size > limit else { return [.ok("with \(size), no packet is larger than those of the old nodes")] }
+        let remedy = "write netmtu: \(limit) into the new file until all nodes are upgraded"
+        guard size > PacketSizes.largest else {
+            let finding = "with \(size), packets can need IP fragments, and a network that drops fragments stalls the ring"
+            return [.warn(place, finding, remedy: remedy)]
+        }
+        let finding = "\(size) bytes: once such a packet is lost, an old node never gets it, and the ring stands still"
+        return [.fail(place, finding, remedy: remedy)]
+    }
 
     /// Compares a number of both rings.
     private static func compare(

@@ -13,9 +13,9 @@ extension UpgradeCheck {
             return [
                 .warn(
                     nil,
-                    "whether the relay's guard is enabled shows only on the upgraded node. If the relay dies, both nodes would fence each other.",
-                    remedy:
-                        "enable ringbridge-guard.service there with the relay: it acts before the token timeout (\(plan.old.ring.token) ms)"
+                    "whether the guard runs shows only on the upgraded node. Without it, a dead relay makes both nodes fence each other.",
+                    remedy: "install corosync's drop-in from /usr/share/ringbridge there: it starts the guard, which replaces a dead relay "
+                        + "before the token timeout (\(plan.old.ring.token) ms)"
                 )
             ]
         },

@@ -6,7 +6,9 @@ struct UpgradeCheck: Sendable {
     let run: @Sendable (UpgradePlan) -> [CheckResult]
 
     /// Every check, in the order of telling.
-    static let all: [UpgradeCheck] = ringChecks + hostChecks + relayChecks + pacemakerChecks + companionChecks + twoNodeChecks
+    static let all: [UpgradeCheck] = Array(
+        [ringChecks, sharedSettingChecks, hostChecks, relayChecks, pacemakerChecks, companionChecks, twoNodeChecks].joined()
+    )
 }
 
 extension UpgradePlan {

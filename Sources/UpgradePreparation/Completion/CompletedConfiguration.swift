@@ -18,7 +18,7 @@ public struct CompletedConfiguration: Sendable {
                 remedy: "leave out --members and --old-copy"
             )
         }
-        let reasons = Self.reasons(against: running, settings, cib)
+        let reasons = settings.inlineKeyRefusals + Self.reasons(against: running, settings, cib)
         guard reasons.isEmpty else { throw UnusableConfigurations(reasons: reasons) }
         var lines = ["", "# What the running ring says of its nodes."]
         // A nodelist adds to the time for the token; members that are found by multicast do not.

@@ -33,6 +33,7 @@ extension ConversionEditor {
         guard let first = entries.first else { return }
         for entry in entries { entry.place.line.map { lines.remove($0) } }
         note(.leftOut, first.place, "\(first.key) of \(entries.count) nodes: corosync 3 has a second network with knet only")
+        note(.toDo, first.place, "if the cluster uses the DLM, convert without --udpu: the DLM needs the same addresses on all nodes")
     }
 
     private mutating func noteMissingNames(_ nodes: [RingNode]) {

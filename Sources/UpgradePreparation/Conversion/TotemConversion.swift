@@ -1,5 +1,4 @@
 import Configuration
-import WireFormat
 
 /// The section totem, from corosync 2 over udpu to corosync 3.
 extension ConversionEditor {
@@ -31,8 +30,8 @@ extension ConversionEditor {
             for key in keys { leaveOut(key, because: reason) }
         }
         convertToken(ring, nodes: nodes.count)
-        convertMTU(ring, for: transport)
-        if settings["totem.ip_version"] == nil, nodes.contains(where: { IPAddress($0.address) == nil }) {
+        convertMTU(ring)
+        if settings["totem.ip_version"] == nil, settings.hasHostNames, !settings.usesIPv6 {
             set("ip_version", "ipv4", because: "corosync 3 would ask for the IPv6 addresses of host names first")
         }
         for section in settings.interfaces.filter({ $0.key > 0 }).values.flatMap(\.sections) { lines.remove(section) }
@@ -44,7 +43,7 @@ extension ConversionEditor {
         note(
             .toDo,
             "UDP ports \(port) (corosync 3) and \(ClusterPorts.relay(above: port)) (relay) must be open between all nodes, beside \(Set(ring.ports).sorted().map { "\($0)" }.joined(separator: " and ")); "
-                + "firewalld's service high-availability opens \(ClusterPorts.open.lowerBound) to \(ClusterPorts.open.upperBound)"
+                + "`firewall-cmd \(ClusterPorts.firewalldOption)` opens the usual range"
         )
     }
 
@@ -55,15 +54,13 @@ extension ConversionEditor {
         if !isWhole { set("token_coefficient", "0", because: "token has the whole time already") }
     }
 
-    private mutating func convertMTU(_ ring: RingSettings, for transport: CorosyncConversion.Transport) {
-        let size = transport == .knet ? PacketSizes.knet : PacketSizes.udpu(besides: ring.networkMTU)
+    private mutating func convertMTU(_ ring: RingSettings) {
+        let size = PacketSizes.unfragmented(beside: settings, ring)
         set(
             "netmtu",
             "\(size)",
-            comment: "While a node has corosync 2: larger packets would not reach it.",
-            because: transport == .knet
-                ? "corosync 2 takes no packet above \(PacketSizes.corosync2Limit) bytes; take it out when all nodes are upgraded"
-                : "packets grow on their way to corosync 2; take it out when all nodes are upgraded"
+            comment: "While a node has corosync 2: larger packets would need IP fragments.",
+            because: "packets grow on their way to corosync 2, and must not need IP fragments; take it out when all nodes are upgraded"
         )
     }
 
@@ -71,7 +68,7 @@ extension ConversionEditor {
         let isProtected = settings.isProtected
         let path = settings.keyPath
         guard transport == .knet else {
-            for key in ["secauth", "crypto_cipher", "crypto_hash", "keyfile", "key"] {
+            for key in ["secauth", "crypto_cipher", "crypto_hash", "keyfile"] {
                 leaveOut(key, because: "corosync 3 encrypts knet only")
             }
             if isProtected {

@@ -18,15 +18,17 @@ package enum MoveInstructions {
         ]
     }
 
-    /// From corosync 2 to corosync 3, beside a relay, in a cluster of `count` nodes (docs/sles-15-to-16.md#each-node).
+    /// From corosync 2 to corosync 3, beside a relay, in a cluster of `count` nodes (docs/rolling-upgrade.md#upgrade-the-first-node).
     package static func besideRelay(_ node: String, address: String, count: Int) -> [String] {
         [
             "`crm node standby` or `pcs node standby`, until no resource runs here",
-            "`systemctl stop pacemaker corosync`, `systemctl mask corosync pacemaker`",
+            "`systemctl stop pacemaker`, `systemctl stop corosync`, `systemctl mask corosync pacemaker`",
             "upgrade the system; it keeps the name \(node) and the address \(address)",
-            "put both corosync.conf and the key into /etc/corosync, install relay and guard, `systemctl unmask corosync pacemaker`",
-            "`systemctl start ringbridge-relay`, `systemctl start corosync`; `corosync-quorumtool` lists all \(count) nodes",
-            "`ringbridge set-cib-aside`, `systemctl start pacemaker`, then `crm node online` or `pcs node unstandby`",
+            "install Ringbridge, and put both corosync.conf and the key into /etc/corosync",
+            "copy each drop-in from /usr/share/ringbridge into /etc/systemd/system/UNIT.service.d, for corosync, pacemaker and dlm",
+            "`systemctl unmask corosync pacemaker`, `systemctl disable corosync pacemaker`, `systemctl daemon-reload`",
+            "`systemctl start corosync`, which starts the relay and the guard; `corosync-quorumtool` lists all \(count) nodes",
+            "`systemctl start pacemaker`, whose drop-in sets the CIB aside, then `crm node online` or `pcs node unstandby`",
             "go on when `crm_mon -1` shows every node online, and `ringbridge status` names the next one",
         ]
     }

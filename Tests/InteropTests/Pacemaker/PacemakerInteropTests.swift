@@ -35,6 +35,8 @@ struct PacemakerInteropTests {
         try cluster.upgrade(upgraded)
         #expect(cluster.fencing.isEmpty)
         upgraded.leave()
+        // No stand-in can start without these.
+        try upgraded.administer(["rm", "/run/ringbridge/relay-settings.json", "/etc/corosync/corosync-old.conf"])
         upgraded.relay?.killAndWait()
         try cluster.wait("the fencing of \(upgraded.name)", for: [old]) { !cluster.fencing.isEmpty }
         #expect(!upgraded.runs("corosync") && !upgraded.runs("pacemakerd"))

@@ -34,6 +34,7 @@ final class UpgradedMember: RingMember {
                 "\(role)\(node)",  // Real-time daemons of many hosts would keep them from starting in time.
                 ["chrt", "--rr", "99", "env", "RUNTIME_DIRECTORY=\(testbed.folder)/relay\(node)"]
                     + unit.command(writing: testbed.folder) + [Ringbridge.program, role, "--old", files[0], "--new", files[1]]
+                    + (role == "guard" ? ["--no-reset"] : ["--retry"])
             )
         }
         watcher = try start("guard", .guardian)
@@ -45,7 +46,11 @@ final class UpgradedMember: RingMember {
         daemon = try CorosyncMember(node: node, on: host, configuration: new, of: .system, client: command)
         token = new.token
         socket = "\(testbed.folder)/relay\(node)/relay.sock"
+        inputs = files + ["\(testbed.folder)/relay\(node)/relay-settings.json"]
     }
+
+    /// What a relay can start from.
+    private let inputs: [String]
 
     /// Seconds after which the others lose the token.
     private let token: Double
@@ -96,6 +101,9 @@ final class UpgradedMember: RingMember {
             agedAtLinkChange = daemon.linkChanges
         }
         let ring = try daemon.ringID()
+        // The guard would replace it sooner.
+        watcher.kill(SIGSTOP)
+        defer { watcher.kill(SIGCONT) }
         if isKilled { relays.last?.killAndWait() } else { relays.last?.kill(SIGSTOP) }
         Thread.sleep(forTimeInterval: token / 3)
         if isKilled { relays.append(try startRelay()) } else { relays.last?.kill(SIGCONT) }
@@ -118,10 +126,11 @@ final class UpgradedMember: RingMember {
 
     private static let mended = "were gone, and are there again"
 
-    /// Its relay dies for good: the guard has to end the daemon before the others lose the token.
+    /// Its relay dies, and no stand-in can start: the guard has to kill the daemon before that forms a ring of its own.
     func loseRelay() {
+        for file in inputs { unlink(file) }
         relays.last?.killAndWait()
-        if !waitUntil(within: token, { !daemon.isRunning }) { failures.append("corosync outlived its relay") }
+        if !waitUntil(within: token * 2, { !daemon.isRunning }) { failures.append("corosync outlived its relay") }
         daemon.kill()
         watcher.stop()
     }

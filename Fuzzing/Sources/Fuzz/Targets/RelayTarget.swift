@@ -10,7 +10,9 @@ struct RelayTarget: FuzzTarget {
 
     func run(_ input: UnsafeRawBufferPointer) {
         var translator = RingTranslator(Self.nodes)
-        var relay = RelayEngine(RelayConfiguration(node: 4, nodes: Self.nodes, relayPort: 5408))
+        var configuration = RelayConfiguration(node: 4, nodes: Self.nodes, relayPort: 5408)
+        configuration.links = 1
+        var relay = RelayEngine(configuration)
         var effects = RelayEffects()
         var now = Instant(nanoseconds: 1_000_000_000)
         relay.start(at: now, into: &effects)
@@ -21,12 +23,17 @@ struct RelayTarget: FuzzTarget {
             check(choices.rest, &translator)
             switch way {
             case 0: relay.receiveOld(choices.rest, from: Endpoint(sender.address, 5405), at: now, into: &effects)
-            case 1: relay.receiveFromRelay(choices.rest, from: sender.address, at: now, into: &effects)
+            case 1:
+                for path in [RelayPath.relayPort, .oldPort] {
+                    relay.receiveFromRelay(choices.rest, from: sender.address, on: path, at: now, into: &effects)
+                }
+                relay.receiveProbe(choices.rest, from: sender.id, link: 0, at: now, into: &effects)
             default: relay.receiveFromDaemon(choices.rest, to: sender.id, at: now, into: &effects)
             }
             relay.finishTurn(at: now, into: &effects)
             now = now + .milliseconds(10)
             relay.advance(to: now, into: &effects)
+            _ = relay.findings(at: now)
         }
     }
 

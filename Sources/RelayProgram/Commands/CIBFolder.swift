@@ -1,0 +1,88 @@
+import Configuration
+import EngineKit
+import Glibc
+import HostRuntime
+
+/// Where Pacemaker keeps its CIB on disk, on an upgraded node that is about to start it.
+///
+/// An upgraded node that was alone for a moment, as its own DC, has a CIB that older Pacemakers do not take. When it joins them with it, both
+/// begin anew for ever and nothing is managed any more. Without its files it gets the CIB from the DC.
+public struct CIBFolder {
+    /// Its path.
+    public let path: String
+
+    /// The folder at `path`.
+    public init(path: String) {
+        self.path = path
+    }
+
+    /// What became of the files.
+    public enum Outcome: Equatable {
+        /// They are in this folder.
+        case moved(to: String)
+        /// They stay: there are no old nodes, no relay, or no files.
+        case kept
+        /// They stay for this reason, because they may be the only ones.
+        case keptAsOnlyCopy(reason: String)
+    }
+
+    /// The process groups of Pacemaker's CIB manager and controller, as corosync-cpgtool escapes them.
+    private static let groups = [#"cib\x00"#, #"crmd\x00"#]
+
+    /// Whether `listing`, from `corosync-cpgtool -d '|'`, has Pacemaker on a node that `status` does not know as upgraded.
+    static func hasOldPacemaker(_ listing: String, _ status: RelayStatus) -> Bool {
+        let rows = listing.split(separator: "\n").map { $0.split(separator: "|", omittingEmptySubsequences: false) }
+        return status.nodes.contains { node in
+            node.standing != "upgraded"
+                && groups.allSatisfy { group in rows.contains { $0.count == 3 && $0[0] == group && $0[2] == "\(node.id)" } }
+        }
+    }
+
+    /// Moves the files away if corosync has an old node's Pacemaker in its process groups now, or within `patience` seconds. Otherwise,
+    /// and without a relay at `socket`, they stay.
+    public func setAside(socket: String?, patience: Int) throws -> Outcome {
+        try setAside(socket: socket, patience: patience) { () throws(ClusterTool.Failure) in
+            try ClusterTool.output(of: "corosync-cpgtool", ["-d", "|"], timeout: .seconds(3))
+        }
+    }
+
+    func setAside(socket: String?, patience: Int, listGroups: () throws(ClusterTool.Failure) -> String) throws -> Outcome {
+        let deadline = MonotonicClock.now() + .seconds(Int64(min(patience, 86_400)))
+        while true {
+            guard let status = RelayStatusClient.ask(socket), status.progress == "mixed",
+                status.nodes.contains(where: { $0.standing != "upgraded" })
+            else { return .kept }
+            var reason = "Pacemaker does not run on any old node in the ring"
+            do {
+                if Self.hasOldPacemaker(try listGroups(), status) { break }
+            } catch {
+                reason = "it is unknown whether Pacemaker runs on an old node (\(error))"
+            }
+            guard MonotonicClock.now() < deadline else { return .keptAsOnlyCopy(reason: reason) }
+            usleep(500_000)
+        }
+        return try moveAway().map { .moved(to: $0) } ?? .kept
+    }
+
+    /// Moves the files into a new folder beside this one, with the same owner and mode. The folder itself stays: it cannot be renamed where it is
+    /// a mount point or part of an image.
+    func moveAway() throws(SystemCallError) -> String? {
+        let trimmed = String(path.dropLast(path.reversed().prefix { $0 == "/" }.count))
+        guard let name = trimmed.split(separator: "/").last.map(String.init),
+            let parent = try TrustedDirectory.open(ConfigurationPath.folder(of: trimmed)),
+            let folder = try TrustedDirectory.open(name, from: parent)
+        else { return nil }
+        let files = try folder.names().filter { $0 != "lost+found" }
+        guard !files.isEmpty else { return nil }
+        var number = WallClock.now() / 1_000_000_000
+        while true {
+            guard let target = try parent.create("\(name).\(number)", like: folder) else {
+                number += 1
+                continue
+            }
+            // cib.xml last: where it is missing, Pacemaker takes one of the older copies beside it.
+            for file in files.filter({ $0 != "cib.xml" }) + files.filter({ $0 == "cib.xml" }) { try folder.move(file, to: target) }
+            return "\(trimmed).\(number)"
+        }
+    }
+}

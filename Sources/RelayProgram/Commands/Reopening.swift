@@ -1,0 +1,40 @@
+import EngineKit
+import Glibc
+import HostRuntime
+import RingRelay
+
+/// Reopens a committed upgrade, so that a node can be rolled back. The relay of this node passes that on to the others.
+public enum Reopening {
+    /// What came of it.
+    public enum Outcome: Equatable {
+        /// This node has not recorded the end of an upgrade.
+        case notCommitted
+        /// Every relay listens to old nodes again.
+        case reopened
+        /// It is recorded here, but no relay runs to tell the others.
+        case withoutRelay
+        /// The relays of these nodes have not confirmed it.
+        case unconfirmed([String])
+    }
+
+    /// Records it, and waits for up to `patience` seconds until all relays have.
+    public static func run(patience: Int) throws -> Outcome {
+        guard let record = try CompletionRecord.latest(of: nil), record.completion.isBypassed else { return .notCommitted }
+        let reopened = CompletionRecord(record.completion.reopened, of: record.upgrade)
+        for copy in CompletionRecord.Copy.allCases { try reopened.write(copy) }
+        let deadline = MonotonicClock.now() + .seconds(Int64(min(patience, 86_400)))
+        while true {
+            guard let status = RelayStatusClient.ask(nil) else { return .withoutRelay }
+            let missing = unconfirmed(in: status)
+            if missing.isEmpty { return .reopened }
+            guard MonotonicClock.now() < deadline else { return .unconfirmed(missing) }
+            usleep(200_000)
+        }
+    }
+
+    /// The nodes that an old node would throw out of the ring.
+    static func unconfirmed(in status: RelayStatus) -> [String] {
+        guard let completion = status.completion, completion != "committed" else { return status.nodes.map(\.name) }
+        return status.nodes.filter { $0.standing == "silent" || status.unrecorded?.contains($0.name) == true }.map(\.name)
+    }
+}

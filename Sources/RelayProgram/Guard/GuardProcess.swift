@@ -1,0 +1,131 @@
+import Configuration
+import EngineKit
+import HostRuntime
+import Logging
+import RingRelay
+import WireFormat
+
+/// Watches the relay of this host, and carries out what `GuardRules` decides. It needs no address, no resolver and no key.
+///
+/// A node that is merely cut off can stay quorate, with `two_node` or by a quorum device, and then has the healthy ones fenced. So either
+/// the relay is replaced, or the node is gone before it forms a ring of its own.
+public struct GuardProcess: LoopParticipant {
+    private static let reviewPeriod = Interval.milliseconds(500)
+
+    private let heartbeat: Heartbeat
+    /// The settings of a running relay of 3a82cd2, which neither saves them nor says where its daemon is.
+    private let earlierRelay: RelaySetup?
+    /// What the stand-in reads if the relay has saved no settings.
+    private let fileOptions: [String]
+    private let logger: Logger
+    private var rules = GuardRules()
+    private var failure: NodeFailure
+    private var standIn: ChildProcess?
+    private var nextReview = Instant.zero
+
+    public private(set) var isFinished = false
+
+    /// Watches the relay of the two files until a signal; returns the exit code. Without `mayReset` it never resets the host.
+    public static func run(old: String, new: String, mayReset: Bool) throws -> Int32 {
+        // It passes those of a relay on to the stand-in.
+        let excess = Privileges.membership.union([.ending, .processes]).union(mayReset ? .reset : []).keep()
+        let settings = try settings(old: old, new: new)
+        var logger = Logger(label: "guard", factory: LineLogHandler.init)
+        logger[metadataKey: "cluster"] = settings?.cluster.map { "\($0)" }
+        if let excess { logger.warning("\(excess)") }
+        do {
+            try watch(settings, old: old, new: new, mayReset: mayReset, logger: logger)
+            return 0
+        } catch  where RelayError.canPass(error) {
+            // systemd does not restart it after status 2.
+            logger.error("\(error)")
+            return 1
+        }
+    }
+
+    private static func watch(_ settings: RelaySettings?, old: String, new: String, mayReset: Bool, logger: Logger) throws {
+        let loop = try EventLoop(handlingSignals: true)
+        try RuntimeFolder.make(containing: RelayPaths.heartbeat)
+        let heartbeat = try Heartbeat(path: RelayPaths.heartbeat)
+        let isEarlier = heartbeat.process != 0 && heartbeat.details == nil
+        var process = GuardProcess(
+            heartbeat: heartbeat,
+            earlierRelay: isEarlier ? try? RelayLaunch(old: old, new: new).setupFromFiles() : nil,
+            fileOptions: ["--old", old, "--new", new],
+            logger: logger,
+            failure: NodeFailure(mayReset: mayReset, logger: logger)
+        )
+        if settings?.usesRealTimePriority ?? true { for problem in RealTimePriority.take() { logger.warning("\(problem)") } }
+        let task = settings.map { GuardTimeouts(token: $0.token, consensus: $0.consensus) }.map {
+            "replaces a relay that is silent for \($0.hang), and kills corosync if none is back after \($0.limit)"
+        }
+        logger.info("guard of this node: \(task ?? "the files do not fit a relay, so it goes by the heartbeat alone")")
+        try loop.run(&process)
+    }
+
+    /// The guard needs no more of them than its priority. Unusable files stop it only if no relay can be at work, or idle after the end.
+    private static func settings(old: String, new: String) throws(ConfigurationError) -> RelaySettings? {
+        do {
+            if let saved = SavedRelay.read() { return saved.settings }
+            return try RelaySettings(old: old, new: new, isRehearsal: true)
+        } catch {
+            guard Heartbeat.isExpected(at: RelayPaths.heartbeat) || CompletionRecord.isCommitted(old: old, new: new) else { throw error }
+            return nil
+        }
+    }
+
+    private init(heartbeat: Heartbeat, earlierRelay: RelaySetup?, fileOptions: [String], logger: Logger, failure: NodeFailure) {
+        self.earlierRelay = earlierRelay
+        (self.heartbeat, self.fileOptions, self.logger, self.failure) = (heartbeat, fileOptions, logger, failure)
+    }
+
+    public var nextDeadline: Instant? { rules.nextLook }
+
+    public mutating func ready(_ token: EventLoop.Token, at now: Instant) {}
+
+    public mutating func advance(to now: Instant) {
+        heartbeat.watch(at: now)
+        if standIn?.exitStatus() != nil { standIn = nil }
+        let details = heartbeat.details
+        let sighting = GuardRules.Sighting(relay: heartbeat.process, beat: heartbeat.lastBeat, timeouts: heartbeat.timeouts)
+        let daemon = details?.daemon ?? earlierRelay.map { Endpoint($0.node.address, $0.settings.newPort) }
+        let action = rules.look(sighting, at: now) {
+            daemon.map { PortWatch($0).isTaken } ?? !HostProcesses.named(["corosync"]).isEmpty
+        }
+        switch action {
+        case nil: break
+        case .killRelay(let relay):
+            if HostProcesses.kill(relay, startedAt: details?.started) { logger.warning("killed the relay (process \(relay)), which hung") }
+        case .startStandIn: startStandIn()
+        case .failNode(let silence): failure.bringAbout(because: "the relay has been silent for \(silence.milliseconds) ms")
+        case .cleanUp: removeRules()
+        }
+        if nextReview <= now {
+            nextReview = now + Self.reviewPeriod
+            failure.review()
+        }
+    }
+
+    private mutating func startStandIn() {
+        guard standIn == nil else { return }
+        do throws(SystemCallError) {
+            let child = try ChildProcess(ThisProcess.executable, ["relay", "--stand-in"] + fileOptions)
+            // corosync depends on it, whatever becomes of the guard.
+            child.isDetached = true
+            standIn = child
+            logger.warning("no relay is back yet: started a stand-in (process \(child.processID))")
+        } catch {
+            logger.error("no relay is back yet, and no stand-in starts: \(error)")
+        }
+    }
+
+    /// They would cut off a corosync that is started here without a relay. A new relay adds its own.
+    private func removeRules() {
+        guard let setup = SavedRelay.read() ?? earlierRelay else { return }
+        var routing = RelayRouting(setup, logger: logger)
+        routing.remove()
+        SavedRelay.remove()
+    }
+
+    public mutating func stopRequested(at now: Instant) { isFinished = true }
+}

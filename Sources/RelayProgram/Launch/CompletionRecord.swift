@@ -1,0 +1,94 @@
+import Configuration
+import FoundationEssentials
+import HostRuntime
+import RingRelay
+import TotemWire
+
+/// The record that an upgrade has been committed or reopened (docs/formats.md#the-completion-record).
+///
+/// One copy is on disk. Another is in `/run`, where the relay can write it without waiting, and even if the disk is full.
+struct CompletionRecord: Codable, Equatable {
+    /// What makes two files the pair of one upgrade. Timeouts, `netmtu` and single nodes may change afterwards.
+    struct Upgrade: Codable, Equatable {
+        var cluster: String?
+        /// Transport and port; `old` is nil if that file is gone.
+        var old: String?
+        var new: String
+        /// `ring0_addr` of the nodes.
+        var nodes: [String]
+
+        init(old: CorosyncConf?, new: CorosyncConf) {
+            func wire(_ conf: CorosyncConf) -> String { "\(conf.transport.rawValue) \(conf.port)" }
+            (cluster, self.old, self.new, nodes) = (new.clusterName, old.map(wire), wire(new), new.nodes.map(\.address))
+        }
+
+        init(_ inputs: RelayInputs) throws(ConfigurationError) {
+            self.init(
+                old: try CorosyncConf(text: inputs.old.text, file: inputs.old.path, generation: .corosync2),
+                new: try CorosyncConf(text: inputs.new.text, file: inputs.new.path)
+            )
+        }
+
+        func isSame(as other: Upgrade) -> Bool {
+            cluster == other.cluster && new == other.new && (old == nil || other.old == nil || old == other.old)
+                && nodes.contains(where: other.nodes.contains)
+        }
+    }
+
+    enum Copy: CaseIterable {
+        case onDisk
+        case ofThisBoot
+
+        var path: String { "\(self == .onDisk ? RuntimeFolder.persistent : RuntimeFolder.ofThisBoot)/completion.json" }
+    }
+
+    /// A record that is there, but cannot be used.
+    struct Damage: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    private(set) var version = 1
+    var upgrade: Upgrade
+    private var round: UInt32
+    private var phase: String
+
+    init(_ completion: RelayCompletion, of upgrade: Upgrade) {
+        (self.upgrade, round, phase) = (upgrade, completion.round, "\(completion.phase)")
+    }
+
+    private var knownPhase: RelayCompletion.Phase? { RelayCompletion.Phase.allCases.first { "\($0)" == phase } }
+
+    var completion: RelayCompletion { RelayCompletion(round: round, phase: knownPhase ?? .open) }
+
+    /// Nil if there is no such file.
+    static func read(_ copy: Copy) throws(Damage) -> CompletionRecord? {
+        guard FileManager.default.fileExists(atPath: copy.path) else { return nil }
+        let record = (try? SmallFile.read(copy.path)).flatMap { try? JSONDecoder().decode(CompletionRecord.self, from: Data($0)) }
+        guard let record, record.version == 1, record.knownPhase != nil else {
+            throw Damage(
+                description:
+                    "\(copy.path) cannot be read as a completion record; if every node is upgraded, copy it from another node, and otherwise remove it"
+            )
+        }
+        return record
+    }
+
+    /// The later of the two copies that belongs to `upgrade`, or to any upgrade.
+    static func latest(of upgrade: Upgrade?) throws(Damage) -> CompletionRecord? {
+        let records = [try read(.onDisk), try read(.ofThisBoot)].compactMap(\.self)
+        return records.filter { upgrade?.isSame(as: $0.upgrade) ?? true }.max { $0.completion < $1.completion }
+    }
+
+    /// Whether the upgrade of these two files has been committed. They need not fit a relay any more, and `old` may be gone.
+    static func isCommitted(old: String, new: String) -> Bool {
+        guard let conf = try? CorosyncConf(contentsOf: new) else { return false }
+        let upgrade = Upgrade(old: try? CorosyncConf(contentsOf: old, generation: .corosync2), new: conf)
+        return (try? latest(of: upgrade))?.completion.phase == .committed
+    }
+
+    func write(_ copy: Copy) throws {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = .sortedKeys
+        try SmallFile.replace(copy.path, with: Array(try encoder.encode(self)) + [0x0A], isDurable: copy == .onDisk)
+    }
+}

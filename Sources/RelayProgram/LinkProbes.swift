@@ -1,0 +1,46 @@
+import Configuration
+import HostRuntime
+import WireFormat
+
+/// The sockets through which relays test the daemons' own port on each link. They cost the kernel a look at every UDP datagram, so they are
+/// open only from the first probe until the bypass.
+final class LinkProbes {
+    private let ends: [Endpoint]
+    private let others: [RelaySettings.Node]
+    private let relayPort: UInt16
+    private let registry: EventLoop.Registry
+    private let firstToken: UInt64
+    private var taps: [PortTap?]
+
+    /// Why the last socket could not be opened.
+    private(set) var failure: SystemCallError?
+
+    /// The daemon has its links at `ends`. The socket of link n is watched under `firstToken` + n.
+    init(ends: [Endpoint], others: [RelaySettings.Node], relayPort: UInt16, registry: EventLoop.Registry, firstToken: UInt64) {
+        (self.ends, self.others, self.relayPort, self.registry, self.firstToken) = (ends, others, relayPort, registry, firstToken)
+        taps = ends.map { _ in nil }
+    }
+
+    /// Sends `datagram` to node number `index`. One that is lost shows as a blocked path.
+    func send(_ datagram: UnsafeRawBufferPointer, to index: Int, link: Int) {
+        if taps[link] == nil {
+            do throws(SystemCallError) {
+                let tap = try PortTap(ends[link], sourcePort: relayPort)
+                try registry.watch(tap.descriptor, as: EventLoop.Token(rawValue: firstToken + UInt64(link)))
+                (taps[link], failure) = (tap, nil)
+            } catch {
+                failure = error
+            }
+        }
+        _ = taps[link]?.send(datagram, to: others[index].links[link])
+    }
+
+    /// Hands out the datagrams that have come from other nodes on `link`.
+    func receive(link: Int, _ body: (UnsafeRawBufferPointer, _ node: UInt32) -> Void) {
+        taps[link]?.receive { datagram, source in
+            if let node = others.first(where: { $0.links[link] == source }) { body(datagram, node.id) }
+        }
+    }
+
+    func close() { (taps, failure) = (ends.map { _ in nil }, nil) }
+}

@@ -1,0 +1,88 @@
+import Configuration
+import EngineKit
+import Glibc
+import HostRuntime
+import Logging
+import Synchronization
+
+/// Keeps the relay's routing rules in place, on a thread of its own. Requests to the kernel's routing wait for a lock that a resetting
+/// network driver can hold for seconds, and a relay that waited with them would count as hung.
+final class RoutingKeeper: Sendable {
+    struct Report: Equatable {
+        /// Whether the rules have been looked at since they were asked for.
+        var isEstablished = false
+        /// Whether the daemon's packets for some node escape the relay on every link.
+        var isCutOff = false
+        var problems: [String] = []
+        /// Grows whenever packets may have escaped.
+        var repairs = 0
+        /// The index of the interface that has each of the node's addresses.
+        var interfaces: [Int32?] = []
+    }
+
+    /// How often at most routing changes are acted upon.
+    private static let reactionPeriod = Interval.milliseconds(50)
+
+    /// Can be read when `report` has changed.
+    let wakeUp: WakeUp
+    private let request: WakeUp
+    private let changes: RoutingWatch
+    private let routing: Mutex<RelayRouting>
+    private let isWanted = Atomic(false)
+    private let latest = Mutex(Report())
+
+    init(_ setup: RelaySetup, logger: Logger) throws {
+        (wakeUp, request, changes) = (try WakeUp(), try WakeUp(), try RoutingWatch())
+        routing = Mutex(RelayRouting(setup, logger: logger))
+        let isUrgent = setup.settings.usesRealTimePriority
+        try BackgroundThread.start {
+            // The loop warns if this is not possible.
+            if isUrgent { _ = RealTimePriority.take() }
+            self.serve()
+        }
+    }
+
+    var report: Report { latest.withLock { $0 } }
+
+    /// Has the rules added, and kept from now on. It waits for that only as long as it ordinarily takes.
+    func establish() {
+        isWanted.store(true, ordering: .sequentiallyConsistent)
+        request.raise()
+        let deadline = MonotonicClock.now() + Self.reactionPeriod
+        while !report.isEstablished, MonotonicClock.now() < deadline { usleep(500) }
+    }
+
+    /// Removes the rules, except those that `kept` covers, and waits for that.
+    func remove(except kept: [PortInterception] = []) {
+        isWanted.store(false, ordering: .sequentiallyConsistent)
+        routing.withLock { routing in
+            routing.remove(except: kept)
+            latest.withLock { $0 = Report(repairs: $0.repairs, interfaces: $0.interfaces) }
+        }
+    }
+
+    private func serve() {
+        while true {
+            _ = changes.hasChanged
+            let hasFailed = routing.withLock { review(&$0) }
+            request.wait(atMost: Self.reactionPeriod)
+            if isWanted.load(ordering: .sequentiallyConsistent), !report.isEstablished { continue }
+            request.wait(atMost: hasFailed ? .seconds(1) : nil, or: changes.changes)
+        }
+    }
+
+    /// True if it should be tried again although nothing changes.
+    private func review(_ routing: inout RelayRouting) -> Bool {
+        var next = report
+        next.interfaces = routing.interfaces
+        if isWanted.load(ordering: .sequentiallyConsistent) {
+            if routing.establish(isRepair: next.isEstablished) { next.repairs += 1 }
+            (next.isEstablished, next.isCutOff, next.problems) = (true, routing.isCutOff, routing.problems)
+        }
+        if next != report {
+            latest.withLock { $0 = next }
+            wakeUp.raise()
+        }
+        return routing.hasFailed
+    }
+}

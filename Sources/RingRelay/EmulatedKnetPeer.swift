@@ -1,0 +1,75 @@
+import EngineKit
+import KnetNode
+import WireFormat
+
+/// Another node as the corosync beside a relay sees it over knet: the relay answers in its name, on all its links, until the bypass.
+public struct EmulatedKnetPeer: Sendable {
+    private var host: KnetNode
+    private let daemon: UInt16
+    /// Whether the node speaks for itself.
+    private var isSilent: Bool
+
+    /// Node `node`, which talks to the daemon of node `daemon` at `ends`, one for each of `links`.
+    public init(
+        node: UInt32,
+        daemon: UInt32,
+        ends: [Endpoint],
+        links: [KnetLinkSettings],
+        linkMode: KnetLinkMode = .passive,
+        security: KnetSecurity = .none,
+        isSilent: Bool,
+        salts: some RandomNumberGenerator & Sendable
+    ) throws(KnetConfiguration.Failure) {
+        self.daemon = UInt16(truncatingIfNeeded: daemon)
+        self.isSilent = isSilent
+        let configuration = KnetConfiguration(
+            hostID: UInt16(truncatingIfNeeded: node),
+            peers: [KnetConfiguration.Peer(id: self.daemon, links: ends)],
+            links: links,
+            linkMode: linkMode,
+            security: security
+        )
+        host = try KnetNode(configuration: configuration, salts: salts)
+    }
+
+    /// When `advance` must be called next.
+    public var nextDeadline: Instant? { isSilent ? nil : host.nextDeadline }
+
+    /// Takes a datagram of the daemon. Packets of the ring in it are reported as `received`.
+    public mutating func receive(
+        _ datagram: UnsafeRawBufferPointer,
+        from source: Endpoint,
+        at now: Instant,
+        into effects: inout KnetNode.Output
+    ) {
+        if !isSilent { host.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects) }
+    }
+
+    /// Gives the daemon a packet of the ring.
+    public mutating func deliver(_ packet: UnsafeRawBufferPointer, at now: Instant, into effects: inout KnetNode.Output) {
+        if !isSilent { host.send(packet, to: .host(daemon), at: now, into: &effects) }
+    }
+
+    /// Lets every timer that is due expire.
+    public mutating func advance(to now: Instant, into effects: inout KnetNode.Output) {
+        if let deadline = nextDeadline, deadline <= now { host.advance(to: now, into: &effects) }
+    }
+
+    /// Sends the pings now that are due by `limit`.
+    package mutating func pingAhead(until limit: Instant, at now: Instant, into effects: inout KnetNode.Output) {
+        if !isSilent { host.pingAhead(until: limit, at: now, into: &effects) }
+    }
+
+    /// From now on the node speaks for itself, or the relay speaks for it again.
+    public mutating func setSilent(_ isSilent: Bool, at now: Instant, into effects: inout KnetNode.Output) {
+        guard isSilent != self.isSilent else { return }
+        // In both cases the daemon must forget the sequence numbers of whoever spoke with this id before.
+        host.beginAnew(at: now, into: &effects)
+        self.isSilent = isSilent
+    }
+
+    /// Brings the daemon's links up at once, after a time in which nobody answered it.
+    public mutating func resume(at now: Instant, into effects: inout KnetNode.Output) {
+        if !isSilent { host.resume(at: now, into: &effects) }
+    }
+}

@@ -1,0 +1,50 @@
+import EngineKit
+
+/// What the greetings reveal that an administrator should know. The lists hold node ids.
+public struct PeerFindings: Sendable, Hashable {
+    /// Between this node and other upgraded ones, in either direction.
+    public var blocked: [BlockedPath] = []
+    /// Nodes whose relay is of release 3a82cd2.
+    public var earlierRelays: [UInt32] = []
+    /// Nodes whose relay has another nodelist.
+    public var otherConfigurations: [UInt32] = []
+    /// Nodes whose relay keeps the bypass from happening, or has not followed it.
+    public var holdouts: [UInt32] = []
+    /// Nodes whose relay does not have this relay's completion on disk.
+    public var unrecorded: [UInt32] = []
+
+    /// Nothing.
+    public init() {}
+}
+
+extension Neighbours {
+    func findings(at now: Instant) -> PeerFindings {
+        var findings = PeerFindings()
+        let completion = bypass.completion
+        for neighbour in all {
+            if let (first, last) = neighbour.mismatch, last - first > Self.patience, now - last < Self.patience {
+                findings.otherConfigurations.append(neighbour.node)
+            }
+            if let session = neighbour.session, session.completion != completion || !session.isRecorded {
+                findings.unrecorded.append(neighbour.node)
+            }
+            guard neighbour.standing == .upgraded else { continue }
+            if neighbour.session == nil { findings.earlierRelays.append(neighbour.node) }
+            guard neighbour.greeted - neighbour.expectedSince > Self.pathPatience else { continue }
+            if !completion.isBypassed { findings.blocked += blockedPaths(neighbour) }
+            let hasWaited = completion.isBypassed || bypass.allUpgradedSince.map { now - $0 > Self.pathPatience } ?? false
+            if hasWaited, neighbour.progress.rawValue < bypass.progress.rawValue { findings.holdouts.append(neighbour.node) }
+        }
+        return findings
+    }
+
+    private func blockedPaths(_ neighbour: Neighbour) -> [BlockedPath] {
+        guard let session = neighbour.session, !session.completion.isBypassed else { return [] }
+        // As of its last greeting: a relay that has died is not behind a firewall.
+        let heard = session.heard(since: neighbour.greeted - Self.pathPatience)
+        return ([.oldPort, .relayPort] + directPaths).flatMap { path in
+            (heard & path.bit == 0 ? [BlockedPath(from: neighbour.node, to: node, path: path)] : [])
+                + (session.confirmed & path.bit == 0 ? [BlockedPath(from: node, to: neighbour.node, path: path)] : [])
+        }
+    }
+}

@@ -1,0 +1,31 @@
+import ArgumentParser
+import RelayProgram
+
+/// `ringbridge wait-for-ring`: what has to happen before the DLM or Pacemaker starts on an upgraded node.
+struct WaitForRingCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "wait-for-ring",
+        abstract: "Before the DLM or Pacemaker starts on an upgraded node: wait until corosync has joined the others.",
+        discussion: """
+            A DLM lockspace that is joined while the node is still alone never merges with the cluster's. \
+            Exit status: 0 the node is in a ring with others, no other node is heard for 10 s, or no relay carries the ring; \
+            1 other nodes are heard, but this one has not joined them. See docs/relay.md.
+            """
+    )
+
+    @Option(help: ArgumentHelp("The relay's socket.", valueName: "path"), completion: .file())
+    var socket: String?
+
+    @Option(help: ArgumentHelp("How long to wait at most.", valueName: "seconds"))
+    var wait = 45
+
+    func run() throws {
+        switch RingWait.wait(socket: socket, patience: max(0, wait)) {
+        case .go: break
+        case .first: print("no other node is heard, so this one starts alone")
+        case .alone(let reason):
+            print("this node has not joined the ring: \(reason)")
+            throw ExitCode(1)
+        }
+    }
+}
