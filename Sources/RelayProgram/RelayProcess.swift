@@ -186,8 +186,9 @@ struct RelayProcess: LoopParticipant {
         heartbeat.claim(Heartbeat.Details(limit: limit, started: started, isStandIn: isStandIn, daemon: daemon.endpoint))
     }
 
-    /// Rules, files and status socket belong to the successor, so nothing is cleaned up.
-    private func exitIfReplaced() {
+    /// Rules, files and status socket belong to the successor, so nothing is cleaned up. Without `mutating`, each call would copy
+    /// the whole process.
+    private mutating func exitIfReplaced() {
         guard !heartbeat.isOwn else { return }
         logger.notice("process \(heartbeat.process) has taken over from this relay")
         exit(isStandIn ? 0 : 1)

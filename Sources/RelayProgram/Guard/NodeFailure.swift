@@ -1,5 +1,6 @@
 import EngineKit
 import FoundationEssentials
+import Glibc
 import HostRuntime
 import Logging
 
@@ -16,6 +17,8 @@ struct NodeFailure {
 
     /// For how long a reset waits for its record to reach the disk.
     private static let recordingTime = Interval.milliseconds(500)
+    /// For how long it then waits for the journal, which confirms nothing.
+    private static let loggingTime = Interval.milliseconds(250)
 
     init(mayReset: Bool, logger: Logger) {
         self.mayReset = mayReset
@@ -48,7 +51,8 @@ struct NodeFailure {
         // The latch first: systemd may restart the stack at once.
         record(current)
         HostProcesses.kill(daemons)
-        logger.error("\(cause): killed corosync to prevent a split brain; \(next)")
+        // journald syncs its files for this priority.
+        logger.critical("\(cause): killed corosync to prevent a split brain; \(next)")
         if resets { reset(current) }
     }
 
@@ -77,7 +81,7 @@ struct NodeFailure {
             }
             done.wait(atMost: Self.recordingTime)
         }
-        BackgroundOutput.log.finish(within: .milliseconds(100))
+        usleep(useconds_t(Self.loggingTime.nanoseconds / 1000))
         logger.error("\(HostReset.now()); \(action.advice)")
     }
 
