@@ -33,7 +33,8 @@ FOLLOW_UPS = {
     "stop": "systemctl stop pacemaker corosync",
     "start": "systemctl start corosync pacemaker",
     "restart": "systemctl restart corosync pacemaker",
-    "reboot": "systemctl start --no-block reboot.target",
+    # What `reboot` does through logind, which the guests lack. In another job mode, the start of any service would cancel the reboot.
+    "reboot": "systemctl start --no-block --job-mode=replace-irreversibly reboot.target",
 }
 
 
