@@ -69,7 +69,7 @@ import WireFormat
         #expect(relays.engines[3]?.standings == [1: .silent, 2: .silent])
     }
 
-    @Test func theRingUsesTheOldPortUnlessOnlyTheRelayPortIsOpen() throws {
+    @Test func theRingUsesTheOldPortUnlessItIsClosedAndNoNodeIsOld() throws {
         var relays = Relays()
         relays.upgrade(3, 2)
         #expect(try relays.destination(from: 3, to: 2) == .relay(2, .oldPort))
@@ -77,6 +77,10 @@ import WireFormat
         relays.run(for: .seconds(6))
         #expect(try relays.destination(from: 3, to: 2) == .relay(2, .relayPort))
         #expect(try relays.destination(from: 2, to: 3) == .relay(3, .oldPort))
+        // Node 2 would hear this node, but not the old one.
+        try relays.hearOld(3, from: 1)
+        relays.run(for: .seconds(2))
+        #expect(try relays.destination(from: 3, to: 2) == .relay(2, .oldPort))
     }
 
     @Test func relaysFindEachOtherAlthoughTheirPortIsClosed() throws {

@@ -59,10 +59,12 @@ struct Neighbour: Sendable {
     /// How packets of the ring get to its relay; nil if they must go in the old nodes' format.
     ///
     /// The old port has to be open anyway while the cluster is mixed. Preferring it means that no firewall rule can stall the ring that
-    /// would not also stall it without relays.
-    var route: RelayPath? {
+    /// would not also stall it without relays. The relays' port replaces a closed old port only without `hasOldNodes`: a node that heard
+    /// the upgraded members but not the old ones would join the ring and stall it.
+    func route(hasOldNodes: Bool) -> RelayPath? {
         guard standing == .upgraded else { return nil }
         guard let confirmed = session?.confirmed else { return .relayPort }
-        return confirmed & RelayPath.oldPort.bit == 0 && confirmed & RelayPath.relayPort.bit != 0 ? .relayPort : .oldPort
+        let isOnlyWay = confirmed & RelayPath.oldPort.bit == 0 && confirmed & RelayPath.relayPort.bit != 0
+        return isOnlyWay && !hasOldNodes ? .relayPort : .oldPort
     }
 }

@@ -190,7 +190,7 @@ struct Neighbours: Sendable {
     private mutating func set(_ standing: RelayStanding, _ index: Int, into effects: inout RelayEffects) {
         if all[index].standing != standing { effects.report(.standing(node: all[index].node, standing)) }
         all[index].standing = standing
-        routes[index] = (all[index].node, standing, all[index].route)
+        routes[index] = (all[index].node, standing, all[index].route(hasOldNodes: all.contains { $0.standing == .old }))
     }
 
     // MARK: Greeting
