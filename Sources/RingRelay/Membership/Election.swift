@@ -51,8 +51,8 @@ struct Election: Sendable {
         addresses = Dictionary(nodes.map { ($0.id, $0.address) }, uniquingKeysWith: { first, _ in first })
     }
 
-    /// A ring with `sequence` is being formed.
-    mutating func noteRing(_ sequence: UInt64) { highestSequence = max(highestSequence, sequence) }
+    /// A ring with `sequence` is being formed. A later agreement on the same members is a new one.
+    mutating func noteRing(_ sequence: UInt64) { (highestSequence, agreement) = (max(highestSequence, sequence), nil) }
 
     /// Weighs a JOIN of `sender`; `isOld` tells which nodes run corosync 2.
     mutating func weigh(
