@@ -54,6 +54,9 @@ CASES = (
     Case("restart-with-replaced-key", f"{ONE_UPGRADED}; upgrade 2", Steadily("replace-key 3; kill 3 relay")),
     Case("one-address-missing", "cluster nodes=3 token=2000 rings=2; upgrade 3", Steadily("remove-address 3 1; kill 3 relay")),
     Case("dropped-fragments", "cluster nodes=3 token=2000 message=6000; drop-fragments 1; upgrade 3; upgrade 2; drop-fragments 3"),
-    Case("same-node-lost-twice", "cluster nodes=3 token=2000 reversed; upgrade 2; upgrade 1; kill 1 corosync"),
+    Case(
+        "same-node-lost-again",
+        "cluster nodes=3 token=2000 reversed; upgrade 2; upgrade 1; " + "kill 1 corosync; restart 1 corosync; " * 2 + "kill 1 corosync",
+    ),
     Case("closed-relay-port", f"{ONE_UPGRADED}; upgrade 2; close-port-on-new-systems relay", _relay_port_closed),
 )
