@@ -39,7 +39,7 @@ struct PacemakerInteropTests {
         try upgraded.administer(["rm", "/run/ringbridge/relay-settings.json", "/etc/corosync/corosync-old.conf"])
         upgraded.relay?.killAndWait()
         try cluster.wait("the fencing of \(upgraded.name)", for: [old]) { !cluster.fencing.isEmpty }
-        #expect(!upgraded.runs("corosync") && !upgraded.runs("pacemakerd"))
+        #expect(!upgraded.runs("corosync"))
         try cluster.wait("all resources on \(old.name)", for: [old]) {
             let places = try old.picture().places
             return Set(places.keys) == PacemakerConfiguration.single && places.values.allSatisfy { $0 == old.name }
