@@ -29,10 +29,11 @@ public final class StatusEndpoint: Sendable {
     /// Listens at `path`. A socket that an earlier process left behind is replaced; one that answers is an error, whose message calls the
     /// other program `program`.
     public init(path: String, of program: String) throws(SystemCallError) {
+        // First: once all properties are set, an error runs `deinit`, which would remove the other program's socket.
+        let listener = try UnixListener.open(path, of: program)
         self.path = path
         process = Process(id: getpid(), started: WallClock.now())
         snapshot = SnapshotBox()
-        let listener = try UnixListener.open(path, of: program)
         let endpoint = ListeningEnd(listener, snapshot)
         try BackgroundThread.start { endpoint.serve() }
     }

@@ -1,6 +1,7 @@
 import Configuration
 import EngineKit
 import FoundationEssentials
+import Glibc
 import HostRuntime
 import Logging
 import RingRelay
@@ -11,7 +12,9 @@ final class RelayStatusBoard {
     let recorder: RelayRecorder
     private let setup: RelaySetup
     private let isStandIn: Bool
-    private let endpoint: StatusEndpoint
+    private let process: StatusEndpoint.Process
+    private var endpoint: StatusEndpoint?
+    private var socketInode: ino_t?
     private let logger: Logger
     private var refused: [String: UInt64] = [:]
     private var refusalLog = RefusalLog()
@@ -34,7 +37,22 @@ final class RelayStatusBoard {
     init(_ setup: RelaySetup, isStandIn: Bool, hasDaemon: Bool, recorder: RelayRecorder, logger: Logger) throws {
         (self.setup, self.isStandIn, self.recorder, self.logger) = (setup, isStandIn, recorder, logger)
         told = (nil, hasDaemon, 0, [])
-        endpoint = try StatusEndpoint(path: RelayPaths.statusSocket, of: "relay")
+        let endpoint = try StatusEndpoint(path: RelayPaths.statusSocket, of: "relay")
+        (self.endpoint, process, socketInode) = (endpoint, endpoint.process, Self.currentSocketInode)
+    }
+
+    private static var currentSocketInode: ino_t? {
+        var found = stat()
+        return lstat(RelayPaths.statusSocket, &found) == 0 ? found.st_ino : nil
+    }
+
+    /// A stand-in that started at the same moment as this relay may have removed or replaced the socket before it gave way.
+    private func restoreSocket() {
+        guard socketInode == nil || socketInode != Self.currentSocketInode else { return }
+        // It removes whatever is at its path.
+        endpoint = nil
+        endpoint = try? StatusEndpoint(path: RelayPaths.statusSocket, of: "relay")
+        socketInode = endpoint == nil ? nil : Self.currentSocketInode
     }
 
     // MARK: Events
@@ -112,7 +130,8 @@ final class RelayStatusBoard {
         document.unrecorded = findings.unrecorded
         let advice = RelayAdvice(document, found: findings.problems)
         (document.problems, document.nextStep) = (advice.problems, advice.nextStep)
-        endpoint.publish { [document] in try? RelayStatusClient.encode(document) }
+        restoreSocket()
+        endpoint?.publish { [document] in try? RelayStatusClient.encode(document) }
     }
 
     private func findings(_ engine: RelayEngine, _ host: RelayFindings.Host, at now: Instant) -> RelayFindings {
@@ -140,8 +159,8 @@ final class RelayStatusBoard {
         return RelayStatus(
             cluster: setup.settings.cluster ?? "",
             node: setup.node.id,
-            processID: endpoint.process.id,
-            started: Double(endpoint.process.started) / 1e9,
+            processID: process.id,
+            started: Double(process.started) / 1e9,
             time: Double(WallClock.now()) / 1e9,
             progress: "\(engine.progress)",
             hasDaemon: host.hasDaemon,
