@@ -11,7 +11,7 @@ final class RelayFileWatch: Sendable {
     /// What the files say that the relay does not run with.
     enum Edit: Equatable {
         case usable(RelayInputs, RelaySettings)
-        /// `timeouts` are those of the new file, if that can be read by itself.
+        /// `timeouts` are those of the new file, if that file alone is valid.
         case unusable(String, timeouts: SavedRelay.Timeouts?)
     }
 

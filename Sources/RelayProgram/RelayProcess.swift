@@ -307,7 +307,7 @@ struct RelayProcess: LoopParticipant {
         announceReadiness()
     }
 
-    /// `status` names a port that cannot be opened again, and each check tries anew.
+    /// `status` names a port that cannot be opened again, and each check retries.
     private func setOldPort(for completion: RelayCompletion) { try? sockets.setOldPort(isOpen: completion.phase != .committed) }
 
     private mutating func save() {

@@ -6,7 +6,7 @@ import HostRuntime
 /// Where Pacemaker keeps its CIB on disk, on an upgraded node that is about to start it.
 ///
 /// An upgraded node that was alone for a moment, as its own DC, has a CIB that older Pacemakers do not take. When it joins them with it, both
-/// begin anew for ever and nothing is managed any more. Without its files it gets the CIB from the DC.
+/// retry the join forever, and no resource is managed. Without its files it gets the CIB from the DC.
 public struct CIBFolder {
     /// Its path.
     public let path: String

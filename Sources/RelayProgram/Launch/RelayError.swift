@@ -31,7 +31,7 @@ enum RelayError: Error, CustomStringConvertible {
         }
     }
 
-    /// Whether `error` may go away by itself: a missing address, a resolver that does not answer, a port in use.
+    /// Whether `error` is transient: a missing address, a resolver that does not answer, a port in use.
     static func canPass(_ error: any Error) -> Bool {
         switch error {
         case RelayError.notOneNode(let names): names.isEmpty

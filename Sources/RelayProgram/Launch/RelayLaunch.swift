@@ -148,7 +148,7 @@ public struct RelayLaunch {
             succession.mayIntercept = false
             return succession
         }
-        // A daemon that was alone has gone on by itself: members with an older Pacemaker quit when it comes back.
+        // A daemon that was alone has formed its own ring: members with an older Pacemaker quit when it comes back.
         guard heartbeat.timeouts != nil, silence <= max(timeouts.limit, setup.saved.timeouts.forGuard.limit) else { throw .daemonWasCutOff }
         succession.inheritsDaemon = true
         return succession

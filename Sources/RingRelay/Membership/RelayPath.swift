@@ -1,4 +1,4 @@
-/// A way from one upgraded node to another, which a firewall can close by itself.
+/// A way from one upgraded node to another, which a firewall can block separately.
 public enum RelayPath: Sendable, Hashable {
     /// To the relays' own port.
     case relayPort

@@ -31,7 +31,7 @@ enum QuorumComparison {
         return results.isEmpty ? [.ok("the same options")] : results
     }
 
-    /// The value in force. `two_node` implies `wait_for_all`.
+    /// The effective value. `two_node` implies `wait_for_all`.
     private static func value(of option: String, in entries: [String: CorosyncSettings.Entry]) -> String? {
         if let entry = entries["quorum.\(option)"] { return entry.value }
         return option == "wait_for_all" ? value(of: "two_node", in: entries) : defaults[option]

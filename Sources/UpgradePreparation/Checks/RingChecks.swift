@@ -53,7 +53,7 @@ extension UpgradeCheck {
             let finding = "with \(size), packets can need IP fragments, and a network that drops fragments stalls the ring"
             return [.warn(place, finding, remedy: remedy)]
         }
-        let finding = "\(size) bytes: once such a packet is lost, an old node never gets it, and the ring stands still"
+        let finding = "\(size) bytes: once such a packet is lost, an old node never gets it, and the ring stalls"
         return [.fail(place, finding, remedy: remedy)]
     }
 
