@@ -1,4 +1,5 @@
 import EngineKit
+import HostRuntime
 import Testing
 
 @testable import RelayProgram
@@ -15,6 +16,17 @@ import Testing
         #expect(judge(hasToken: true, hearsOthers: true, after: 0) == .go)
         #expect(judge(hasToken: false, hearsOthers: true, after: 44) == nil)
         #expect(judge(hasToken: false, hearsOthers: true, after: 45) == .alone(reason: "no token"))
+    }
+
+    @Test func onlyRotationsDuringTheWaitCount() {
+        var (rotations, status, histogram) = (RingWait.Rotations(), RelayAdviceTests.status("uoo"), DurationHistogram())
+        // The second status still has the last rotation of the daemon that was restarted.
+        let answers = [true, true, false, false, true].map { hasRotated in
+            if hasRotated { histogram.add(.milliseconds(1)) }
+            (status.time, status.tokenRotation) = (status.time + 1, StatusHistogram(histogram))
+            return rotations.haveGrown(in: status)
+        }
+        #expect(answers == [false, false, false, false, true])
     }
 
     @Test func theFirstNodeOfAClusterStartsAfterListening() {

@@ -18,6 +18,20 @@ public enum RingWait {
     /// For how long nobody must have been heard. Other nodes answer a starting daemon at once, and knet needs two pings to bring a link up.
     static let silence = Interval.seconds(10)
 
+    /// Tells whether the token circulates now. `hasToken` alone outlasts a restart of corosync or of the relay by a token timeout.
+    struct Rotations {
+        /// The latest status, and whether it was made after the wait began.
+        private var latest: (time: Double, process: Int32, count: UInt64, isNew: Bool)?
+
+        /// Whether the token has come round between two statuses that were both made during the wait.
+        mutating func haveGrown(in status: RelayStatus) -> Bool {
+            guard status.time != latest?.time else { return false }
+            let count = status.tokenRotation?.counts.reduce(0) { $0 + UInt64($1) } ?? 0
+            defer { latest = (status.time, status.processID, count, latest != nil) }
+            return latest.map { $0.isNew && $0.process == status.processID && count > $0.count } ?? false
+        }
+    }
+
     /// Nil while it is too early to tell. `needsRelay` is what the heartbeat says, which also outlasts a restart of the relay.
     static func judge(_ status: RelayStatus?, needsRelay: Bool, after waited: Interval, of patience: Interval) -> Outcome? {
         if status == nil, needsRelay { return waited >= patience ? .alone(reason: "its relay does not answer") : nil }
@@ -32,8 +46,10 @@ public enum RingWait {
     public static func wait(socket: String?, patience: Int) -> Outcome {
         let (start, limit) = (MonotonicClock.now(), Interval.seconds(Int64(min(patience, 86_400))))
         let heartbeat = RelayPaths.heartbeat(beside: socket)
+        var rotations = Rotations()
         while true {
-            let status = RelayStatusClient.ask(socket)
+            var status = RelayStatusClient.ask(socket)
+            if let current = status, !rotations.haveGrown(in: current) { status?.hasToken = false }
             let needsRelay = status == nil && Heartbeat.isExpected(at: heartbeat)
             if let outcome = judge(status, needsRelay: needsRelay, after: MonotonicClock.now() - start, of: limit) { return outcome }
             usleep(200_000)
