@@ -72,7 +72,7 @@ let package = Package(
         hotModule("ClusterServices", ["TotemNode", "TotemWire", "EngineKit", "WireFormat"]),
 
         // The bridge: translation, and its adapters to the engines.
-        hotModule("Bridging", ["EngineKit", "WireFormat"]),
+        hotModule("Bridging", ["EngineKit"]),
         hotModule("Sides", ["Bridging", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire", "EngineKit", "WireFormat"]),
 
         // The relay: one ring over two wires.
@@ -85,17 +85,24 @@ let package = Package(
         .systemLibrary(name: "CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
         hotModule("Captures", ["WireFormat", "CPcap", "CZlib", "CZstd", "CLZ4"]),
         hotModule("Dissection", ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "WireFormat"]),
-        hotModule("WiresharkPlugin", ["Dissection", "CmanWire", "TotemWire", "WireFormat"]),
-        // What pages for browsers share. Styles and scripts are compiled into the program, which so stays one file.
+        // Scripts and styles are compiled into the program, which so stays one file.
         .target(
-            name: "Pages",
+            name: "WiresharkPlugin",
+            dependencies: ["Dissection", "CmanWire", "TotemWire", "WireFormat"],
+            resources: ["reading", "recognition", "services", "rings", "totem", "knet", "cman", "entry"].map {
+                .embedInCode("Runtime/\($0).lua")
+            },
+            swiftSettings: settings
+        ),
+        .target(
+            name: "Reporting",
             dependencies: ["CCrypto"],
-            resources: [.embedInCode("house.css")],
+            resources: [.embedInCode("Pages/house.css")],
             swiftSettings: settings
         ),
         .target(
             name: "Analysis",
-            dependencies: ["Pages", "CmanWire", "TotemWire", "Captures", "Dissection", "WireFormat"],
+            dependencies: ["CmanWire", "TotemWire", "Captures", "Dissection", "WireFormat", "Reporting"],
             resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
             swiftSettings: settings
         ),
@@ -103,7 +110,7 @@ let package = Package(
         module("YAMLReading", ["CLibYAML"]),
         hotModule(
             "Fixtures",
-            ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection", "YAMLReading", "CZlib", "WireFormat"]
+            ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection", "YAMLReading", "CZlib", "WireFormat", "Reporting"]
         ),
 
         // A network that is not there.
@@ -111,42 +118,48 @@ let package = Package(
         hotModule(
             "Simulation",
             [
-                "VirtualNetworking", "Sides", "Bridging", "RingRelay", "CmanNode", "CmanWire", "ClusterServices", "KnetNode", "TotemNode",
-                "TotemWire", "Captures", "EngineKit", "WireFormat",
+                "VirtualNetworking", "Sides", "Bridging", "RingRelay", "CmanNode", "ClusterServices", "KnetNode", "TotemNode", "TotemWire",
+                "Captures", "EngineKit", "WireFormat",
             ]
         ),
 
         // This host.
+        .target(name: "CLinuxNet"),
+        hotModule("LinuxRuntime", ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", .product(name: "Logging", package: "swift-log")]),
         .systemLibrary(name: "CExpat", pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
         module(
             "Configuration",
             [
-                "ClusterServices", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "YAMLReading", "CExpat",
-                "EngineKit", "WireFormat",
+                "ClusterServices", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "YAMLReading", "CExpat", "EngineKit",
+                "WireFormat", "LinuxRuntime", "Reporting",
             ]
         ),
-        module("UpgradePreparation", ["Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat"]),
+        module("UpgradePreparation", ["Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting"]),
         .target(
             name: "Rehearsal",
             dependencies: [
-                "Pages", "UpgradePreparation", "Configuration", "Simulation", "Sides", "Bridging", "CmanNode", "ClusterServices",
-                "RingRelay", "TotemNode", "TotemWire", "EngineKit", "WireFormat",
+                "UpgradePreparation", "Configuration", "Simulation", "Sides", "Bridging", "CmanNode", "ClusterServices", "RingRelay",
+                "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting",
             ],
             resources: [.embedInCode("Report/rehearsal.css")],
             swiftSettings: settings
         ),
-        .target(name: "CLinuxNet"),
         hotModule(
-            "HostRuntime",
+            "ClusterTransport",
             [
-                "Configuration", "Captures", "CLinuxNet", "ClusterServices", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity",
-                "TotemWire", "EngineKit", "WireFormat",
-                .product(name: "Logging", package: "swift-log"),
+                "Configuration", "Captures", "CLinuxNet", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit",
+                "WireFormat", "LinuxRuntime", .product(name: "Logging", package: "swift-log"),
             ]
         ),
 
+        // What bridges and relays report, and the client that asks them.
+        module("StatusAPI", ["Bridging", "CLinuxNet", "ClusterServices", "EngineKit", "LinuxRuntime", "Reporting"]),
+
         // What other hosts say when they are asked.
-        module("UpgradeSurvey", ["HostRuntime", "UpgradePreparation", "Configuration", "TotemSecurity", "EngineKit", "WireFormat"]),
+        module(
+            "UpgradeSurvey",
+            ["UpgradePreparation", "Configuration", "TotemSecurity", "EngineKit", "WireFormat", "ClusterTransport", "Reporting"]
+        ),
 
         // Hosts in Linux namespaces that run real daemons, and the program through which scripts control them.
         module("Laboratory"),
@@ -156,46 +169,47 @@ let package = Package(
         hotModule(
             "NodeProgram",
             [
-                "HostRuntime", "Configuration", "CmanNode", "CmanWire", "ClusterServices", "KnetNode", "TotemNode", "TotemSecurity",
-                "TotemWire", "Captures", "EngineKit", "WireFormat", .product(name: "Logging", package: "swift-log"),
+                "Configuration", "CmanNode", "CmanWire", "ClusterServices", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire",
+                "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "Reporting", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         hotModule(
             "BridgeProgram",
             [
-                "HostRuntime", "UpgradePreparation", "Configuration", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices",
-                "UpgradeSurvey", "KnetNode", "TotemNode", "TotemSecurity",
-                "TotemWire", "Captures", "EngineKit", "WireFormat", .product(name: "Logging", package: "swift-log"),
+                "UpgradePreparation", "Configuration", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices", "UpgradeSurvey",
+                "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime",
+                "Reporting", "StatusAPI", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         hotModule(
             "RelayProgram",
             [
-                "HostRuntime", "UpgradePreparation", "Configuration", "RingRelay", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire",
-                "EngineKit", "WireFormat",
-                .product(name: "Logging", package: "swift-log"),
+                "UpgradePreparation", "Configuration", "RingRelay", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit",
+                "WireFormat", "ClusterTransport", "LinuxRuntime", "Reporting", "StatusAPI", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         // The only module that speaks HTTP.
         .target(
             name: "MonitorProgram",
             dependencies: [
-                "BridgeProgram", "RelayProgram", "HostRuntime", "Configuration", "Pages", "Bridging", "EngineKit", "WireFormat",
-                .product(name: "NIOCore", package: "swift-nio"), .product(name: "NIOPosix", package: "swift-nio"),
-                .product(name: "NIOHTTP1", package: "swift-nio"), .product(name: "Logging", package: "swift-log"),
+                "RelayProgram", "Configuration", "Bridging", "WireFormat", "LinuxRuntime", "Reporting", "StatusAPI",
+                .product(name: "Logging", package: "swift-log"), .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
             ],
             resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
             swiftSettings: settings
         ),
-        module("DemoProgram", ["BridgeProgram", "NodeProgram", "HostRuntime", "Captures", "EngineKit", "WireFormat"]),
+        module(
+            "DemoProgram",
+            ["BridgeProgram", "NodeProgram", "Captures", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI"]
+        ),
         .target(name: "CBuild", cSettings: [.define("BUILD_COMMIT", to: "\"\(commit)\"")]),
         .executableTarget(
             name: "ringbridge",
             dependencies: [
-                "CBuild", "CLinuxNet",
-                "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram", "Configuration", "HostRuntime", "Fixtures",
-                "Analysis", "Dissection", "TotemSecurity", "WiresharkPlugin",
-                "UpgradePreparation", "UpgradeSurvey", "Rehearsal", "ClusterServices", "Captures", "WireFormat",
+                "CBuild", "CLinuxNet", "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram", "Configuration",
+                "Fixtures", "Analysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "UpgradePreparation", "UpgradeSurvey",
+                "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: settings
@@ -204,7 +218,9 @@ let package = Package(
         // What several test suites need: the recorded captures, folders that go away, texts as datagrams.
         .target(
             name: "TestSupport",
-            dependencies: ["HostRuntime", "TotemWire", "TotemSecurity", "Captures", "CZlib", "CZstd", "EngineKit", "WireFormat"],
+            dependencies: [
+                "TotemWire", "TotemSecurity", "Captures", "CZlib", "CZstd", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime",
+            ],
             path: "Tests/TestSupport",
             swiftSettings: settings
         ),
@@ -220,15 +236,15 @@ let package = Package(
         tests("EngineKit", ["EngineKit", "WireFormat"]),
         tests("CmanWire", ["CmanWire", "TestSupport", "Captures", "WireFormat"]),
         tests("TotemWire", ["TestSupport", "TotemWire", "Captures", "WireFormat"]),
-        tests("TotemSecurity", ["TestSupport", "TotemSecurity", "TotemWire", "Captures", "WireFormat"]),
+        tests("TotemSecurity", ["TestSupport", "TotemSecurity", "Captures", "WireFormat"]),
         tests("CmanNode", ["TestSupport", "VirtualNetworking", "CmanNode", "CmanWire", "Captures", "EngineKit", "WireFormat"]),
         tests("TotemNode", ["TestSupport", "VirtualNetworking", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat"]),
         tests("KnetNode", ["TestSupport", "KnetNode", "TotemSecurity", "TotemWire", "Captures", "EngineKit", "WireFormat"]),
         tests(
             "ClusterServices",
-            ["TestSupport", "VirtualNetworking", "ClusterServices", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat"]
+            ["TestSupport", "VirtualNetworking", "ClusterServices", "TotemNode", "TotemWire", "EngineKit", "WireFormat"]
         ),
-        tests("Bridging", ["Bridging", "EngineKit", "WireFormat"]),
+        tests("Bridging", ["Bridging", "EngineKit"]),
         tests(
             "Sides",
             [
@@ -237,15 +253,11 @@ let package = Package(
             ]
         ),
         tests("RingRelay", ["TestSupport", "VirtualNetworking", "RingRelay", "TotemWire", "EngineKit", "WireFormat"]),
-        tests("RelayProgram", ["TestSupport", "RelayProgram", "Configuration", "HostRuntime", "RingRelay", "EngineKit", "WireFormat"]),
+        tests("RelayProgram", ["TestSupport", "RelayProgram", "Configuration", "RingRelay", "EngineKit", "LinuxRuntime", "StatusAPI"]),
         tests("Captures", ["TestSupport", "Captures", "CPcap", "CLZ4", "CZstd", "WireFormat"]),
         tests(
             "Simulation",
-            [
-                "TestSupport", "Simulation", "VirtualNetworking", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices",
-                "TotemNode", "TotemWire",
-                "Captures", "EngineKit", "WireFormat",
-            ]
+            ["Simulation", "VirtualNetworking", "CmanNode", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat"]
         ),
         // Plays the daemons of the recordings with our engines.
         .target(
@@ -262,57 +274,70 @@ let package = Package(
         // Reads all that tshark writes of all captures.
         .testTarget(
             name: "WiresharkPluginTests",
-            dependencies: ["TestSupport", "WiresharkPlugin", "Captures", "Dissection", "WireFormat"],
+            dependencies: ["TestSupport", "WiresharkPlugin", "Captures", "Dissection"],
             swiftSettings: settings + optimised
         ),
-        tests("Analysis", ["TestSupport", "Pages", "Analysis", "Fixtures", "Captures", "Dissection", "TotemSecurity", "WireFormat"]),
+        tests("Analysis", ["TestSupport", "Analysis", "Fixtures", "Captures", "Dissection", "WireFormat", "Reporting"]),
         tests("Dissection", ["TestSupport", "Dissection", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "WireFormat"]),
         tests(
             "Configuration",
             [
                 "TestSupport", "Configuration", "YAMLReading", "Sides", "ClusterServices", "CmanNode", "KnetNode", "TotemNode",
-                "TotemSecurity", "TotemWire", "EngineKit", "WireFormat",
+                "TotemSecurity", "TotemWire", "EngineKit", "WireFormat", "LinuxRuntime", "Reporting",
             ]
         ),
-        tests("UpgradePreparation", ["TestSupport", "UpgradePreparation", "Configuration", "TotemWire", "EngineKit"]),
-        tests("UpgradeSurvey", ["UpgradeSurvey", "UpgradePreparation", "HostRuntime", "Configuration", "TotemSecurity", "WireFormat"]),
-        tests("Rehearsal", ["TestSupport", "Rehearsal", "UpgradePreparation", "Configuration"]),
+        tests("UpgradePreparation", ["TestSupport", "UpgradePreparation", "Configuration", "TotemWire", "EngineKit", "Reporting"]),
         tests(
-            "HostRuntime",
+            "UpgradeSurvey",
+            ["UpgradeSurvey", "UpgradePreparation", "Configuration", "TotemSecurity", "WireFormat", "ClusterTransport", "Reporting"]
+        ),
+        tests("Rehearsal", ["TestSupport", "Rehearsal", "UpgradePreparation", "Configuration"]),
+        tests("Reporting", ["Reporting"]),
+        tests(
+            "LinuxRuntime",
             [
-                "TestSupport", "HostRuntime", "Configuration", "TotemNode", "TotemWire", "Captures", "CLinuxNet", "EngineKit", "WireFormat",
+                "CLinuxNet", "ClusterTransport", "EngineKit", "TestSupport", "WireFormat", "LinuxRuntime",
                 .product(name: "Logging", package: "swift-log"),
+            ]
+        ),
+        tests("StatusAPI", ["LinuxRuntime", "TestSupport", "StatusAPI"]),
+        tests(
+            "ClusterTransport",
+            [
+                "TestSupport", "Configuration", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat", "LinuxRuntime",
+                "ClusterTransport", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         tests(
             "BridgeProgram",
             [
-                "TestSupport", "BridgeProgram", "HostRuntime", "Configuration", "Sides", "Bridging", "TotemNode", "TotemWire", "Captures",
-                "CmanWire", "TotemSecurity", "EngineKit", "WireFormat", .product(name: "Logging", package: "swift-log"),
+                "TestSupport", "BridgeProgram", "Configuration", "Sides", "Bridging", "TotemNode", "TotemWire", "Captures", "CmanWire",
+                "TotemSecurity", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI",
+                .product(name: "Logging", package: "swift-log"),
             ]
         ),
         tests(
             "MonitorProgram",
             [
-                "TestSupport", "MonitorProgram", "BridgeProgram", "RelayProgram", "HostRuntime", "EngineKit", "WireFormat",
-                .product(name: "Logging", package: "swift-log"),
+                "TestSupport", "MonitorProgram", "BridgeProgram", "RelayProgram", "EngineKit", "WireFormat", "Bridging", "LinuxRuntime",
+                "StatusAPI",
             ]
         ),
-        tests("NodeProgram", ["NodeProgram", "Configuration", "EngineKit", "WireFormat"]),
+        tests("NodeProgram", ["NodeProgram", "EngineKit"]),
         // Whole programs over loopback.
         tests(
             "Program",
             [
-                "ringbridge", "TestSupport", "DemoProgram", "BridgeProgram", "NodeProgram", "HostRuntime", "Configuration", "KnetNode",
-                "Laboratory", "LaboratorySupport", "TotemNode", "TotemSecurity", "TotemWire", "Captures", "EngineKit", "WireFormat",
+                "ringbridge", "TestSupport", "DemoProgram", "BridgeProgram", "NodeProgram", "KnetNode", "Laboratory", "LaboratorySupport",
+                "TotemNode", "TotemSecurity", "TotemWire", "Captures", "WireFormat", "Bridging", "ClusterTransport", "LinuxRuntime",
             ]
         ),
         // What released versions wrote, read and were told, against the program of today.
         .testTarget(
             name: "CompatibilityTests",
             dependencies: [
-                "ringbridge", "TestSupport", "BridgeProgram", "NodeProgram", "HostRuntime", "Configuration", "RingRelay", "TotemSecurity",
-                "CZlib", "EngineKit", "WireFormat",
+                "ringbridge", "TestSupport", "BridgeProgram", "NodeProgram", "Configuration", "RingRelay", "TotemSecurity", "CZlib",
+                "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI",
             ],
             exclude: ["Released"],
             swiftSettings: settings

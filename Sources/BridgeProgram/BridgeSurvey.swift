@@ -1,8 +1,10 @@
 import Bridging
+import ClusterTransport
 import CmanNode
 import Configuration
 import EngineKit
-import HostRuntime
+import LinuxRuntime
+import Reporting
 import UpgradePreparation
 import UpgradeSurvey
 import WireFormat
@@ -13,7 +15,7 @@ public struct BridgeSurvey {
     private let interfaces: PerSide<NetworkInterface>
 
     /// Listens and asks; takes two periods of HELLO, and some seconds.
-    public static func run(_ settings: BridgeSettings) -> [CheckResult] {
+    public static func run(_ settings: BridgeSettings) -> [Finding] {
         do {
             let survey = BridgeSurvey(settings: settings, interfaces: try settings.interfaces())
             return try survey.members() + survey.freeAddresses() + survey.hosts()
@@ -23,14 +25,14 @@ public struct BridgeSurvey {
     }
 
     /// Whether the legacy members are who the files say.
-    private func members() throws -> [CheckResult] {
+    private func members() throws -> [Finding] {
         let subject = "members"
         var sightings = Sightings(settings)
         let now = MonotonicClock.now()
         TrafficSurvey.listen(at: try settings.openLegacyGroup(on: interfaces.legacy), for: settings.legacyTimers.hello * 5 / 2) {
             sightings.take($0, from: $1, on: .legacy, at: now) { _, _ in false }
         }
-        var results: [CheckResult] = settings.nodes.compactMap { node in
+        var results: [Finding] = settings.nodes.compactMap { node in
             if let fault = sightings.fault(of: node.id, on: .legacy, at: now) {
                 return .fail(UpgradeCircumstances.describe(fault, of: node, on: .legacy, settings), remedy: "check again", about: subject)
             }
@@ -48,7 +50,7 @@ public struct BridgeSurvey {
     }
 
     /// Whether proxies can have the addresses of the ring.
-    private func freeAddresses() throws -> [CheckResult] {
+    private func freeAddresses() throws -> [Finding] {
         let subject = "totem addresses"
         var networks = [(settings.nodes.map(\.totemAddress), interfaces.totem)]
         if let second = try settings.interfaceOfSecondNetwork() {
@@ -56,7 +58,7 @@ public struct BridgeSurvey {
         }
         let local = try NetworkInterface.localAddresses()
         let taken = "there must be one bridge, and a node takes this address only when it moves"
-        var results: [CheckResult] = []
+        var results: [Finding] = []
         for (addresses, interface) in networks {
             let holders = try AddressSurvey.holders(of: addresses, on: interface) ?? [:]
             for address in addresses {
@@ -73,7 +75,7 @@ public struct BridgeSurvey {
     }
 
     /// What the nodes' hosts answer at their legacy addresses.
-    private func hosts() throws -> [CheckResult] {
+    private func hosts() throws -> [Finding] {
         let addresses = settings.nodes.map(\.legacyAddress)
         var findings = NetworkFindings(
             own: RelaySettings.Node(id: 0, name: "the bridge", addresses: [], links: [], votes: 0),

@@ -45,7 +45,7 @@ public enum BridgeNote: Sendable, Hashable {
 }
 
 /// Where a proxy is in its life, as told to people.
-public enum ProxyPhase: String, Sendable, Hashable, CaseIterable {
+public enum ProxyPhase: String, Sendable, Hashable, CaseIterable, Codable {
     /// There is none.
     case absent
     /// Its address is being acquired.

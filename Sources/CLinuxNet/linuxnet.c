@@ -548,6 +548,9 @@ int linuxnet_unix_connect(const char *path) {
     if (result < 0) return result;
     int descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (descriptor < 0) return -errno;
+    // The backlog of a stopped listener fills up, and connect() would then wait forever.
+    struct timeval timeout = {.tv_sec = 1};
+    if (setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) < 0) return failed_close(descriptor);
     if (connect(descriptor, (struct sockaddr *)&address, sizeof(address)) < 0) return failed_close(descriptor);
     return descriptor;
 }

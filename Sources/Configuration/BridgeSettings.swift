@@ -1,5 +1,7 @@
 import CmanNode
 import EngineKit
+import LinuxRuntime
+import Reporting
 import WireFormat
 
 /// Everything `ringbridge run` has to be told: bridge.yaml and the two files that it names (docs/configuration.md).
@@ -91,7 +93,7 @@ public struct BridgeSettings: Sendable {
     public init(contentsOf path: String) throws(ConfigurationError) {
         var reader = try BridgeSettingsReader(
             root: YAMLSection(text: try ConfigurationFile.text(of: path), file: path),
-            folder: ConfigurationPath.folder(of: path)
+            folder: FilePaths.folder(of: path)
         )
         self = try reader.read()
     }
@@ -117,19 +119,5 @@ public struct BridgeSettings: Sendable {
         recordings = "/var/lib/ringbridge/recordings"
         adminSocket = "/run/ringbridge/\(cluster).sock"
         warnings = clusterConf.warnings + corosyncConf.warnings
-    }
-}
-
-/// Paths in a configuration file are relative to the folder it is in.
-package enum ConfigurationPath {
-    /// The folder of the file at `path`.
-    package static func folder(of path: String) -> String {
-        guard let slash = path.lastIndex(of: "/") else { return "." }
-        return slash == path.startIndex ? "/" : String(path[..<slash])
-    }
-
-    /// `path` as seen from `folder`.
-    static func resolve(_ path: String, from folder: String) -> String {
-        path.hasPrefix("/") ? path : "\(folder)/\(path)"
     }
 }

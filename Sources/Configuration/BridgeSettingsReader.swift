@@ -1,4 +1,6 @@
 import ClusterServices
+import LinuxRuntime
+import Reporting
 import TotemWire
 import WireFormat
 
@@ -24,7 +26,7 @@ struct BridgeSettingsReader {
         let totem = try root.requiredSection("totem")
         try totem.allowOnly(["corosyncConf", "clusterConf", "interface", "dialect", "addresses", "secondInterface", "secondAddresses"])
 
-        let clusterPath = ConfigurationPath.resolve(try legacy.requiredText("clusterConf"), from: folder)
+        let clusterPath = FilePaths.resolve(try legacy.requiredText("clusterConf"), from: folder)
         let files = try Self.both(
             { () throws(ConfigurationError) in try ClusterConf(contentsOf: clusterPath) },
             { () throws(ConfigurationError) in try BridgedRingReader(section: totem, folder: folder).read() }
@@ -51,7 +53,7 @@ struct BridgeSettingsReader {
         let nodes = try readNodes(legacy, clusterConf: clusterConf, corosyncConf: corosyncConf)
         // One cluster.conf may be for both sides.
         if ring.clusterConf?.place.file == clusterConf.place.file { clusterConf.signsOfTotem = [] }
-        warnings += UpgradeCaution.all(clusterConf, corosyncConf).map(\.warning)
+        warnings += UpgradeCautions.all(clusterConf, corosyncConf).map(UpgradeCautions.warning)
         var result = BridgeSettings(
             cluster: cluster,
             clusterConf: clusterConf,
@@ -77,14 +79,14 @@ struct BridgeSettingsReader {
         result.secondInterface = try totem.text("secondInterface")
         result.secondAddresses = try readSecondAddresses(corosyncConf, besides: nodes)
         result.legacyGroup = try readGroup(legacy, clusterConf)
-        result.addressHook = try root.text("addressHook").map { ConfigurationPath.resolve($0, from: folder) }
-        result.stateFile = try root.text("state").map { ConfigurationPath.resolve($0, from: folder) } ?? result.stateFile
-        result.recordings = "\(ConfigurationPath.folder(of: result.stateFile))/recordings"
+        result.addressHook = try root.text("addressHook").map { FilePaths.resolve($0, from: folder) }
+        result.stateFile = try root.text("state").map { FilePaths.resolve($0, from: folder) } ?? result.stateFile
+        result.recordings = "\(FilePaths.folder(of: result.stateFile))/recordings"
         if let path = try root.text("recordings") {
-            result.recordings = path == "none" ? nil : ConfigurationPath.resolve(path, from: folder)
+            result.recordings = path == "none" ? nil : FilePaths.resolve(path, from: folder)
         }
-        result.adminSocket = try root.text("admin").map { ConfigurationPath.resolve($0, from: folder) } ?? result.adminSocket
-        result.capture = try root.text("capture").map { ConfigurationPath.resolve($0, from: folder) }
+        result.adminSocket = try root.text("admin").map { FilePaths.resolve($0, from: folder) } ?? result.adminSocket
+        result.capture = try root.text("capture").map { FilePaths.resolve($0, from: folder) }
         if let direction = try root.captureDirection() { result.captureDirection = direction }
         result.warnings += warnings
         return result

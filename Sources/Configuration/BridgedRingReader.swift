@@ -1,3 +1,4 @@
+import LinuxRuntime
 import TotemWire
 import WireFormat
 
@@ -24,7 +25,7 @@ struct BridgedRingReader {
             )
         }
         let dialect = try readDialect(hasCman: hasCman)
-        let path = ConfigurationPath.resolve(try section.requiredText(hasCman ? "clusterConf" : "corosyncConf"), from: folder)
+        let path = FilePaths.resolve(try section.requiredText(hasCman ? "clusterConf" : "corosyncConf"), from: folder)
         var ring: Ring
         if hasCman {
             let clusterConf = try ClusterConf(text: ConfigurationFile.text(of: path), file: path, isOnTotem: true)

@@ -1,3 +1,5 @@
+import Reporting
+
 /// What cluster.conf says that matters to the legacy protocol. It has names, votes and often ids, but no addresses.
 public struct ClusterConf: Sendable, Hashable {
     /// A `clusternode` element.

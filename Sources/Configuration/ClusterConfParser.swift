@@ -1,3 +1,5 @@
+import Reporting
+
 /// Reads cluster.conf.
 final class ClusterConfParser: XMLElementHandler {
     private let text: String

@@ -1,5 +1,6 @@
 import ClusterServices
 import EngineKit
+import Reporting
 import TotemNode
 import TotemWire
 import WireFormat

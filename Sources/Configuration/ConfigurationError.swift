@@ -1,19 +1,4 @@
-/// A place in a configuration file.
-public struct ConfigurationPlace: Sendable, Hashable, CustomStringConvertible {
-    /// The file as the operator named it.
-    public var file: String
-    /// The line, from 1; nil where the whole file is meant.
-    public var line: Int?
-
-    /// Line `line` of `file`.
-    public init(file: String, line: Int? = nil) {
-        self.file = file
-        self.line = line
-    }
-
-    /// `file:line`, as compilers write it.
-    public var description: String { line.map { "\(file):\($0)" } ?? file }
-}
+import Reporting
 
 /// A configuration that cannot be used. Its description is one line for each fault: where, what, and what to do.
 public struct ConfigurationError: Error, Sendable, Hashable, CustomStringConvertible {
@@ -45,6 +30,9 @@ public struct ConfigurationError: Error, Sendable, Hashable, CustomStringConvert
         self = first
         others = Array(all.dropFirst().prefix(Self.limit - 1))
     }
+
+    /// The same as a failed check.
+    package var finding: Finding { .fail(place, problem, remedy: remedy) }
 
     public var description: String {
         (["\(place): \(problem); \(remedy)".visible] + others.map(\.description)).joined(separator: "\n")

@@ -1,4 +1,5 @@
 import Glibc
+import Reporting
 
 /// Reads small text files.
 package enum ConfigurationFile {
@@ -32,12 +33,6 @@ package enum ConfigurationFile {
     private static func declaresLatin1(_ bytes: [UInt8]) -> Bool {
         let declaration = String(decoding: bytes.prefix(200).prefix { $0 != UInt8(ascii: ">") }, as: UTF8.self).lowercased()
         return ["iso-8859-", "latin1", "latin-1", "windows-125"].contains { declaration.contains($0) }
-    }
-
-    /// Whether the file at `path` is a program that this process may run.
-    package static func isExecutable(_ path: String) -> Bool {
-        var status = stat()
-        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && access(path, X_OK) == 0
     }
 
     private static func bytes(of path: String) throws(ConfigurationError) -> [UInt8] {

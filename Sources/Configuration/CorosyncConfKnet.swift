@@ -1,5 +1,6 @@
 import EngineKit
 import KnetNode
+import Reporting
 import TotemNode
 import TotemWire
 import WireFormat

@@ -1,3 +1,4 @@
+import Reporting
 import TotemWire
 import WireFormat
 

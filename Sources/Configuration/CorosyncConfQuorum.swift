@@ -1,5 +1,6 @@
 import ClusterServices
 import EngineKit
+import Reporting
 import TotemWire
 
 /// What corosync.conf says of votes (votequorum.5).

@@ -1,6 +1,7 @@
 import ClusterServices
 import EngineKit
 import KnetNode
+import Reporting
 import TotemNode
 import TotemSecurity
 import TotemWire

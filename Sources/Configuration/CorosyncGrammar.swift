@@ -1,3 +1,4 @@
+import Reporting
 import TotemWire
 
 /// The grammar of corosync.conf: sections in braces, `key: value` lines, comments (coroparse.c:288@cs3, parse_section).

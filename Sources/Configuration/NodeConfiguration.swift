@@ -1,6 +1,8 @@
 import ClusterServices
 import CmanNode
 import EngineKit
+import LinuxRuntime
+import Reporting
 import TotemNode
 import TotemWire
 import WireFormat
@@ -150,7 +152,7 @@ public struct NodeConfiguration: Sendable {
         } else {
             self = try NodeConfigurationReader(
                 root: try YAMLSection(text: text, file: path),
-                folder: ConfigurationPath.folder(of: path)
+                folder: FilePaths.folder(of: path)
             ).read()
         }
         source = Source(path: path, name: name, dialect: dialect)

@@ -1,5 +1,6 @@
 import CmanNode
 import EngineKit
+import LinuxRuntime
 import TotemNode
 import WireFormat
 
@@ -25,7 +26,7 @@ struct NodeConfigurationReader {
         default:
             throw ConfigurationError(root.place(of: "protocol"), "protocol: \(name) is unknown", remedy: "write cman or corosync")
         }
-        result.capture = try root.text("capture").map { ConfigurationPath.resolve($0, from: folder) }
+        result.capture = try root.text("capture").map { FilePaths.resolve($0, from: folder) }
         if let direction = try root.captureDirection() { result.captureDirection = direction }
         return result
     }

@@ -1,4 +1,5 @@
 import Glibc
+import Reporting
 
 /// What Pacemaker's cib.xml says that matters when the ring below it changes.
 public struct PacemakerCIB: Sendable, Hashable {

@@ -1,3 +1,5 @@
+import Reporting
+
 /// Reads cib.xml.
 final class PacemakerCIBParser: XMLElementHandler {
     private var cib: PacemakerCIB

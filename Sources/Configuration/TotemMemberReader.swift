@@ -1,6 +1,7 @@
 import ClusterServices
 import EngineKit
 import KnetNode
+import LinuxRuntime
 import TotemNode
 import TotemSecurity
 import TotemWire
@@ -56,7 +57,7 @@ struct TotemMemberReader {
             conf: conf
         )
         result.votes = try root.number("votes", 0...65_535) ?? result.votes
-        result.stateFolder = try root.text("state").map { ConfigurationPath.resolve($0, from: folder) }
+        result.stateFolder = try root.text("state").map { FilePaths.resolve($0, from: folder) }
         return result
     }
 
@@ -72,7 +73,7 @@ struct TotemMemberReader {
         for key in keys where key != name && root.has(key) {
             throw ConfigurationError(root.place(of: key), "\(key) stands in \(file) already", remedy: "remove it here")
         }
-        return ConfigurationPath.resolve(file, from: folder)
+        return FilePaths.resolve(file, from: folder)
     }
 
     private func readPeers(_ generation: TotemGeneration) throws(ConfigurationError) -> [NodeConfiguration.Peer] {
@@ -253,7 +254,7 @@ struct TotemMemberReader {
     private func readSecurity(_ section: YAMLSection) throws(ConfigurationError) -> SecuritySettings {
         try section.allowOnly(["keyFile", "cipher", "hash", "nss"])
         var settings = SecuritySettings(isOn: true)
-        settings.keyFile = try section.text("keyFile").map { ConfigurationPath.resolve($0, from: folder) }
+        settings.keyFile = try section.text("keyFile").map { FilePaths.resolve($0, from: folder) }
         settings.usesNSS = try section.flag("nss") ?? false
         if let name = try section.text("cipher") {
             guard let cipher = SecurityCipher.allCases.first(where: { $0.name.description == name && $0 != .sober128 }) else {

@@ -1,4 +1,5 @@
 import EngineKit
+import Reporting
 import TotemNode
 import TotemSecurity
 import TotemWire

@@ -1,7 +1,7 @@
 import CExpat
 
 /// Takes the elements of an XML text in their order.
-protocol XMLElementHandler: AnyObject {
+package protocol XMLElementHandler: AnyObject {
     /// An element begins in `line`, from 1. False ends the reading.
     func begin(_ element: String, attributes: [String: String], line: Int) -> Bool
     /// The innermost element ends.
@@ -9,19 +9,19 @@ protocol XMLElementHandler: AnyObject {
 }
 
 /// Why a text cannot be read as XML, and where.
-struct XMLProblem: Error {
-    var line: Int
+package struct XMLProblem: Error {
+    package var line: Int
     /// What is wrong with the file.
-    var reason: String
+    package var reason: String
 }
 
 /// Reads XML with expat, which follows no other files and bounds what entities may grow to.
-enum XMLElements {
+package enum XMLElements {
     /// How many elements may be open. Configurations have some ten, and the parser takes ever longer with each.
     private static let depthLimit = 256
 
     /// Hands the elements of `text` to `handler`, which may end the reading early.
-    static func read(_ text: String, _ handler: some XMLElementHandler) throws(XMLProblem) {
+    package static func read(_ text: String, _ handler: some XMLElementHandler) throws(XMLProblem) {
         // What the text says of its encoding is not true of a Swift string.
         guard let parser = XML_ParserCreate("UTF-8") else { throw XMLProblem(line: 1, reason: "cannot be read: out of memory") }
         defer { XML_ParserFree(parser) }

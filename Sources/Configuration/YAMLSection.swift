@@ -1,4 +1,5 @@
 import EngineKit
+import Reporting
 import WireFormat
 import YAMLReading
 

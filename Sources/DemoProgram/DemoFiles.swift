@@ -1,6 +1,6 @@
 import Captures
+import ClusterTransport
 import FoundationEssentials
-import HostRuntime
 import WireFormat
 
 /// The folder of a demonstration: configurations as an operator would write them, logs, events and captures.

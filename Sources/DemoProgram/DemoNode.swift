@@ -1,4 +1,4 @@
-import HostRuntime
+import LinuxRuntime
 import NodeProgram
 
 /// A `ringbridge node` process of the demonstration.

@@ -1,9 +1,11 @@
 import BridgeProgram
 import Captures
+import ClusterTransport
 import EngineKit
 import FoundationEssentials
 import Glibc
-import HostRuntime
+import LinuxRuntime
+import StatusAPI
 
 /// Two upgrades of one node while messages flow, as processes on the loopback interface: from corosync 2 to corosync 3 through a relay, and from
 /// a legacy cluster to a Totem ring across the bridge. Everything that is claimed is checked.

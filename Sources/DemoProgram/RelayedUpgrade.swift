@@ -1,6 +1,6 @@
 import FoundationEssentials
 import Glibc
-import HostRuntime
+import LinuxRuntime
 
 /// The upgrade from corosync 2 to corosync 3, through a relay.
 ///

@@ -1,5 +1,5 @@
 import Glibc
-import HostRuntime
+import LinuxRuntime
 import Logging
 
 /// Shows browsers and monitoring systems what a bridge or relay says of itself. It is a process of its own: whatever happens to it, the cluster

@@ -1,6 +1,6 @@
-import BridgeProgram
-import HostRuntime
+import LinuxRuntime
 import RelayProgram
+import StatusAPI
 
 /// What a running bridge or relay answers when it is asked for its status.
 public enum ProgramStatus: Sendable {

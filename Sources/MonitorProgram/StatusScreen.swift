@@ -1,5 +1,7 @@
 import Configuration
-import HostRuntime
+import LinuxRuntime
+import Reporting
+import StatusAPI
 
 /// What a terminal shows of a bridge or relay that somebody watches: its status, with what has changed since the last look in reverse video, and
 /// the last events. It is drawn over what was there.

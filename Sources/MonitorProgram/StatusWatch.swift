@@ -1,5 +1,5 @@
 import Glibc
-import HostRuntime
+import LinuxRuntime
 import Logging
 import Synchronization
 

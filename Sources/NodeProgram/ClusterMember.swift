@@ -1,5 +1,5 @@
 import EngineKit
-import HostRuntime
+import LinuxRuntime
 
 /// One member with its sockets: what `NodeProcess` runs, whatever the protocol.
 protocol ClusterMember: AnyObject {

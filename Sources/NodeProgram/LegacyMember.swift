@@ -1,9 +1,10 @@
 import ClusterServices
+import ClusterTransport
 import CmanNode
 import CmanWire
 import Configuration
 import EngineKit
-import HostRuntime
+import LinuxRuntime
 import Logging
 import WireFormat
 

@@ -1,5 +1,5 @@
 import Configuration
-import HostRuntime
+import LinuxRuntime
 
 extension StateFile {
     /// The file of the member that `configuration` describes; nil when it keeps nothing.

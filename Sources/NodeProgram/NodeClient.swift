@@ -1,5 +1,5 @@
 import Glibc
-import HostRuntime
+import LinuxRuntime
 
 /// A `ringbridge node` process as its starter sees it: commands in, lines out. For the demonstration and for tests.
 package final class NodeClient {

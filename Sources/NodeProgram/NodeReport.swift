@@ -1,3 +1,5 @@
+import Reporting
+
 /// Something that a member reports on its output: a name, and fields in a fixed order (docs/configuration.md#line-interface).
 struct NodeReport {
     /// The value of a field.
@@ -51,7 +53,7 @@ struct NodeReport {
     func json(time: Int64) -> String {
         let seconds = time / 1_000_000_000
         let fraction = String(time % 1_000_000_000 + 1_000_000_000).dropFirst()
-        return "{\"time\":\(seconds).\(fraction),\"event\":\(Self.quoted(name))\(jsonFields(leadingComma: true))}"
+        return "{\"time\":\(seconds).\(fraction),\"event\":\(JSON.quoted(name))\(jsonFields(leadingComma: true))}"
     }
 
     private func jsonFields(leadingComma: Bool) -> String {
@@ -63,7 +65,7 @@ struct NodeReport {
         switch value {
         case .number(let number): "\(number)"
         case .flag(let flag): flag ? "yes" : "no"
-        case .text(let text): text.utf8.allSatisfy(isPlain) && !text.isEmpty ? text : quoted(text)
+        case .text(let text): text.utf8.allSatisfy(isPlain) && !text.isEmpty ? text : JSON.quoted(text)
         case .numbers(let numbers): numbers.isEmpty ? "-" : numbers.map { "\($0)" }.joined(separator: ",")
         case .reports(let reports):
             reports.isEmpty ? "-" : reports.map { $0.fields.map { plain($0.value) }.joined(separator: ":") }.joined(separator: ",")
@@ -74,29 +76,11 @@ struct NodeReport {
         switch value {
         case .number(let number): "\(number)"
         case .flag(let flag): flag ? "true" : "false"
-        case .text(let text): quoted(text)
+        case .text(let text): JSON.quoted(text)
         case .numbers(let numbers): "[" + numbers.map { "\($0)" }.joined(separator: ",") + "]"
         case .reports(let reports): "[" + reports.map { "{\($0.jsonFields(leadingComma: false))}" }.joined(separator: ",") + "]"
         }
     }
 
     private static func isPlain(_ byte: UInt8) -> Bool { byte > 0x20 && byte < 0x7F && byte != 0x22 && byte != 0x3D && byte != 0x5C }
-
-    /// `text` as a JSON string.
-    static func quoted(_ text: String) -> String {
-        var result = "\""
-        for scalar in text.unicodeScalars {
-            switch scalar {
-            case "\"": result += "\\\""
-            case "\\": result += "\\\\"
-            case "\n": result += "\\n"
-            case "\t": result += "\\t"
-            case _ where scalar.value < 0x20 || scalar.value == 0x7F:
-                let digits = String(scalar.value, radix: 16)
-                result += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
-            default: result.unicodeScalars.append(scalar)
-            }
-        }
-        return result + "\""
-    }
 }

@@ -1,5 +1,5 @@
 import EngineKit
-import HostRuntime
+import LinuxRuntime
 
 /// Writes reports to a descriptor, many lines at once. The member does not wait for their reader unless very many are unread.
 final class ReportOutput {

@@ -1,6 +1,7 @@
+import ClusterTransport
 import Configuration
 import EngineKit
-import HostRuntime
+import LinuxRuntime
 import Logging
 import TotemNode
 import TotemSecurity

@@ -1,8 +1,9 @@
 import ClusterServices
+import ClusterTransport
 import Configuration
 import EngineKit
 import Glibc
-import HostRuntime
+import LinuxRuntime
 import Logging
 import TotemNode
 import TotemSecurity

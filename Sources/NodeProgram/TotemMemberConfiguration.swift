@@ -2,6 +2,7 @@ import ClusterServices
 import Configuration
 import EngineKit
 import Logging
+import Reporting
 import WireFormat
 
 /// A configuration that changes while the member runs.

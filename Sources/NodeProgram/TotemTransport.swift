@@ -1,6 +1,6 @@
 import Configuration
 import EngineKit
-import HostRuntime
+import LinuxRuntime
 import TotemNode
 import WireFormat
 

@@ -1,5 +1,5 @@
 import EngineKit
-import HostRuntime
+import LinuxRuntime
 
 /// How long packets stay in a relay: from their arrival at the host until they have left, the time in which the relay waits for a processor
 /// included. One turn of the loop in a hundred is measured, with the latest datagram that it read.

@@ -1,5 +1,5 @@
+import ClusterTransport
 import EngineKit
-import HostRuntime
 import WireFormat
 
 /// How a relay talks to the corosync beside it: in the name of every other node, from that node's address.

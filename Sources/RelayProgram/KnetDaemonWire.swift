@@ -1,6 +1,6 @@
+import ClusterTransport
 import Configuration
 import EngineKit
-import HostRuntime
 import KnetNode
 import RingRelay
 import TotemSecurity

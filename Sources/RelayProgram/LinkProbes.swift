@@ -1,5 +1,6 @@
+import ClusterTransport
 import Configuration
-import HostRuntime
+import LinuxRuntime
 import WireFormat
 
 /// The sockets through which relays test the daemons' own port on each link. They cost the kernel a look at every UDP datagram, so they are

@@ -1,5 +1,6 @@
+import ClusterTransport
 import Configuration
-import HostRuntime
+import LinuxRuntime
 import WireFormat
 
 /// One of the networks of a ring, over which a relay speaks with old nodes and with other relays.

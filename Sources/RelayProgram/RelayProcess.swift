@@ -1,9 +1,11 @@
+import ClusterTransport
 import Configuration
 import EngineKit
 import Glibc
-import HostRuntime
+import LinuxRuntime
 import Logging
 import RingRelay
+import StatusAPI
 import WireFormat
 
 /// Runs a relay beside the corosync 3 of an upgraded node: sockets, routing rules, and the engine between them, on one thread.

@@ -1,6 +1,7 @@
+import ClusterTransport
 import Configuration
 import EngineKit
-import HostRuntime
+import LinuxRuntime
 import Logging
 
 /// The last packets of a relay, in a file for each wire: in one file every packet of the ring would count twice.

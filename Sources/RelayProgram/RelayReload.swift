@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 import RingRelay
 
 /// What a running relay does about an edit of its files (docs/relay.md#configuration-changes).

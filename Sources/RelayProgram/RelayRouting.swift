@@ -1,5 +1,6 @@
+import ClusterTransport
 import Configuration
-import HostRuntime
+import LinuxRuntime
 import Logging
 import WireFormat
 

@@ -1,7 +1,8 @@
+import ClusterTransport
 import Configuration
 import EngineKit
 import Glibc
-import HostRuntime
+import LinuxRuntime
 import Logging
 import Synchronization
 

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 import TotemWire
 
 /// What corosync takes from the sections of a corosync.conf: one value for each path, e.g. `totem.token`. Sections with the same name are one

@@ -1,5 +1,6 @@
 import Configuration
 import Glibc
+import Reporting
 
 /// Writes a file whole or not at all.
 public enum NewFile {

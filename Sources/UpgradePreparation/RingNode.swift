@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 import WireFormat
 
 /// A member of the ring, with all that corosync 3 and Pacemaker must know it by.

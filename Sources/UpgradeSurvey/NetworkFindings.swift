@@ -1,5 +1,6 @@
+import ClusterTransport
 import Configuration
-import HostRuntime
+import Reporting
 import TotemSecurity
 import UpgradePreparation
 import WireFormat
@@ -31,7 +32,7 @@ package struct NetworkFindings: Sendable {
     }
 
     /// What that means for the upgrade.
-    package var results: [CheckResult] { [generation, addresses, firewall, packets, time].flatMap { $0 } }
+    package var results: [Finding] { [generation, addresses, firewall, packets, time].flatMap { $0 } }
 
     /// The node that has `address`.
     private func name(_ address: IPAddress) -> String {
@@ -45,7 +46,7 @@ package struct NetworkFindings: Sendable {
 
     // MARK: What is spoken
 
-    private var generation: [CheckResult] {
+    private var generation: [Finding] {
         let subject = "generation"
         guard !understood.isEmpty else { return [] }
         guard !speech.isEmpty else {
@@ -60,10 +61,10 @@ package struct NetworkFindings: Sendable {
 
     // MARK: Who is where
 
-    private var addresses: [CheckResult] {
+    private var addresses: [Finding] {
         guard let holders else { return [] }
         let subject = "addresses"
-        var results: [CheckResult] = []
+        var results: [Finding] = []
         let isOwn = own.addresses.contains
         for (address, hosts) in holders.sorted(by: { $0.key < $1.key }) where hosts.count > (isOwn(address) ? 0 : 1) {
             let list = hosts.map(\.description).sorted().joined(separator: " and ")
@@ -95,11 +96,11 @@ package struct NetworkFindings: Sendable {
 
     // MARK: What comes through
 
-    private var firewall: [CheckResult] {
+    private var firewall: [Finding] {
         let subject = "firewall"
         let remedy = "open UDP 5404 to 5412 between all nodes (firewalld: \(ClusterPorts.firewalldOption))"
         var results = endpoints(ports, .forbidden).map { port, hosts in
-            CheckResult.fail("\(names(hosts)) \(hosts.count == 1 ? "refuses" : "refuse") port \(port)", remedy: remedy, about: subject)
+            Finding.fail("\(names(hosts)) \(hosts.count == 1 ? "refuses" : "refuse") port \(port)", remedy: remedy, about: subject)
         }
         // A host that is down is told as such already.
         for (port, hosts) in endpoints(ports, .nothing) {
@@ -119,7 +120,7 @@ package struct NetworkFindings: Sendable {
         return results
     }
 
-    private var packets: [CheckResult] {
+    private var packets: [Finding] {
         let subject = "large packets"
         // What no small one reaches says nothing about large ones.
         let reached = largest.filter { ports[$0.key] == .closed }
@@ -148,7 +149,7 @@ package struct NetworkFindings: Sendable {
     /// Above this logs of several nodes cannot be read together, and Pacemaker's own times mislead.
     private static let largestDifference = 1000
 
-    private var time: [CheckResult] {
+    private var time: [Finding] {
         guard !clocks.isEmpty else { return [] }
         let subject = "clocks"
         let wrong = clocks.filter { abs($0.value) > Self.largestDifference }

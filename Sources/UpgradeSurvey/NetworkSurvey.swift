@@ -1,6 +1,7 @@
+import ClusterTransport
 import Configuration
 import EngineKit
-import HostRuntime
+import Reporting
 import TotemSecurity
 import UpgradePreparation
 import WireFormat
@@ -8,7 +9,7 @@ import WireFormat
 /// Asks the other nodes of a cluster what files cannot tell, before the first one is upgraded. It says nothing to any program there.
 public enum NetworkSurvey {
     /// What a relay between `settings`' two files would meet, from this host. Takes some seconds.
-    public static func run(_ settings: RelaySettings) -> [CheckResult] {
+    public static func run(_ settings: RelaySettings) -> [Finding] {
         do {
             return try findings(settings).results
         } catch {

@@ -1,8 +1,18 @@
-/// The part of the plugin that is the same whatever the layouts are, in Lua: `Runtime/` has it by topic, in the order of the file.
+/// The part of the plugin that does not depend on the layouts. `Runtime/` has it in Lua, by topic.
 enum PluginRuntime {
-    /// What layouts are written with, and so stands in front of them.
-    static var beforeLayouts: String { reading }
+    /// What layouts are written with, and so precedes them.
+    static var beforeLayouts: String { text([PackageResources.reading_lua]) }
 
     /// What uses them.
-    static var behindLayouts: String { [recognition, services, rings, totem, knet, cman, entry].joined(separator: "\n\n") }
+    static var behindLayouts: String {
+        text([
+            PackageResources.recognition_lua, PackageResources.services_lua, PackageResources.rings_lua, PackageResources.totem_lua,
+            PackageResources.knet_lua, PackageResources.cman_lua, PackageResources.entry_lua,
+        ])
+    }
+
+    /// The files without their final newlines, separated by empty lines.
+    private static func text(_ files: [[UInt8]]) -> String {
+        files.map { String(decoding: $0.dropLast(), as: UTF8.self) }.joined(separator: "\n\n")
+    }
 }

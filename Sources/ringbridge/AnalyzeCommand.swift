@@ -2,8 +2,8 @@ import Analysis
 import ArgumentParser
 import Captures
 import Dissection
-import FoundationEssentials
 import Glibc
+import Reporting
 import TotemSecurity
 
 /// `ringbridge analyze`: what happened to a cluster, from its packets alone.
@@ -74,11 +74,7 @@ struct AnalyzeCommand: ParsableCommand {
     private func write(_ report: AnalysisReport) throws {
         var output = StandardOutput()
         if isJSON {
-            let encoder = JSONEncoder()
-            encoder.keyEncodingStrategy = .convertToSnakeCase
-            encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-            output.text.append(String(decoding: try encoder.encode(report), as: UTF8.self))
-            output.text.append("\n")
+            output.text.append(try JSON.indented(report))
         } else {
             report.append(to: &output.text)
         }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Configuration
 import Glibc
+import Reporting
 import UpgradePreparation
 
 /// `ringbridge convert`: a corosync.conf for corosync 3 from that of corosync 2.

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Captures
 import Glibc
-import HostRuntime
+import LinuxRuntime
 
 /// The options that say where packets come from.
 struct PacketInput: ParsableArguments {

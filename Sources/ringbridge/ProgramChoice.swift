@@ -2,6 +2,7 @@ import ArgumentParser
 import BridgeProgram
 import Configuration
 import RelayProgram
+import StatusAPI
 
 /// Which bridge or relay of this host is asked.
 struct ProgramChoice: ParsableArguments {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Configuration
 import RelayProgram
+import Reporting
 
 /// `ringbridge reopen`: the first step of a rollback after the bypass.
 struct ReopenCommand: ParsableCommand {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Glibc
 import RelayProgram
+import StatusAPI
 
 /// `ringbridge set-cib-aside`: what has to happen before Pacemaker starts on an upgraded node.
 struct SetCIBAsideCommand: ParsableCommand {

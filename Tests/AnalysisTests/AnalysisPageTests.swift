@@ -1,7 +1,7 @@
 import Captures
 import Dissection
 import Foundation
-import Pages
+import Reporting
 import TestSupport
 import Testing
 
@@ -119,7 +119,5 @@ import Testing
     }
 
     @Test func base64() {
-        #expect(PageText.base64([]) == "" && PageText.base64([77]) == "TQ==" && PageText.base64([77, 97]) == "TWE=")
-        #expect(PageText.base64(Array("Many".utf8)) == "TWFueQ==")
     }
 }

@@ -1,5 +1,6 @@
 import Captures
 import Dissection
+import Reporting
 import TestSupport
 import Testing
 
@@ -21,10 +22,10 @@ import Testing
 
     @Test func whoWasFencedAndWhoAskedForIt() throws {
         let analysis = try Self.analysis(try PacketReader(path: "\(TestSupport.folder)/../Tests/Captures/pacemaker.pcap"))
-        let finding = try #require(analysis.findings().first { $0.kind == "node-fenced" })
-        #expect(finding.summary == "node 2 (node2) was fenced (reboot) by node 1 (node1)")
-        #expect(finding.details.first == "pacemaker-controld.50 on node 1 (node1) asked for it")
-        #expect(finding.frames.last == 3)
+        let incident = try #require(analysis.findings().first { $0.finding.subject == "node-fenced" })
+        #expect(incident.finding.summary == "node 2 (node2) was fenced (reboot) by node 1 (node1)")
+        #expect(incident.finding.details.first == "pacemaker-controld.50 on node 1 (node1) asked for it")
+        #expect(incident.frames.last == 3)
     }
 
     /// cman of RHEL 5 says what fenced has done. In a recording in which node 3 dies, node 1 says so in place of a message of its own, which
@@ -38,15 +39,15 @@ import Testing
             let start = try #require(bytes.indices.first { bytes[$0...].starts(with: old) })
             bytes.replaceSubrange(start..<start + message.count, with: message)
         }
-        let finding = try Self.analysis(source).findings().first { $0.kind == "node-fenced" }
+        let incident = try Self.analysis(source).findings().first { $0.finding.subject == "node-fenced" }
         guard isNews == 1 else {
             // A node that is back is told of it once more.
-            #expect(finding == nil)
+            #expect(incident == nil)
             return
         }
-        #expect(finding?.summary == "node 3 was fenced by node 1 with the device \(String(decoding: device, as: UTF8.self))")
-        #expect(finding?.details.first?.hasPrefix("it had left ring 1.32, ") == true, "\(finding?.details ?? [])")
-        #expect(finding?.frames.last == 228)
+        #expect(incident?.finding.summary == "node 3 was fenced by node 1 with the device \(String(decoding: device, as: UTF8.self))")
+        #expect(incident?.finding.details.first?.hasPrefix("it had left ring 1.32, ") == true, "\(incident?.finding.details ?? [])")
+        #expect(incident?.frames.last == 228)
     }
 }
 

@@ -1,5 +1,6 @@
 import Captures
 import Dissection
+import Reporting
 import TestSupport
 import Testing
 
@@ -7,7 +8,7 @@ import Testing
 
 /// Outages that people meet, rebuilt with real daemons (captures/outages): the first finding names what was done to the cluster.
 @Suite struct RebuiltOutageTests {
-    static func findings(_ name: String) throws -> [Finding] {
+    static func findings(_ name: String) throws -> [Incident] {
         let source = try PacketReader(path: TestSupport.path(of: "outages/\(name).pcap"))
         var dissector = PacketDissector(source: source)
         dissector.interest = CaptureAnalysis.interest
@@ -33,7 +34,7 @@ import Testing
     ])
     func theFirstFindingNamesTheCause(_ name: String, _ kind: String, _ words: String) throws {
         let first = try #require(try Self.findings(name).first)
-        #expect(first.kind == kind && first.summary.contains(words), "\(first.summary)")
+        #expect(first.finding.subject == kind && first.finding.summary.contains(words), "\(first.finding.summary)")
         #expect(!first.frames.isEmpty && first.frames.allSatisfy { $0 > 0 })
     }
 }

@@ -1,5 +1,6 @@
 import Captures
 import Dissection
+import Reporting
 import TestSupport
 import Testing
 import WireFormat
@@ -61,6 +62,6 @@ import WireFormat
         #expect(losses.map(\.source) == [Self.hosts.0, Self.hosts.1])
         #expect(losses.map(\.lost) == [10, 0])
         #expect(abs(losses[0].passage.shortest - Self.delay) < 1000 && abs(losses[0].passage.longest - Self.delay) < 1000)
-        #expect(Set(analysis.findings().map(\.kind)).isSuperset(of: ["packets-lost", "clock"]))
+        #expect(Set(analysis.findings().map(\.finding.subject)).isSuperset(of: ["packets-lost", "clock"]))
     }
 }

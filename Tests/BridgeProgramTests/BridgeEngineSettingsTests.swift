@@ -1,5 +1,5 @@
 import Configuration
-import HostRuntime
+import LinuxRuntime
 import Sides
 import TestSupport
 import Testing

@@ -2,6 +2,7 @@ import Bridging
 import Captures
 import EngineKit
 import Glibc
+import LinuxRuntime
 import Logging
 import Sides
 import TestSupport
@@ -11,8 +12,8 @@ import TotemWire
 import WireFormat
 
 @testable import BridgeProgram
+@testable import ClusterTransport
 @testable import Configuration
-@testable import HostRuntime
 
 /// What Totem proxies of one process send to each other: nodes 1 and 2 have a proxy, node 3 is another host.
 @Suite(.timeLimit(.minutes(1))) struct HandOverTests {

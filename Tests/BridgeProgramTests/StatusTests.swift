@@ -1,11 +1,13 @@
+import Bridging
 import EngineKit
 import Foundation
 import Glibc
+import LinuxRuntime
 import TestSupport
 import Testing
 
 @testable import BridgeProgram
-@testable import HostRuntime
+@testable import StatusAPI
 
 @Suite struct StatusTests {
     /// Three nodes of one vote: `legacy` and `totem` are the native members of the sides; all others are down.
@@ -18,7 +20,7 @@ import Testing
                 quorum: StatusDocument.Quorum(isQuorate: votes >= 2, needed: 2, votes: votes, expected: 3),
                 natives: natives.map { StatusDocument.Member(id: $0, name: "node\($0)", votes: 1) },
                 proxies: proxies.map {
-                    StatusDocument.Proxy(id: $0, name: "node\($0)", phase: "member", holdsAddress: true, failures: 0)
+                    StatusDocument.Proxy(id: $0, name: "node\($0)", phase: .member, holdsAddress: true, failures: 0)
                 },
                 queues: [],
                 listeners: [],

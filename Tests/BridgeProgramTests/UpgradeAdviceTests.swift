@@ -1,6 +1,7 @@
 import Bridging
 import EngineKit
-import HostRuntime
+import LinuxRuntime
+import StatusAPI
 import Testing
 
 @testable import BridgeProgram
@@ -24,7 +25,7 @@ import Testing
     /// A bridge that starts amid an upgrade hears the legacy members first.
     @Test func aNodeInARingThatIsNotSeenYetIsNotCalledDown() {
         var status = StatusTests.document(legacy: [1, 2], totem: [])
-        status.nodes[2].standing = "unseen"
+        status.nodes[2].standing = .unseen
         let advice = StatusTests.advice(status)
         #expect(advice.problems == ["node3 is not on the legacy side, and the bridge does not see the ring yet"])
         #expect(advice.nextStep.hasPrefix("wait "))

@@ -1,6 +1,6 @@
 import EngineKit
 import Foundation
-import HostRuntime
+import LinuxRuntime
 import TestSupport
 import Testing
 import WireFormat

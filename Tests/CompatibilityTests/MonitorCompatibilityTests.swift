@@ -1,5 +1,6 @@
 import Foundation
-import HostRuntime
+import LinuxRuntime
+import StatusAPI
 import TestSupport
 import Testing
 

@@ -1,5 +1,5 @@
 import Foundation
-import HostRuntime
+import LinuxRuntime
 import TestSupport
 import Testing
 

@@ -1,7 +1,9 @@
+import ClusterTransport
 import Configuration
 import EngineKit
 import Foundation
-import HostRuntime
+import LinuxRuntime
+import StatusAPI
 import TestSupport
 import Testing
 import TotemSecurity

@@ -1,6 +1,6 @@
 import CZlib
 import Foundation
-import HostRuntime
+import StatusAPI
 import TestSupport
 import Testing
 

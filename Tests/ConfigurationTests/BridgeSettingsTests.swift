@@ -1,5 +1,6 @@
 import CmanNode
 import EngineKit
+import Reporting
 import Sides
 import TestSupport
 import Testing

@@ -1,4 +1,5 @@
 import EngineKit
+import Reporting
 import Testing
 import TotemNode
 import TotemSecurity

@@ -1,6 +1,7 @@
 import ClusterServices
 import EngineKit
 import Foundation
+import Reporting
 import TestSupport
 import Testing
 import TotemNode

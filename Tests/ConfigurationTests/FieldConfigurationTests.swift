@@ -1,5 +1,6 @@
 import EngineKit
 import Foundation
+import Reporting
 import TestSupport
 import Testing
 import TotemNode

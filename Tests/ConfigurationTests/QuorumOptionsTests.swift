@@ -1,5 +1,6 @@
 import ClusterServices
 import EngineKit
+import Reporting
 import TestSupport
 import Testing
 import TotemNode

@@ -1,4 +1,6 @@
 import Foundation
+import LinuxRuntime
+import Reporting
 import TestSupport
 import Testing
 
@@ -89,8 +91,8 @@ import Testing
         let path = try folder.write("bridge.yaml", yaml)
         #expect(try BridgeSettings(contentsOf: path).addressHook == "\(folder.path)/hook.sh")
         let hook = try folder.write("hook.sh", "#!/bin/sh\n")
-        #expect(!ConfigurationFile.isExecutable(hook))
+        #expect(!FilePaths.isExecutable(hook))
         try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: hook)
-        #expect(ConfigurationFile.isExecutable(hook) && !ConfigurationFile.isExecutable(folder.path))
+        #expect(FilePaths.isExecutable(hook) && !FilePaths.isExecutable(folder.path))
     }
 }

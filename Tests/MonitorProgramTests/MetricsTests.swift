@@ -1,6 +1,6 @@
 import EngineKit
 import Foundation
-import HostRuntime
+import StatusAPI
 import Testing
 
 @testable import BridgeProgram

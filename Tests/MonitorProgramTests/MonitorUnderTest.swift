@@ -1,7 +1,8 @@
 import BridgeProgram
 import Foundation
 import Glibc
-import HostRuntime
+import LinuxRuntime
+import StatusAPI
 import TestSupport
 import WireFormat
 

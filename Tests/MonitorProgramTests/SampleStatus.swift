@@ -1,5 +1,6 @@
+import Bridging
 import EngineKit
-import HostRuntime
+import StatusAPI
 import TestSupport
 
 @testable import BridgeProgram
@@ -18,7 +19,7 @@ enum SampleStatus {
                 quorum: StatusDocument.Quorum(isQuorate: true, needed: votes / 2 + 1, votes: votes, expected: votes),
                 natives: ids.filter(isNative).map { StatusDocument.Member(id: $0, name: names[Int($0) - 1], votes: 1) },
                 proxies: ids.filter { !isNative($0) }.map {
-                    StatusDocument.Proxy(id: $0, name: names[Int($0) - 1], phase: "member", holdsAddress: true, failures: 0)
+                    StatusDocument.Proxy(id: $0, name: names[Int($0) - 1], phase: .member, holdsAddress: true, failures: 0)
                 },
                 queues: [StatusDocument.Queue(sender: 1, messages: 2, bytes: 100, oldestMilliseconds: 1500)],
                 listeners: [],
@@ -54,7 +55,7 @@ enum SampleStatus {
                     votes: 1,
                     legacyAddress: "10.0.0.\($0)",
                     totemAddress: "10.0.1.\($0)",
-                    standing: moved.contains($0) ? "totem" : "legacy"
+                    standing: moved.contains($0) ? .totem : .legacy
                 )
             },
             legacy: side("legacy") { !moved.contains($0) },

@@ -1,4 +1,5 @@
 import Foundation
+import StatusAPI
 import Testing
 
 @testable import BridgeProgram
@@ -28,7 +29,7 @@ import Testing
         var status = SampleStatus.bridge()
         status.legacy.natives.removeAll { $0.id == 2 }
         status.totem.proxies.removeAll { $0.id == 2 }
-        status.nodes[1].standing = "down"
+        status.nodes[1].standing = .down
         status.legacy.quorum?.isQuorate = false
         status.problems = ["node2 is down: it fell silent"]
         let page = Self.page(.bridge(status))

@@ -1,5 +1,5 @@
 import Foundation
-import HostRuntime
+import StatusAPI
 import Testing
 
 @testable import BridgeProgram

@@ -1,12 +1,12 @@
 import BridgeProgram
+import Bridging
 import Foundation
 import Glibc
 import Laboratory
 import LaboratorySupport
+import LinuxRuntime
 import TestSupport
 import Testing
-
-@testable import HostRuntime
 
 /// The bridge takes and gives back addresses on a real Ethernet link: two hosts, a node on one, the bridge on the other.
 @Suite(Lanes(2), .needsLaboratory) struct AddressManagementTests {
@@ -112,7 +112,7 @@ import Testing
         #expect(try !link.bridge.ip("addr", "show", "eth0").contains(totem(102)))
 
         try link.host.ip("addr", "del", totem(101) + prefix, "dev", "eth0")
-        try Self.wait("the proxy is there") { (try? StatusClient.ask(socket))?.totem.proxies.first { $0.id == 1 }?.phase == "member" }
+        try Self.wait("the proxy is there") { (try? StatusClient.ask(socket))?.totem.proxies.first { $0.id == 1 }?.phase == .member }
         #expect(try link.bridge.ip("addr", "show", "eth0").contains(totem(101)))
         // A restart of the network takes away what it does not know.
         try link.bridge.ip("addr", "del", totem(101) + (isIPv6 ? "/128" : "/32"), "dev", "eth0")
@@ -123,7 +123,7 @@ import Testing
         }
         bridge.send(signal: 1)
         try Self.wait("the configuration is read again") { try String(contentsOfFile: log, encoding: .utf8).contains("is read again") }
-        #expect(try StatusClient.ask(socket).totem.proxies.first { $0.id == 1 }?.phase == "member")
+        #expect(try StatusClient.ask(socket).totem.proxies.first { $0.id == 1 }?.phase == .member)
         bridge.closeInput()
         try Self.wait("the bridge has stopped") { bridge.exitStatus() != nil }
         #expect(bridge.exitStatus() == 0)
@@ -190,7 +190,7 @@ import Testing
         func log(_ name: String) -> String { (try? String(contentsOfFile: "\(folder.path)/\(name).log", encoding: .utf8)) ?? "" }
         let first = try bridge("first", link.bridge)
         try Self.wait("both proxies are members") {
-            (try? StatusClient.ask("\(folder.path)/first.sock"))?.totem.proxies.filter { $0.phase == "member" }.count == 2
+            (try? StatusClient.ask("\(folder.path)/first.sock"))?.totem.proxies.filter { $0.phase == .member }.count == 2
         }
         // On the same host it does not get as far as to take an address.
         let neighbour = try bridge("neighbour", link.bridge)

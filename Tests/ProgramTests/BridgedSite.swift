@@ -1,5 +1,6 @@
+import ClusterTransport
 import Foundation
-import HostRuntime
+import LinuxRuntime
 import NodeProgram
 import TestSupport
 

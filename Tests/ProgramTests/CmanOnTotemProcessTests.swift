@@ -1,5 +1,5 @@
+import ClusterTransport
 import Foundation
-import HostRuntime
 import NodeProgram
 import TestSupport
 import Testing

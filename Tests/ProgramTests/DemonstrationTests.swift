@@ -1,9 +1,8 @@
 import DemoProgram
 import Foundation
+import LinuxRuntime
 import TestSupport
 import Testing
-
-@testable import HostRuntime
 
 /// The whole of it: seven processes, real sockets, an upgrade.
 @Suite(Lanes(2)) struct DemonstrationTests {

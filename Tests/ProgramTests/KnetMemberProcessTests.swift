@@ -1,5 +1,5 @@
+import ClusterTransport
 import Foundation
-import HostRuntime
 import KnetNode
 import NodeProgram
 import TestSupport

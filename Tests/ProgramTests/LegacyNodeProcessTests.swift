@@ -1,4 +1,4 @@
-import HostRuntime
+import ClusterTransport
 import NodeProgram
 import TestSupport
 import Testing

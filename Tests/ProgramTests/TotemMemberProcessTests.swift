@@ -1,6 +1,6 @@
 import Captures
+import ClusterTransport
 import Foundation
-import HostRuntime
 import LaboratorySupport
 import NodeProgram
 import TestSupport

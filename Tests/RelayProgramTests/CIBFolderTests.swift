@@ -1,6 +1,7 @@
 import EngineKit
 import Foundation
-import HostRuntime
+import LinuxRuntime
+import StatusAPI
 import TestSupport
 import Testing
 

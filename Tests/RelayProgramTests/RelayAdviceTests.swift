@@ -1,3 +1,4 @@
+import StatusAPI
 import Testing
 
 @testable import RelayProgram

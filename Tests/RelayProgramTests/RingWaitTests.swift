@@ -1,5 +1,5 @@
 import EngineKit
-import HostRuntime
+import StatusAPI
 import Testing
 
 @testable import RelayProgram

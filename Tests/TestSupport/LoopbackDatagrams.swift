@@ -1,4 +1,4 @@
-import HostRuntime
+import ClusterTransport
 import WireFormat
 
 /// Texts as datagrams between sockets of a test.

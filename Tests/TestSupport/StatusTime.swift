@@ -1,5 +1,5 @@
 import EngineKit
-import HostRuntime
+import LinuxRuntime
 
 /// The time that a test gives a status. One that is two seconds old tells that its program hangs, and a busy machine can take longer than
 /// that to ask for it: so it is dated ahead.

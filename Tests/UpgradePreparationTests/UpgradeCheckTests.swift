@@ -1,5 +1,6 @@
 import Configuration
 import Foundation
+import Reporting
 import TestSupport
 import Testing
 
@@ -64,7 +65,7 @@ import Testing
 
     @Test func aConvertedFileIsReady() throws {
         let report = try plan(transport: .udpu)
-        #expect(report.results.allSatisfy { $0.verdict == .ok }, "\(report.text)")
+        #expect(report.results.allSatisfy { $0.severity == .passed }, "\(report.text)")
         #expect(!report.hasFailed && report.text.hasSuffix("\nNothing stops the upgrade.\n"))
     }
 
@@ -84,14 +85,14 @@ import Testing
             #expect(text.contains(fault.old), "\(text)")
             return text.replacing(fault.old, with: fault.new)
         })
-        #expect(report.results.contains { $0.verdict == .fail && $0.subject == fault.subject && $0.remedy != nil }, "\(report.text)")
+        #expect(report.results.contains { $0.severity == .critical && $0.subject == fault.subject && $0.remedy != nil }, "\(report.text)")
         #expect(report.hasFailed)
     }
 
     @Test(arguments: [1261, 8000]) func warnsOfPacketsThatNeedFragments(_ size: Int) throws {
         let report = try plan(new: { $0.replacing("netmtu: 1260", with: "netmtu: \(size)") })
         let result = try #require(report.results.first { $0.subject == "netmtu" })
-        #expect(result.verdict == .warn && !report.hasFailed, "\(report.text)")
+        #expect(result.severity == .warning && !report.hasFailed, "\(report.text)")
         #expect(result.remedy?.contains("netmtu: 1260") == true)
     }
 
@@ -102,7 +103,7 @@ import Testing
         for cib in cibs {
             let report = try plan(old: old, new: new, cib: cib)
             let result = report.results.first { $0.subject == subject }
-            found.append(result?.verdict.rawValue ?? "none")
+            found.append(result?.verdict ?? "none")
         }
         return found
     }
@@ -141,7 +142,7 @@ import Testing
         let kept = try plan(nodes: nodes)
         let lost = try plan(new: { $0.replacing("ip_version: ipv4", with: "") }, nodes: nodes)
         #expect(!kept.results.contains { $0.subject == "ip_version" })
-        #expect(lost.results.first { $0.subject == "ip_version" }?.verdict == .warn)
+        #expect(lost.results.first { $0.subject == "ip_version" }?.severity == .warning)
     }
 
     static let quorumOptions: [(old: String, new: String, verdict: String)] = [
@@ -152,13 +153,13 @@ import Testing
 
     @Test(arguments: quorumOptions) func comparesTheQuorumOptionsInForce(_ options: (old: String, new: String, verdict: String)) throws {
         let report = try plan(old: adding(options.old, to: "quorum"), new: adding(options.new, to: "quorum"))
-        let found: [String] = report.results.filter { $0.subject == "quorum" }.map { $0.verdict.rawValue }
+        let found: [String] = report.results.filter { $0.subject == "quorum" }.map { $0.verdict }
         #expect(found == [options.verdict], "\(report.text)")
     }
 
     @Test func refusesAnInlineKeyWithoutQuotingIt() throws {
         let report = try plan(old: adding("key: opensesame"), new: adding("key: opensesame"))
-        let failed: [String] = report.results.filter { $0.verdict == .fail }.map { $0.subject }
+        let failed: [String] = report.results.filter { $0.severity == .critical }.map { $0.subject }
         let json = try report.json()
         #expect(failed == ["old ring", "new ring"], "\(report.text)")
         #expect(!report.text.contains("opensesame") && !json.contains("opensesame"))
@@ -166,40 +167,41 @@ import Testing
 
     @Test func warnsOfKnetWithoutKey() throws {
         let report = try plan(new: { $0.replacing("crypto_cipher: aes256", with: "").replacing("crypto_hash: sha256", with: "") })
-        #expect(report.results.contains { $0.subject == "keys" && $0.verdict == .warn }, "\(report.text)")
+        #expect(report.results.contains { $0.subject == "keys" && $0.severity == .warning }, "\(report.text)")
     }
 
     /// corosync 3 compresses, and the relay does not.
     @Test func leavesTheLastWordToTheRelay() throws {
         let report = try plan(new: { $0.replacing("totem {", with: "totem {\n    knet_compression_model: zlib") })
-        #expect(report.results.filter { $0.verdict == .fail }.map(\.subject) == ["relay"], "\(report.text)")
+        #expect(report.results.filter { $0.severity == .critical }.map(\.subject) == ["relay"], "\(report.text)")
     }
 
     @Test func wantsTheKeyForItsOwnerAlone() throws {
         let report = try plan(keyMode: 0o444)
-        #expect(report.results.filter { $0.verdict == .fail }.map(\.subject) == ["keys"] && report.text.contains("0444"))
+        #expect(report.results.filter { $0.severity == .critical }.map(\.subject) == ["keys"] && report.text.contains("0444"))
     }
 
     /// 3.y.z goes with 2.0.0 or later, 2.y.z with 1.1.11 or later.
     @Test(
         arguments: [
-            ("1.1.10", nil, .fail), ("1.1.24", nil, .warn), ("2.0.3", nil, .ok), ("2.1.5", "2.1.5", .ok), ("1.1.24", "3.0.0", .fail),
-            ("1.1.24", "2.1.5", .ok), ("2.0.0", "3.0.1", .ok), ("soon", nil, .warn),
-        ] as [(String, String?, CheckResult.Verdict)]
+            ("1.1.10", nil, .critical), ("1.1.24", nil, .warning), ("2.0.3", nil, .passed), ("2.1.5", "2.1.5", .passed),
+            ("1.1.24", "3.0.0", .critical),
+            ("1.1.24", "2.1.5", .passed), ("2.0.0", "3.0.1", .passed), ("soon", nil, .warning),
+        ] as [(String, String?, Finding.Severity)]
     )
-    func knowsWhichPacemakersGoTogether(_ running: String, _ installed: String?, _ verdict: CheckResult.Verdict) throws {
+    func knowsWhichPacemakersGoTogether(_ running: String, _ installed: String?, _ verdict: Finding.Severity) throws {
         let report = try plan(cib: Self.cib(version: running), installed: installed)
-        #expect(report.results.first { $0.subject == "pacemaker" }?.verdict == verdict, "\(report.text)")
+        #expect(report.results.first { $0.subject == "pacemaker" }?.severity == verdict, "\(report.text)")
     }
 
     @Test func looksAtPacemaker() throws {
-        func verdict(_ subject: String, _ cib: String?) throws -> CheckResult.Verdict? {
-            try plan(cib: cib).results.first { $0.subject == subject }?.verdict
+        func verdict(_ subject: String, _ cib: String?) throws -> Finding.Severity? {
+            try plan(cib: cib).results.first { $0.subject == subject }?.severity
         }
-        #expect(try verdict("pacemaker", nil) == .warn)
-        #expect(try verdict("stickiness", Self.cib(stickiness: "0")) == .warn)
-        #expect(try verdict("fencing", Self.cib(fencing: "False")) == .fail && verdict("fencing", Self.cib(devices: [])) == .fail)
-        #expect(try verdict("names", Self.cib(name: "one")) == .fail)
+        #expect(try verdict("pacemaker", nil) == .warning)
+        #expect(try verdict("stickiness", Self.cib(stickiness: "0")) == .warning)
+        #expect(try verdict("fencing", Self.cib(fencing: "False")) == .critical && verdict("fencing", Self.cib(devices: [])) == .critical)
+        #expect(try verdict("names", Self.cib(name: "one")) == .critical)
     }
 
     /// What runs beside corosync has to come along, or was not tried.
@@ -207,7 +209,7 @@ import Testing
         func subjects(_ resource: String = "", _ property: String = "") throws -> [String] {
             let cib = Self.cib().replacing("<resources>", with: "<resources>\(resource)")
                 .replacing("<nvpair id=\"v\"", with: "\(property)<nvpair id=\"v\"")
-            return try plan(cib: cib, transport: .udpu).results.filter { $0.verdict == .warn }.map(\.subject)
+            return try plan(cib: cib, transport: .udpu).results.filter { $0.severity == .warning }.map(\.subject)
         }
         #expect(try subjects() == [])
         #expect(try subjects("", "<nvpair id=\"w\" name=\"have-watchdog\" value=\"true\"/>") == ["sbd"])
@@ -221,33 +223,33 @@ import Testing
         let device = "provider: corosync_votequorum\ndevice {\nmodel: net\nvotes: 2\nnet {\nhost: q\n}\n}\n"
         let add: (String) -> String = { $0.replacing("provider: corosync_votequorum\n", with: device) }
         let report = try plan(old: add, new: add)
-        #expect(report.results.first { $0.subject == "quorum device" }?.verdict == .warn, "\(report.text)")
+        #expect(report.results.first { $0.subject == "quorum device" }?.severity == .warning, "\(report.text)")
     }
 
     /// The old node, which is upgraded last, must win when both fence each other.
     @Test func looksAtWhoWinsOfTwo() throws {
         let two = OldConfiguration.nodes(2)
-        func result(_ subject: String, _ cib: String, first: String? = nil) throws -> CheckResult? {
+        func result(_ subject: String, _ cib: String, first: String? = nil) throws -> Finding? {
             try plan(cib: cib, nodes: two, first: first).results.first { $0.subject == "two nodes: \(subject)" }
         }
-        #expect(try result("delay", Self.cib())?.verdict == .ok)
+        #expect(try result("delay", Self.cib())?.severity == .passed)
         #expect(try result("delay", Self.cib(), first: "node1")?.remedy?.contains("set pcmk_delay_base of f2 to 5s") == true)
-        #expect(try result("delay", Self.cib(devices: [("f1", "node1", "0"), ("f2", "node2", "0")]))?.verdict == .warn)
-        #expect(try result("delay", Self.cib(devices: [("f", "node1 node2", "node1:5s;node2:0s")]))?.verdict == .ok)
+        #expect(try result("delay", Self.cib(devices: [("f1", "node1", "0"), ("f2", "node2", "0")]))?.severity == .warning)
+        #expect(try result("delay", Self.cib(devices: [("f", "node1 node2", "node1:5s;node2:0s")]))?.severity == .passed)
         // Before 2.1.2 there is one delay for each device, whatever is written there.
         let shared = Self.cib(version: "1.1.23-1.el7", devices: [("f", "node1 node2", "node1:5s;node2:0s")])
         #expect(try result("delay", shared)?.remedy?.contains("a device of its own") == true)
-        #expect(try result("fencing", Self.cib(fencing: "false"))?.verdict == .fail)
+        #expect(try result("fencing", Self.cib(fencing: "false"))?.severity == .critical)
         #expect(try result("guard", Self.cib())?.remedy?.contains("before the token timeout (1000 ms)") == true)
-        #expect(try result("order", Self.cib())?.finding.hasPrefix("node2, then node1.") == true)
+        #expect(try result("order", Self.cib())?.summary.hasPrefix("node2, then node1.") == true)
     }
 
-    @Test(arguments: [("lowest", .ok), ("highest", .warn), ("2", .warn), ("1", .ok)] as [(String, CheckResult.Verdict)])
-    func looksAtTheTieBreaker(_ tieBreaker: String, _ verdict: CheckResult.Verdict) throws {
+    @Test(arguments: [("lowest", .passed), ("highest", .warning), ("2", .warning), ("1", .passed)] as [(String, Finding.Severity)])
+    func looksAtTheTieBreaker(_ tieBreaker: String, _ verdict: Finding.Severity) throws {
         let device = "device {\nmodel: net\nnet {\ntie_breaker: \(tieBreaker)\n}\n}\n"
         let add: (String) -> String = { $0.replacing("provider: corosync_votequorum\n", with: "provider: corosync_votequorum\n\(device)") }
         let report = try plan(old: add, new: add, nodes: OldConfiguration.nodes(2))
-        #expect(report.results.first { $0.subject == "two nodes: tie-breaker" }?.verdict == verdict, "\(report.text)")
+        #expect(report.results.first { $0.subject == "two nodes: tie-breaker" }?.severity == verdict, "\(report.text)")
     }
 
     @Test func saysTheSameAsJSON() throws {

@@ -1,15 +1,17 @@
+import Reporting
+
 /// Who was fenced, who asked for it, and why.
 struct FencingFindings {
     let analysis: CaptureAnalysis
     let wording: Wording
 
-    func findings() -> [Finding] { analysis.fencing.attempts.map { finding($0) } + analysis.fencing.reports.map { finding($0) } }
+    func findings() -> [Incident] { analysis.fencing.attempts.map { finding($0) } + analysis.fencing.reports.map { finding($0) } }
 
     /// fenced asks nobody: it fences whoever leaves the fence domain without saying so, and what an administrator names.
-    private func finding(_ report: FencingWatch.Report) -> Finding {
+    private func finding(_ report: FencingWatch.Report) -> Incident {
         let departure = departure(of: report.target, before: report.moment)
         let device = report.device.isEmpty ? "" : " with the device \(Wording.text(report.device))"
-        return Finding(
+        return Incident(
             .warning,
             "node-fenced",
             at: report.moment.time,
@@ -22,13 +24,13 @@ struct FencingFindings {
         )
     }
 
-    private func finding(_ attempt: FencingWatch.Attempt) -> Finding {
+    private func finding(_ attempt: FencingWatch.Attempt) -> Incident {
         let target = name(attempt.target)
         let action = Wording.text(attempt.action)
         let departure = analysis.fencing.nodes[attempt.target].flatMap { self.departure(of: $0, before: attempt.moment) }
         let frames = [departure.map { $0.gathering?.frame ?? $0.moment.frame }, attempt.moment.frame]
         guard attempt.hasSucceeded else {
-            return Finding(
+            return Incident(
                 .critical,
                 "fencing-failed",
                 at: attempt.moment.time,
@@ -40,7 +42,7 @@ struct FencingFindings {
         }
         var details = [request(attempt)]
         if let departure { details.append(Self.departed(departure, before: attempt.moment)) }
-        return Finding(
+        return Incident(
             .warning,
             "node-fenced",
             at: attempt.moment.time,

@@ -1,12 +1,13 @@
 import CmanWire
 import Dissection
+import Reporting
 
 /// What happened to a cluster with legacy cman.
 struct LegacyFindings {
     let analysis: CaptureAnalysis
     let wording: Wording
 
-    func findings() -> [Finding] {
+    func findings() -> [Incident] {
         let split = analysis.legacy.split
         return analysis.legacy.departures.filter { !isAcross(split, $0) }.map { finding($0) }
             + [split.map { finding($0) }, repetitions(), dissent(), elections()].compactMap { $0 }
@@ -19,10 +20,10 @@ struct LegacyFindings {
             && split.second.contains(departure.node) != split.second.contains(departure.by)
     }
 
-    private func finding(_ split: LegacyWatch.Split) -> Finding {
+    private func finding(_ split: LegacyWatch.Split) -> Incident {
         let deaths = analysis.legacy.departures.filter { isAcross(split, $0) }
         let sides = [split.first, split.second].sorted { ($1.count, $0[0]) < ($0.count, $1[0]) }
-        return Finding(
+        return Incident(
             .critical,
             "cluster-split",
             at: deaths.first?.moment.time ?? split.moment.time,
@@ -38,11 +39,11 @@ struct LegacyFindings {
         )
     }
 
-    private func finding(_ departure: LegacyWatch.Departure) -> Finding {
+    private func finding(_ departure: LegacyWatch.Departure) -> Incident {
         let name = wording.node(departure.node)
         let reason = CmanLeave.name(ofReason: departure.reason)
         guard departure.by != departure.node else {
-            return Finding(
+            return Incident(
                 .notice,
                 "node-left",
                 at: departure.moment.time,
@@ -57,7 +58,7 @@ struct LegacyFindings {
         if let comeback = departure.comeback { details.append("it sent again from frame \(comeback.frame) on") }
         // A member that is heard says HELLO every five seconds.
         let wasHeard = silence.map { $0 < 5 * Span.second } ?? false
-        return Finding(
+        return Incident(
             .critical,
             "node-lost",
             at: (last ?? departure.moment).time,
@@ -71,14 +72,14 @@ struct LegacyFindings {
         )
     }
 
-    private func repetitions() -> Finding? {
+    private func repetitions() -> Incident? {
         let pairs = analysis.legacy.repetitions.sorted { ($0.value.count, $1.key.sender) > ($1.value.count, $0.key.sender) }
         guard let first = pairs.map(\.value.first).min(by: { $0.frame < $1.frame }) else { return nil }
         let count = pairs.reduce(0) { $0 + $1.value.count }
         let list = pairs.prefix(6).map { pair, counts in
             "\(wording.node(pair.sender)) to \(pair.receiver == 0 ? "all" : wording.node(pair.receiver)): \(counts.count)"
         }
-        return Finding(
+        return Incident(
             .warning,
             "unacknowledged",
             at: first.time,
@@ -90,9 +91,9 @@ struct LegacyFindings {
         )
     }
 
-    private func dissent() -> Finding? {
+    private func dissent() -> Incident? {
         guard let first = analysis.legacy.dissents.first else { return nil }
-        return Finding(
+        return Incident(
             .critical,
             "dissent",
             at: first.moment.time,
@@ -103,12 +104,12 @@ struct LegacyFindings {
     }
 
     /// Transitions for want of a master.
-    private func elections() -> Finding? {
+    private func elections() -> Incident? {
         let elections = analysis.legacy.elections.filter {
             $0.reason == CmanTransitionReason.newMaster.rawValue || $0.reason == CmanTransitionReason.deadMaster.rawValue
         }
         guard let first = elections.first else { return nil }
-        return Finding(
+        return Incident(
             .notice,
             "election",
             at: first.moment.time,

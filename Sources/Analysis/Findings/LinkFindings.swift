@@ -1,4 +1,5 @@
 import Captures
+import Reporting
 import WireFormat
 
 /// What is wrong between nodes: links without answers, errors of ICMP, two hosts with one id, and losses between recorded places.
@@ -6,16 +7,16 @@ struct LinkFindings {
     let analysis: CaptureAnalysis
     let wording: Wording
 
-    func findings() -> [Finding] { silentLinks() + complaints() + conflicts() + losses() }
+    func findings() -> [Incident] { silentLinks() + complaints() + conflicts() + losses() }
 
-    private func silentLinks() -> [Finding] {
+    private func silentLinks() -> [Incident] {
         analysis.links.links.compactMap { link, counts in
             let silences = counts.allSilences
             guard let worst = silences.max(by: { $0.last.time - $0.first.time < $1.last.time - $1.first.time }) else { return nil }
             let receiver = (counts.answerer ?? analysis.nodes[link.to]).map { wording.node($0) } ?? link.to.description
             let duration = (worst.end ?? worst.last).time - worst.first.time
             let isExpected = (counts.answerer ?? analysis.nodes[link.to]).map { isDown($0, at: worst.first) } ?? true
-            return Finding(
+            return Incident(
                 isExpected ? .notice : .warning,
                 isExpected ? "link-waits" : "link-down",
                 at: worst.first.time,
@@ -42,7 +43,7 @@ struct LinkFindings {
         }
     }
 
-    private func complaints() -> [Finding] {
+    private func complaints() -> [Incident] {
         let ports = ClusterPorts.totem
         return analysis.links.complaints.compactMap { complaint, counts in
             guard ports.contains(complaint.port) || complaint.port == ClusterPorts.cman || analysis.nodes[complaint.destination] != nil
@@ -77,7 +78,7 @@ struct LinkFindings {
                 case .timeExceeded, .parameterProblem:
                     (.warning, "packets-refused", "cluster packets from \(way) do not arrive", "look at the routes and at lost fragments")
                 }
-            return Finding(
+            return Incident(
                 severity,
                 kind,
                 at: counts.first.time,
@@ -91,11 +92,11 @@ struct LinkFindings {
         }
     }
 
-    private func conflicts() -> [Finding] {
+    private func conflicts() -> [Incident] {
         analysis.identities.conflicts.values.compactMap { conflict in
             // Once is a node that moved to another address.
             guard conflict.turns >= 3 else { return nil }
-            return Finding(
+            return Incident(
                 .critical,
                 "duplicate-node-id",
                 at: conflict.begin.time,
@@ -108,11 +109,11 @@ struct LinkFindings {
         }
     }
 
-    private func losses() -> [Finding] {
+    private func losses() -> [Incident] {
         analysis.places.losses().compactMap { loss in
             // A few packets may have been under way when one of the recordings began or ended.
             guard loss.lost >= 3, loss.lost * 200 >= loss.sent else { return nil }
-            return Finding(
+            return Incident(
                 .warning,
                 "packets-lost",
                 at: analysis.recording.first?.time ?? 0,

@@ -1,5 +1,6 @@
 import Captures
 import Dissection
+import Reporting
 import TotemWire
 import WireFormat
 
@@ -11,8 +12,8 @@ struct MembershipFindings {
     /// How long a node has to be silent to have been away: knet pings every 0.6 s, all others send more often.
     private static let absence = 1500 * Span.millisecond
 
-    func findings() -> [Finding] {
-        var result: [Finding] = []
+    func findings() -> [Incident] {
+        var result: [Incident] = []
         let changes = analysis.membership.changes
         // A ring that breaks has several followers. The largest one tells it; the others are the same seen from the other side.
         var followers: [RingID: Int] = [:]
@@ -34,12 +35,12 @@ struct MembershipFindings {
 
     // MARK: Nodes that went
 
-    private func finding(_ departure: MembershipWatch.Departure, _ change: MembershipWatch.Change) -> Finding {
+    private func finding(_ departure: MembershipWatch.Departure, _ change: MembershipWatch.Change) -> Incident {
         let name = wording.node(departure.node)
         let last = departure.lastPacket ?? change.moment
         let without = "ring \(change.ring) of \(wording.set(change.members)) was used from frame \(change.moment.frame) on"
         if let leave = departure.leave {
-            return Finding(
+            return Incident(
                 .notice,
                 "node-left",
                 at: leave.time,
@@ -69,7 +70,7 @@ struct MembershipFindings {
         }
         let (kind, what, advice, cause) = explain(departure, change, since: last)
         frames.append(cause)
-        return Finding(
+        return Incident(
             .critical,
             kind,
             at: last.time,
@@ -165,14 +166,14 @@ struct MembershipFindings {
     }
 
     /// Disks that only made a ring late.
-    private func slowDisks() -> [Finding] {
+    private func slowDisks() -> [Incident] {
         let departures = analysis.membership.changes.flatMap(\.departures)
         return analysis.membership.interruptedCommits.compactMap { commit in
             let isTold = departures.contains { departure in
                 departure.node == commit.node && departure.lastPacket.map { abs(commit.from.time - $0.time) < Span.second } == true
             }
             guard !isTold else { return nil }
-            return Finding(
+            return Incident(
                 .warning,
                 "disk-slow",
                 at: commit.from.time,
@@ -206,7 +207,7 @@ struct MembershipFindings {
 
     // MARK: Nodes that came
 
-    private func joins(_ change: MembershipWatch.Change) -> [Finding] {
+    private func joins(_ change: MembershipWatch.Change) -> [Incident] {
         guard !change.joined.isEmpty, change.previous != nil else { return [] }
         // Who was left out still names the ring that broke.
         let broken = Set(analysis.membership.changes.filter { !$0.departures.isEmpty }.compactMap(\.previous))
@@ -218,7 +219,7 @@ struct MembershipFindings {
             ? "\(wording.nodes(change.joined)) joined"
             : "rings \(([change.previous?.description ?? ""] + merged).joined(separator: " and ")) became one"
         return [
-            Finding(
+            Incident(
                 .notice,
                 merged.isEmpty ? "node-joined" : "rings-merged",
                 at: change.moment.time,
@@ -232,12 +233,12 @@ struct MembershipFindings {
     // MARK: The whole
 
     /// Rings that stay apart though their packets are on one wire.
-    private func separateRings() -> Finding? {
+    private func separateRings() -> Incident? {
         guard let end = analysis.recording.last else { return nil }
         let detects = analysis.membership.separateRings(at: end)
         guard detects.count > 1 else { return nil }
         let rings = detects.map { "\($0.ring) (\(wording.nodes($0.nodes)))" }.joined(separator: ", ")
-        return Finding(
+        return Incident(
             .critical,
             "separate-rings",
             at: detects[0].since.time,
@@ -250,12 +251,12 @@ struct MembershipFindings {
         )
     }
 
-    private func unstable() -> Finding? {
+    private func unstable() -> Incident? {
         let changes = analysis.membership.changes
         guard changes.count >= 6, let first = changes.first, let last = changes.last else { return nil }
         let duration = last.moment.time - first.moment.time
         guard duration < Int64(changes.count) * 30 * Span.second else { return nil }
-        return Finding(
+        return Incident(
             .warning,
             "unstable-ring",
             at: first.moment.time,

@@ -1,14 +1,16 @@
+import Reporting
+
 /// What the recording cannot tell, and how to record better.
 struct RecordingFindings {
     let analysis: CaptureAnalysis
 
-    func findings() -> [Finding] {
+    func findings() -> [Incident] {
         let recording = analysis.recording
         let time = recording.first?.time ?? 0
-        var result: [Finding] = []
+        var result: [Incident] = []
         if recording.encrypted > 0 {
             result.append(
-                Finding(
+                Incident(
                     recording.clusterPackets == 0 ? .critical : .warning,
                     "encrypted",
                     at: time,
@@ -20,7 +22,7 @@ struct RecordingFindings {
             )
         } else if recording.clusterPackets == 0 {
             result.append(
-                Finding(
+                Incident(
                     .critical,
                     "no-cluster",
                     at: time,
@@ -34,7 +36,7 @@ struct RecordingFindings {
             let file = Wording.text(Array(analysis.inputs[place].utf8))
             if let offset, abs(offset) >= Span.millisecond {
                 result.append(
-                    Finding(
+                    Incident(
                         .notice,
                         "clock",
                         at: time,
@@ -46,7 +48,7 @@ struct RecordingFindings {
                 )
             } else if offset == nil {
                 result.append(
-                    Finding(
+                    Incident(
                         .notice,
                         "no-common-packets",
                         at: time,
@@ -60,7 +62,7 @@ struct RecordingFindings {
         }
         if recording.cut > 0 {
             result.append(
-                Finding(
+                Incident(
                     .notice,
                     "cut",
                     at: time,

@@ -1,3 +1,4 @@
+import Reporting
 import TotemWire
 
 /// Where the token stood still, and what was sent again.
@@ -5,7 +6,7 @@ struct TokenFindings {
     let analysis: CaptureAnalysis
     let wording: Wording
 
-    func findings() -> [Finding] {
+    func findings() -> [Incident] {
         pauses() + losses() + [retransmissions()].compactMap { $0 }
     }
 
@@ -13,7 +14,7 @@ struct TokenFindings {
     private static let manyPauses = 5
 
     /// Nodes that kept the token.
-    private func pauses() -> [Finding] {
+    private func pauses() -> [Incident] {
         let timed = timedStalls
         let stalls = analysis.tokens.stalls.filter {
             $0.cause == .receiverStoodStill && !timed.contains($0.first.frame) && !endedMembership($0) && !isOnSilentLink($0)
@@ -23,7 +24,7 @@ struct TokenFindings {
             let usual = analysis.tokens.holdings[node]?.usual ?? 0
             let isAgain = worst.repetitions > 0
             let time = stalls.reduce(0) { $0 + $1.duration }
-            return Finding(
+            return Incident(
                 time >= Span.second ? .critical : .warning,
                 "token-held",
                 at: worst.first.time,
@@ -86,7 +87,7 @@ struct TokenFindings {
     }
 
     /// Tokens that did not arrive.
-    private func losses() -> [Finding] {
+    private func losses() -> [Incident] {
         struct Way: Hashable {
             var from: UInt32
             var to: UInt32
@@ -105,7 +106,7 @@ struct TokenFindings {
         let time = stalls.reduce(0) { $0 + $1.duration }
         let list = ways.prefix(6).map { "\(wording.node($0.key.from)) to \(wording.node($0.key.to)): \($0.value.count)" }
         return [
-            Finding(
+            Incident(
                 .warning,
                 "token-lost",
                 at: stalls[0].first.time,
@@ -122,7 +123,7 @@ struct TokenFindings {
     }
 
     /// Messages that were sent again, and who lacked them.
-    private func retransmissions() -> Finding? {
+    private func retransmissions() -> Incident? {
         let messages = analysis.messages
         guard messages.retransmissions > 0 else { return nil }
         let all = messages.senders.values.reduce(0) { $0 + $1.messages }
@@ -136,7 +137,7 @@ struct TokenFindings {
         // Short messages pass and long ones do not: that is no chance when it happens often enough.
         let isByLength = messages.retransmissions >= 5 && length > 200 && asLong * 2 < all && messages.retransmissions * 2 >= asLong
         if !isByLength, let multicast = multicastLoss(frames) { return multicast }
-        return Finding(
+        return Incident(
             isByLength ? .critical : .warning,
             isByLength ? "large-packets-lost" : "messages-lost",
             at: analysis.recording.first?.time ?? 0,
@@ -153,13 +154,13 @@ struct TokenFindings {
     }
 
     /// Messages that go to everybody at once and are asked for again and again, while the token goes from node to node.
-    private func multicastLoss(_ frames: [Int?]) -> Finding? {
+    private func multicastLoss(_ frames: [Int?]) -> Incident? {
         let messages = analysis.messages
         let count = messages.lackedByMulticast.count
         guard messages.retransmissions >= 10, messages.multicastRetransmissions == messages.retransmissions,
             count * 5 <= messages.retransmissions
         else { return nil }
-        return Finding(
+        return Incident(
             .critical,
             "multicast-lost",
             at: analysis.recording.first?.time ?? 0,

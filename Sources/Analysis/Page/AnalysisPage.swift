@@ -1,5 +1,5 @@
 import Dissection
-import Pages
+import Reporting
 import TotemWire
 import WireFormat
 

@@ -1,4 +1,5 @@
 import Dissection
+import Reporting
 import TotemWire
 import WireFormat
 
@@ -115,14 +116,16 @@ public struct AnalysisReport: Encodable, Sendable {
 
 extension CaptureAnalysis {
     /// The findings, the worst first.
-    public func findings() -> [Finding] {
+    public func findings() -> [Incident] {
         let wording = wording
         let all =
             MembershipFindings(analysis: self, wording: wording).findings() + TokenFindings(analysis: self, wording: wording).findings()
             + FencingFindings(analysis: self, wording: wording).findings() + LinkFindings(analysis: self, wording: wording).findings()
             + LegacyFindings(analysis: self, wording: wording).findings()
             + RecordingFindings(analysis: self).findings()
-        return all.sorted { ($0.severity, $1.weight, $0.time, $0.summary) < ($1.severity, $0.weight, $1.time, $1.summary) }
+        return all.sorted {
+            ($0.finding.severity, $1.weight, $0.time, $0.finding.summary) < ($1.finding.severity, $0.weight, $1.time, $1.finding.summary)
+        }
     }
 
     var wording: Wording { Wording(isOf2005: recording.dialects.max { $0.value < $1.value }?.key == .totem2005) }
@@ -138,16 +141,16 @@ extension CaptureAnalysis {
             start: CalendarTime(nanoseconds: start).text,
             duration: seconds(recording.last?.time ?? start),
             dialects: recording.dialects.sorted { ($0.value, $1.key.rawValue) > ($1.value, $0.key.rawValue) }.map(\.key.name.description),
-            findings: findings().map { finding in
+            findings: findings().map { incident in
                 AnalysisReport.Entry(
-                    severity: finding.severity.rawValue,
-                    kind: finding.kind,
-                    at: seconds(finding.time),
-                    time: CalendarTime(nanoseconds: finding.time).text,
-                    summary: finding.summary,
-                    details: finding.details,
-                    frames: finding.frames,
-                    advice: finding.advice
+                    severity: incident.finding.severity.rawValue,
+                    kind: incident.finding.subject,
+                    at: seconds(incident.time),
+                    time: CalendarTime(nanoseconds: incident.time).text,
+                    summary: incident.finding.summary,
+                    details: incident.finding.details,
+                    frames: incident.frames,
+                    advice: incident.finding.remedy ?? ""
                 )
             },
             members: memberships.map { entry in

@@ -3,7 +3,7 @@ import ClusterServices
 import CmanNode
 import Configuration
 import EngineKit
-import HostRuntime
+import LinuxRuntime
 import Sides
 import TotemSecurity
 import TotemWire

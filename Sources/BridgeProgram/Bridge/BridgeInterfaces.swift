@@ -1,6 +1,6 @@
 import Bridging
+import ClusterTransport
 import Configuration
-import HostRuntime
 import WireFormat
 
 /// Where the networks of a bridge are on this host.

@@ -1,10 +1,13 @@
 import Bridging
+import ClusterTransport
 import Configuration
 import EngineKit
 import Glibc
-import HostRuntime
+import LinuxRuntime
 import Logging
+import Reporting
 import Sides
+import StatusAPI
 import TotemNode
 import WireFormat
 
@@ -101,7 +104,7 @@ public struct BridgeProcess: LoopParticipant {
             settings.capture == nil && flight == nil
             ? nil : try PacketRecorder(path: settings.capture, direction: settings.captureDirection, flight: flight, logger: logger)
         sockets = try BridgeSockets(settings, interfaces: interfaces, registry: registry, recorder: recorder, logger: logger)
-        if let hook = settings.addressHook, !ConfigurationFile.isExecutable(hook) {
+        if let hook = settings.addressHook, !FilePaths.isExecutable(hook) {
             throw ConfigurationError(settings.place, "addressHook: \(hook) cannot be run", remedy: "name a program by its path")
         }
         let policy: AddressManager.Policy =

@@ -1,8 +1,9 @@
 import Bridging
+import ClusterTransport
 import CmanNode
 import Configuration
 import EngineKit
-import HostRuntime
+import LinuxRuntime
 import Logging
 import Sides
 import TotemNode

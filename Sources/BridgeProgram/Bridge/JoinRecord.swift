@@ -1,5 +1,5 @@
 import EngineKit
-import HostRuntime
+import LinuxRuntime
 import Sides
 
 /// An unfinished join in the state file: a number for each member, which holds the moment of the join and the member's part in it.

@@ -1,7 +1,8 @@
+import ClusterTransport
 import Configuration
 import EngineKit
-import HostRuntime
 import KnetNode
+import LinuxRuntime
 import Logging
 import TotemNode
 import TotemWire

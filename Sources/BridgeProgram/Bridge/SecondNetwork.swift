@@ -1,5 +1,6 @@
+import ClusterTransport
 import Configuration
-import HostRuntime
+import LinuxRuntime
 import WireFormat
 
 /// The sockets of Totem proxies on the second network of a redundant ring (docs/bridge.md#two-networks).

@@ -1,5 +1,5 @@
 import Configuration
-import HostRuntime
+import LinuxRuntime
 import Synchronization
 
 /// Reads the configuration again on a thread of its own: host names in it are asked for, which may take as long as the resolver likes.

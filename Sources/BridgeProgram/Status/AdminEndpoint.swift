@@ -1,4 +1,5 @@
-import HostRuntime
+import LinuxRuntime
+import StatusAPI
 
 /// Answers `ringbridge status` for a bridge.
 final class AdminEndpoint: Sendable {
@@ -14,6 +15,6 @@ final class AdminEndpoint: Sendable {
 
     /// Replaces the snapshot.
     func publish(_ document: StatusDocument) {
-        endpoint.publish { try? Array(StatusCoding.encode(document)) }
+        endpoint.publish { try? Array(StatusCoding.encode(document).utf8) }
     }
 }

@@ -1,6 +1,6 @@
 import Bridging
 import ClusterServices
-import HostRuntime
+import StatusAPI
 
 /// What a bridge reports, among the last events of its status; `text` is the line that its log has.
 extension StatusEvents {

@@ -1,4 +1,5 @@
 import Bridging
+import StatusAPI
 import UpgradePreparation
 
 /// What an operator is told on top of the facts: what needs attention, and the next safe step of the upgrade.
@@ -55,7 +56,7 @@ struct UpgradeAdvice {
 
     /// Legacy members who say something else of their cluster than the bridge's proxies among them.
     private var dissent: [String] {
-        let members = legacy.union(status.legacy.proxies.filter { ["member", "draining", "leaving"].contains($0.phase) }.map(\.id))
+        let members = legacy.union(status.legacy.proxies.filter { [.member, .draining, .leaving].contains($0.phase) }.map(\.id))
         return status.legacy.natives.compactMap { native in
             guard let view = circumstances.legacyViews[native.id] else { return nil }
             if view.members != members.count {
@@ -78,7 +79,7 @@ struct UpgradeAdvice {
                 problems.append("the \(side.name) proxy of \(proxy.name) failed \(proxy.failures) times in a row\(reason)")
             }
         }
-        let hasMembers = !side.natives.isEmpty || side.proxies.contains { $0.phase == "member" }
+        let hasMembers = !side.natives.isEmpty || side.proxies.contains { $0.phase == .member }
         if let quorum = side.quorum, hasMembers, !quorum.isQuorate {
             problems.append("the \(side.name) side is not quorate: \(quorum.votes) votes, \(quorum.needed) needed")
         }
@@ -150,7 +151,7 @@ struct UpgradeAdvice {
     }
 
     private func absence(_ node: StatusDocument.Node) -> Absence {
-        if node.standing == "unseen" {
+        if node.standing == .unseen {
             return Absence(
                 problem: "\(node.name) is not on the legacy side, and the bridge does not see the ring yet",
                 remedy: "wait until the bridge has a proxy in the ring"
@@ -163,7 +164,7 @@ struct UpgradeAdvice {
             case .killed?: "it was killed"
             case .unobserved?, nil: "it is heard on neither side"
             }
-        if status.totem.proxies.contains(where: { $0.id == node.id && ["draining", "leaving"].contains($0.phase) }) {
+        if status.totem.proxies.contains(where: { $0.id == node.id && [.draining, .leaving].contains($0.phase) }) {
             return Absence(problem: "\(node.name) is down: \(cause)", remedy: "wait until the proxy of \(node.name) has left the ring")
         }
         return Absence(

@@ -3,7 +3,9 @@ import ClusterServices
 import CmanNode
 import Configuration
 import EngineKit
-import HostRuntime
+import LinuxRuntime
+import Reporting
+import StatusAPI
 import TotemSecurity
 import TotemWire
 

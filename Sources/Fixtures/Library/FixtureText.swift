@@ -1,25 +1,11 @@
+import Reporting
+
 /// A fixture in words.
 public enum FixtureText {
     /// One JSON object.
     public static func json(_ fixture: Fixture) -> String {
         let settings = fixture.settings
-        func quoted(_ text: String) -> String {
-            var result = "\""
-            for scalar in text.unicodeScalars {
-                switch scalar {
-                case "\"": result += "\\\""
-                case "\\": result += "\\\\"
-                default:
-                    if scalar.value < 0x20 {
-                        let digits = String(scalar.value, radix: 16)
-                        result += "\\u\(String(repeating: "0", count: 4 - digits.count))\(digits)"
-                    } else {
-                        result.unicodeScalars.append(scalar)
-                    }
-                }
-            }
-            return result + "\""
-        }
+        let quoted = JSON.quoted
         func list(_ texts: [String]) -> String { "[\(texts.map(quoted).joined(separator: ","))]" }
         return
             "{\"name\":\(quoted(fixture.name)),\"dialect\":\(quoted(settings.dialect)),\"kind\":\"\(settings.provenance.kind.rawValue)\","

@@ -1,13 +1,13 @@
-import BridgeProgram
 import Bridging
+import StatusAPI
 
 /// What only a bridge has.
 extension ProgramMetrics {
     static func add(_ status: StatusDocument, to metrics: inout MetricsText) {
         let sides = [status.legacy, status.totem]
         add(
-            status.nodes.map { ($0.name, $0.id, status.standing(of: $0)) },
-            of: ["legacy", "totem", "both", "down", "unheard", "unseen"],
+            status.nodes.map { ($0.name, $0.id, status.standing(of: $0).rawValue) },
+            of: StatusDocument.Standing.allCases.map(\.rawValue),
             to: &metrics
         )
         /// A line for each side.
@@ -40,7 +40,7 @@ extension ProgramMetrics {
                     ProxyPhase.allCases.filter { $0 != .absent }.map { phase -> (MetricsText.Labels, Int) in
                         (
                             ["node": proxy.name, "id": "\(proxy.id)", "side": side.name, "status": phase.rawValue],
-                            phase.rawValue == proxy.phase ? 1 : 0
+                            phase == proxy.phase ? 1 : 0
                         )
                     }
                 }
@@ -112,9 +112,9 @@ extension ProgramMetrics {
 
 extension StatusDocument {
     /// Where `node` is. A bridge of an earlier version does not tell it for each node.
-    func standing(of node: Node) -> String {
+    func standing(of node: Node) -> Standing {
         if let standing = node.standing { return standing }
         let sides = [legacy, totem].filter { side in side.natives.contains { $0.id == node.id } }
-        return sides.count > 1 ? "both" : sides.first?.name ?? "down"
+        return sides.count > 1 ? .both : sides.first.flatMap { Standing(rawValue: $0.name) } ?? .down
     }
 }

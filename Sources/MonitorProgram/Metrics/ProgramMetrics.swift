@@ -1,6 +1,4 @@
-import BridgeProgram
-import HostRuntime
-import RelayProgram
+import StatusAPI
 
 /// The metrics of a bridge or relay. They are called as those of ha_cluster_exporter are: the program, a part of it, what it is; and a state has
 /// a line for each value that it can have, of which one is 1.

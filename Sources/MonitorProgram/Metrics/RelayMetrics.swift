@@ -1,4 +1,4 @@
-import RelayProgram
+import StatusAPI
 
 /// What only a relay has.
 extension ProgramMetrics {

@@ -1,5 +1,6 @@
-import HostRuntime
-import Pages
+import LinuxRuntime
+import Reporting
+import StatusAPI
 
 /// The admin page. It is complete without its script, which puts in place what has changed.
 struct StatusPage {

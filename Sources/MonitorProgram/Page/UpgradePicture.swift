@@ -1,5 +1,5 @@
-import BridgeProgram
-import RelayProgram
+import Bridging
+import StatusAPI
 
 /// An upgrade as a page shows it: a column for each of two sides, a row for each node, which moves from the first column to the second.
 struct UpgradePicture {
@@ -45,7 +45,7 @@ struct UpgradePicture {
         let moved = status.nodes.count { node in status.totem.natives.contains { $0.id == node.id } }
         progress = "\(moved) of \(status.nodes.count) nodes have moved"
         self.sides = sides.map { side in
-            let isSeen = !side.natives.isEmpty || side.proxies.contains { $0.phase == "member" }
+            let isSeen = !side.natives.isEmpty || side.proxies.contains { $0.phase == .member }
             guard isSeen else { return Side(name: side.name, votes: ("nobody is seen there", true)) }
             guard let quorum = side.quorum else { return Side(name: side.name, votes: ("quorum unknown", true)) }
             let text =
@@ -57,10 +57,10 @@ struct UpgradePicture {
             let places = sides.map { side -> Place in
                 if side.natives.contains(where: { $0.id == node.id }) { return .home("member") }
                 if let proxy = side.proxies.first(where: { $0.id == node.id }) {
-                    return .standIn(proxy.phase == "member" ? "proxy" : "proxy: \(proxy.phase)")
+                    return .standIn(proxy.phase == .member ? "proxy" : "proxy: \(proxy.phase)")
                 }
-                guard !["legacy", "totem", "both"].contains(standing) else { return .nothing }
-                return .gone(standing == "unheard" ? "not heard" : standing == "unseen" ? "not seen" : "down")
+                guard ![.legacy, .totem, .both].contains(standing) else { return .nothing }
+                return .gone(standing == .unheard ? "not heard" : standing == .unseen ? "not seen" : "down")
             }
             return (node.name, places)
         }

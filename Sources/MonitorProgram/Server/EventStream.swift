@@ -1,5 +1,5 @@
-import FoundationEssentials
-import HostRuntime
+import Reporting
+import StatusAPI
 
 /// What a client is told of a program's events: all that are known, and from then on each one as it happens, as server-sent events
 /// (https://html.spec.whatwg.org/multipage/server-sent-events.html).
@@ -40,9 +40,7 @@ struct EventStream {
 
     /// An event as JSON, on one line.
     private static func json(_ event: StatusEvent) -> String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        // A time that JSON does not have would have to come out of JSON.
-        return (try? encoder.encode(event)).map { String(decoding: $0, as: UTF8.self) } ?? "{}"
+        // Only a time that JSON cannot express fails, and the event came out of JSON.
+        (try? JSON.line(event)).map { String($0.dropLast()) } ?? "{}"
     }
 }

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 import WireFormat
 
 /// Where a monitor answers: on this host only.

@@ -1,5 +1,5 @@
 import Glibc
-import HostRuntime
+import LinuxRuntime
 import NIOCore
 import NIOHTTP1
 import NIOPosix

@@ -1,4 +1,3 @@
-import HostRuntime
 import NIOHTTP1
 import WireFormat
 

@@ -1,8 +1,9 @@
+import Reporting
 import UpgradePreparation
 
 extension RehearsalPlan {
     /// For `ringbridge check`: the first step that costs quorum, or at which the loss of one more node would.
-    package var margin: CheckResult {
+    package var margin: Finding {
         let subject = "margin"
         func during(_ step: Int) -> String { "in step \(step + 1), while \(nodes[steps[step].node].name) is away," }
         if let step = steps.firstIndex(where: { !$0.quorum.allSatisfy(\.isQuorate) }) {

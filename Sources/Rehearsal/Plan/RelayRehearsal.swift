@@ -1,6 +1,7 @@
 import ClusterServices
 import Configuration
 import EngineKit
+import Reporting
 import TotemNode
 import TotemWire
 import UpgradePreparation
@@ -27,7 +28,7 @@ extension UpgradeRehearsal {
             RehearsalFinding(
                 severity: .critical,
                 summary: "the files do not go together",
-                cause: "\(result.place.map { "\($0): " } ?? "")\(result.finding)",
+                cause: "\(result.place.map { "\($0): " } ?? "")\(result.summary)",
                 remedy: result.remedy ?? "mend it"
             )
         }

@@ -1,4 +1,4 @@
-import FoundationEssentials
+import Reporting
 
 /// The report as JSON. The names of its fields are stable.
 private struct RehearsalDocument: Encodable {
@@ -97,8 +97,6 @@ extension RehearsalReport {
             virtualSeconds: virtualSeconds,
             command: command
         )
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return String(decoding: try encoder.encode(document), as: UTF8.self) + "\n"
+        return try JSON.line(document)
     }
 }

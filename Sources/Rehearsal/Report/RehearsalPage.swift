@@ -1,4 +1,4 @@
-import Pages
+import Reporting
 
 /// The report as one page for a browser. It loads nothing and needs no script.
 struct RehearsalPage {

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 extension RehearsalReport {
     /// The plan as a table, the findings, and the result.

@@ -1,7 +1,8 @@
 import Configuration
 import EngineKit
 import Glibc
-import HostRuntime
+import LinuxRuntime
+import StatusAPI
 
 /// Where Pacemaker keeps its CIB on disk, on an upgraded node that is about to start it.
 ///
@@ -69,7 +70,7 @@ public struct CIBFolder {
     func moveAway() throws(SystemCallError) -> String? {
         let trimmed = String(path.dropLast(path.reversed().prefix { $0 == "/" }.count))
         guard let name = trimmed.split(separator: "/").last.map(String.init),
-            let parent = try TrustedDirectory.open(ConfigurationPath.folder(of: trimmed)),
+            let parent = try TrustedDirectory.open(FilePaths.folder(of: trimmed)),
             let folder = try TrustedDirectory.open(name, from: parent)
         else { return nil }
         let files = try folder.names().filter { $0 != "lost+found" }

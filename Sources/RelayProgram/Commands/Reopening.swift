@@ -1,7 +1,8 @@
 import EngineKit
 import Glibc
-import HostRuntime
+import LinuxRuntime
 import RingRelay
+import StatusAPI
 
 /// Reopens a committed upgrade, so that a node can be rolled back. The relay of this node passes that on to the others.
 public enum Reopening {

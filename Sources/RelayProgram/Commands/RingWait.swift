@@ -1,6 +1,7 @@
 import EngineKit
 import Glibc
-import HostRuntime
+import LinuxRuntime
+import StatusAPI
 
 /// Holds back the programs above corosync while a node that has just started is still alone. A DLM lockspace that is joined then never
 /// merges with the cluster's, and stops it.

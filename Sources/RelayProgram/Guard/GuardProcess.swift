@@ -1,8 +1,10 @@
+import ClusterTransport
 import Configuration
 import EngineKit
-import HostRuntime
+import LinuxRuntime
 import Logging
 import RingRelay
+import StatusAPI
 import WireFormat
 
 /// Watches the relay of this host, and carries out what `GuardRules` decides. It needs no address, no resolver and no key.

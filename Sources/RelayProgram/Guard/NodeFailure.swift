@@ -1,8 +1,9 @@
 import EngineKit
 import FoundationEssentials
 import Glibc
-import HostRuntime
+import LinuxRuntime
 import Logging
+import StatusAPI
 
 /// The guard's last resort: it fails this node the way a corosync crash does.
 ///

@@ -1,6 +1,7 @@
 import Configuration
 import FoundationEssentials
-import HostRuntime
+import LinuxRuntime
+import Reporting
 import RingRelay
 import TotemWire
 
@@ -63,7 +64,7 @@ struct CompletionRecord: Codable, Equatable {
     /// Nil if there is no such file.
     static func read(_ copy: Copy) throws(Damage) -> CompletionRecord? {
         guard FileManager.default.fileExists(atPath: copy.path) else { return nil }
-        let record = (try? SmallFile.read(copy.path)).flatMap { try? JSONDecoder().decode(CompletionRecord.self, from: Data($0)) }
+        let record = (try? SmallFile.read(copy.path)).flatMap { try? JSON.read(CompletionRecord.self, from: $0) }
         guard let record, record.version == 1, record.knownPhase != nil else {
             throw Damage(
                 description:
@@ -87,8 +88,6 @@ struct CompletionRecord: Codable, Equatable {
     }
 
     func write(_ copy: Copy) throws {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = .sortedKeys
-        try SmallFile.replace(copy.path, with: Array(try encoder.encode(self)) + [0x0A], isDurable: copy == .onDisk)
+        try SmallFile.replace(copy.path, with: Array(try JSON.line(self).utf8), isDurable: copy == .onDisk)
     }
 }

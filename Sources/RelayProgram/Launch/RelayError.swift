@@ -1,6 +1,8 @@
 import Configuration
 import Glibc
-import HostRuntime
+import LinuxRuntime
+import Reporting
+import StatusAPI
 
 /// Why a relay cannot run here.
 enum RelayError: Error, CustomStringConvertible {

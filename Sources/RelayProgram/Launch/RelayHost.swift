@@ -1,16 +1,11 @@
+import ClusterTransport
 import Configuration
 import EngineKit
 import Glibc
-import HostRuntime
+import LinuxRuntime
+import Reporting
 import RingRelay
 import WireFormat
-
-/// The files through which the relay, the guard and the commands of one host find each other.
-enum RelayPaths {
-    static var heartbeat: String { "\(RuntimeFolder.ofThisBoot)/relay.beat" }
-    static func heartbeat(beside socket: String?) -> String { socket.map { "\(ConfigurationPath.folder(of: $0))/relay.beat" } ?? heartbeat }
-    static var statusSocket: String { "\(RuntimeFolder.ofThisBoot)/relay.sock" }
-}
 
 extension RelaySettings {
     /// The node that was named, or else the one that has an address of this host.

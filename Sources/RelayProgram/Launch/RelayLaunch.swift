@@ -1,9 +1,11 @@
+import ClusterTransport
 import Configuration
 import EngineKit
 import Glibc
-import HostRuntime
+import LinuxRuntime
 import Logging
 import RingRelay
+import StatusAPI
 import WireFormat
 
 /// Starts a relay: chooses its settings, and decides whether it may take over from its predecessor.

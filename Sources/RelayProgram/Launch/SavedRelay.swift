@@ -1,8 +1,8 @@
 import Configuration
 import EngineKit
-import FoundationEssentials
 import Glibc
-import HostRuntime
+import LinuxRuntime
+import Reporting
 import RingRelay
 
 /// What a relay runs with, kept in memory-backed `/run` for as long as corosync depends on it. Its successor needs nothing else
@@ -54,13 +54,13 @@ struct SavedRelay: Codable, Equatable {
 
     /// What a relay has saved, if that is usable.
     static func read() -> RelaySetup? {
-        guard let bytes = try? SmallFile.read(path), var saved = try? JSONDecoder().decode(SavedRelay.self, from: Data(bytes)),
+        guard let bytes = try? SmallFile.read(path), var saved = try? JSON.read(SavedRelay.self, from: bytes),
             saved.version == 1, saved.timeouts.isPlausible, let settings = try? RelaySettings(&saved.inputs)
         else { return nil }
         return settings.nodes.first { $0.id == saved.node }.map { RelaySetup(saved: saved, settings: settings, node: $0) }
     }
 
-    func write() throws { try SmallFile.replace(Self.path, with: Array(try JSONEncoder().encode(self))) }
+    func write() throws { try SmallFile.replace(Self.path, with: Array(try JSON.line(self).utf8)) }
 
     static func remove() { unlink(path) }
 }

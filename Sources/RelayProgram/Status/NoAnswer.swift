@@ -1,4 +1,5 @@
 import RingRelay
+import StatusAPI
 
 /// The error of a status request on a node whose files explain why no relay answers. The usual message would advise a restart.
 public struct NoAnswer: Error, CustomStringConvertible {

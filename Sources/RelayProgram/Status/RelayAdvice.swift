@@ -1,4 +1,5 @@
 import Configuration
+import StatusAPI
 import UpgradePreparation
 
 /// What is wrong with an upgrade, and what may be done next. It claims no more than what the relay has heard.

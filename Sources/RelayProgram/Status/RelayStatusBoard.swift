@@ -2,9 +2,10 @@ import Configuration
 import EngineKit
 import FoundationEssentials
 import Glibc
-import HostRuntime
+import LinuxRuntime
 import Logging
 import RingRelay
+import StatusAPI
 import WireFormat
 
 /// Tells what a relay sees and does: to the log, to the flight recorder, and to `ringbridge status`.

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 extension UpgradeCheck {
     /// What runs beside corosync and depends on it.

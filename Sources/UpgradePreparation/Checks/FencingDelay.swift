@@ -1,9 +1,10 @@
 import Configuration
+import Reporting
 
 /// Which of two nodes wins when both fence each other: the one whose killer waits longer (`pcmk_delay_base`).
 enum FencingDelay {
     /// Looks whether the node that is upgraded last, and has the old system longer, would win.
-    static func result(_ cib: PacemakerCIB, first: RingNode, last: RingNode) -> CheckResult {
+    static func result(_ cib: PacemakerCIB, first: RingNode, last: RingNode) -> Finding {
         guard let firstName = first.name, let lastName = last.name,
             let killer = cib.device(against: lastName), let other = cib.device(against: firstName)
         else {

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 extension UpgradeCheck {
     /// What the hosts must have ready.
@@ -48,7 +49,7 @@ extension UpgradeCheck {
     ]
 
     /// What is to be said of a key file. One that old nodes have in use must stay what it is.
-    private static func result(_ key: KeyFile, isInUse: Bool) -> CheckResult {
+    private static func result(_ key: KeyFile, isInUse: Bool) -> Finding {
         let place = ConfigurationPlace(file: key.path)
         let source =
             isInUse ? "copy it from a node where corosync runs" : "make one with `corosync-keygen -k \(key.path)`, and copy it to all nodes"

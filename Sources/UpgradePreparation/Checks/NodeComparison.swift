@@ -1,11 +1,12 @@
 import Configuration
+import Reporting
 import WireFormat
 
 /// Compares the nodes of the two files. Ring and Pacemaker know them by id, name and address.
 enum NodeComparison {
-    static func results(_ plan: UpgradePlan) -> [CheckResult] {
+    static func results(_ plan: UpgradePlan) -> [Finding] {
         let (old, new) = (plan.old.nodes, plan.new.nodes)
-        var results: [CheckResult] = []
+        var results: [Finding] = []
         for node in old {
             if let counterpart = new.first(where: { $0.id == node.id }) {
                 results += differences(node, counterpart)
@@ -21,8 +22,8 @@ enum NodeComparison {
         return results.isEmpty ? [.ok("\(old.count) in both files, with the same ids, names, addresses and votes")] : results
     }
 
-    private static func differences(_ old: RingNode, _ new: RingNode) -> [CheckResult] {
-        var results: [CheckResult] = []
+    private static func differences(_ old: RingNode, _ new: RingNode) -> [Finding] {
+        var results: [Finding] = []
         if let name = old.name, new.pacemakerName != name {
             results.append(
                 .fail(

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 extension UpgradeCheck {
     /// What runs above the ring and has to live in both.
@@ -17,7 +18,7 @@ extension UpgradeCheck {
         },
         UpgradeCheck(subject: "names") { plan in
             guard let cib = plan.pacemaker else { return [] }
-            let results: [CheckResult] = plan.new.nodes.compactMap { node in
+            let results: [Finding] = plan.new.nodes.compactMap { node in
                 guard let known = cib.nodes.first(where: { $0.id == node.id }), let name = node.pacemakerName, name != known.name else {
                     return nil
                 }
@@ -51,7 +52,7 @@ extension UpgradeCheck {
     ]
 
     /// Whether the Pacemaker of the upgraded nodes can be in the cluster, as far as that can be told from here.
-    private static func versions(_ cib: PacemakerCIB, installed: String?) -> CheckResult {
+    private static func versions(_ cib: PacemakerCIB, installed: String?) -> Finding {
         let features = cib.featureSet.map { "feature set \($0)" } ?? "no feature set"
         guard let running = cib.version.flatMap({ PacemakerVersion($0) }) else {
             return .warn(

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 /// Compares the quorum sections of the two files.
 enum QuorumComparison {
@@ -14,9 +15,9 @@ enum QuorumComparison {
         "device.net.algorithm": "ffsplit", "device.net.tie_breaker": "lowest",
     ]
 
-    static func results(_ plan: UpgradePlan) -> [CheckResult] {
+    static func results(_ plan: UpgradePlan) -> [Finding] {
         let (old, new) = (plan.old.settings.entries(of: "quorum"), plan.new.settings.entries(of: "quorum"))
-        var results: [CheckResult] = []
+        var results: [Finding] = []
         for path in Set(old.keys).union(new.keys).sorted() {
             let option = String(path.dropFirst("quorum.".count))
             guard value(of: option, in: old) != value(of: option, in: new) else { continue }

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 /// What a rehearsal takes from the files of an upgrade besides the ring itself.
 extension UpgradePlan {
@@ -16,10 +17,10 @@ extension UpgradePlan {
     }
 
     /// Why the nodes of the two files cannot be one ring. Keys lie on the nodes, and Pacemaker is not rehearsed.
-    package var ringFailures: [CheckResult] {
+    package var ringFailures: [Finding] {
         let checks = UpgradeCheck.ringChecks + UpgradeCheck.hostChecks.filter { $0.subject == "ports" }
-        let failures = checks.flatMap { $0.run(self) }.filter { $0.verdict == .fail }
-        return failures.isEmpty ? relayRefusal.map { [.fail($0)] } ?? [] : failures
+        let failures = checks.flatMap { $0.run(self) }.filter { $0.severity == .critical }
+        return failures.isEmpty ? relayRefusal.map { [$0.finding] } ?? [] : failures
     }
 
     /// Where a key stands, e.g. `quorum.two_node`: in the old file, or else in the new one.

@@ -1,15 +1,16 @@
 import Configuration
+import Reporting
 
 extension UpgradeCheck {
     /// What the two files must have in common, so that their nodes can be one ring.
     static let ringChecks = [
         UpgradeCheck(subject: "old ring") { plan in
             let reasons = RelayLimits.reasons(against: plan.old.settings) + plan.old.reasons
-            return reasons.isEmpty ? [.ok("can be upgraded node by node")] : reasons.map(CheckResult.fail)
+            return reasons.isEmpty ? [.ok("can be upgraded node by node")] : reasons.map(\.finding)
         },
         UpgradeCheck(subject: "new ring") { plan in
             let reasons = RelayLimits.reasons(against: plan.new.settings) + plan.new.reasons
-            return reasons.isEmpty ? [.ok("over \(plan.new.settings.transport)")] : reasons.map(CheckResult.fail)
+            return reasons.isEmpty ? [.ok("over \(plan.new.settings.transport)")] : reasons.map(\.finding)
         },
         UpgradeCheck(subject: "nodes", run: NodeComparison.results),
         UpgradeCheck(subject: "token") { plan in
@@ -43,7 +44,7 @@ extension UpgradeCheck {
         UpgradeCheck(subject: "netmtu", run: packetSize),
     ]
 
-    private static func packetSize(_ plan: UpgradePlan) -> [CheckResult] {
+    private static func packetSize(_ plan: UpgradePlan) -> [Finding] {
         let place = plan.new.settings["totem.netmtu"]?.place ?? plan.new.settings.place
         let size = plan.new.ring.networkMTU ?? PacketSizes.standard(of: plan.new.settings.transport)
         let limit = PacketSizes.unfragmented(beside: plan.old.settings, plan.old.ring)
@@ -64,7 +65,7 @@ extension UpgradeCheck {
         _ number: (RingSettings) -> Int,
         unit: String = "",
         remedy: String
-    ) -> [CheckResult] {
+    ) -> [Finding] {
         let (old, new) = (number(plan.old.ring), number(plan.new.ring))
         guard old != new else { return [.ok("\(old)\(unit) on both sides")] }
         let place = plan.new.settings["totem.\(key)"]?.place ?? plan.new.settings.place

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 extension UpgradeCheck {
     /// Settings that the ring itself does not compare, but that votequorum and the programs above corosync must find equal on all nodes
@@ -11,7 +12,7 @@ extension UpgradeCheck {
         UpgradeCheck(subject: "ip_version", run: addressFamily),
     ]
 
-    private static func clusterName(_ plan: UpgradePlan) -> [CheckResult] {
+    private static func clusterName(_ plan: UpgradePlan) -> [Finding] {
         let (old, new) = (plan.old.settings["totem.cluster_name"], plan.new.settings["totem.cluster_name"])
         guard old?.value != new?.value else { return [] }
         let place = new?.place ?? plan.new.settings.place
@@ -23,7 +24,7 @@ extension UpgradeCheck {
         return [matters ? .fail(place, finding, remedy: remedy) : .warn(place, finding, remedy: remedy)]
     }
 
-    private static func lockProtocol(_ plan: UpgradePlan) -> [CheckResult] {
+    private static func lockProtocol(_ plan: UpgradePlan) -> [Finding] {
         func transport(_ entry: CorosyncSettings.Entry?) -> String { (entry?.value ?? "none") == "none" ? "TCP" : "SCTP" }
         let (old, new) = (plan.old.settings["totem.rrp_mode"], plan.new.settings["totem.rrp_mode"])
         guard transport(old) != transport(new) else { return [] }
@@ -34,7 +35,7 @@ extension UpgradeCheck {
         return [.warn(place, "\(finding); the CIB has no DLM, but dlm.service can start one", remedy: remedy)]
     }
 
-    private static func links(_ plan: UpgradePlan) -> [CheckResult] {
+    private static func links(_ plan: UpgradePlan) -> [Finding] {
         func addresses(_ settings: CorosyncSettings) -> Set<String> {
             Set(settings.nodes.flatMap { $0.secondAddresses }.map { $0.value })
         }
@@ -45,7 +46,7 @@ extension UpgradeCheck {
         return [plan.pacemaker == nil ? .warn(place, finding, remedy: remedy) : .fail(place, finding, remedy: remedy)]
     }
 
-    private static func addressFamily(_ plan: UpgradePlan) -> [CheckResult] {
+    private static func addressFamily(_ plan: UpgradePlan) -> [Finding] {
         guard plan.new.settings.hasHostNames else { return [] }
         let old = plan.old.settings.usesIPv6 ? "ipv6" : "ipv4"
         let entry = plan.new.settings["totem.ip_version"]

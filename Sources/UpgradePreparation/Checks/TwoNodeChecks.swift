@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 extension UpgradeCheck {
     /// With two nodes each of them can be alone, and then it may fence the other one.

@@ -1,9 +1,11 @@
+import Reporting
+
 /// Something that must be right before the first node is upgraded.
 struct UpgradeCheck: Sendable {
     /// What it looks at, in a word or two.
     let subject: String
     /// Looks at it. No result means that there is nothing to be said.
-    let run: @Sendable (UpgradePlan) -> [CheckResult]
+    let run: @Sendable (UpgradePlan) -> [Finding]
 
     /// Every check, in the order of telling.
     static let all: [UpgradeCheck] = Array(
@@ -14,14 +16,6 @@ struct UpgradeCheck: Sendable {
 extension UpgradePlan {
     /// Runs every check.
     public func check() -> UpgradeReport {
-        UpgradeReport(
-            results: UpgradeCheck.all.flatMap { check in
-                check.run(self).map { result in
-                    var result = result
-                    result.subject = check.subject
-                    return result
-                }
-            }
-        )
+        UpgradeReport(results: UpgradeCheck.all.flatMap { check in check.run(self).map { $0.about(check.subject) } })
     }
 }

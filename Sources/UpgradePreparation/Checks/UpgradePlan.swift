@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 import TotemWire
 
 /// What is known of an upgrade before it begins: the ring as it is, the ring as it is to be, and what runs above it. The checks look at it, and

@@ -1,62 +1,60 @@
-import Configuration
-import FoundationEssentials
+import Reporting
 
-/// What all checks found.
+/// What `ringbridge check` has found.
 public struct UpgradeReport: Sendable {
-    /// In the order of telling.
-    public var results: [CheckResult]
+    /// In the order in which they are shown.
+    public var results: [Finding]
 
     /// Whether the upgrade must not begin.
-    public var hasFailed: Bool { results.contains { $0.verdict == .fail } }
+    public var hasFailed: Bool { results.contains { $0.severity == .critical } }
 
-    /// A line for each result, and one that sums up.
+    /// A line for each result and each of its details, and a summary.
     public var text: String {
-        let width = results.map(\.subject.count).max() ?? 0
-        let lines = results.map { result in
-            let subject = result.subject + String(repeating: " ", count: width - result.subject.count)
-            let verdict = (result.verdict.rawValue + "  ").prefix(4)
-            let place = result.place.map { "\($0): " } ?? ""
-            return "\(verdict)  \(subject)  \(place)\(result.finding)\(result.remedy.map { "; \($0)" } ?? "")".visible
-        }
-        let counts = [CheckResult.Verdict.fail, .warn].map { verdict in results.count { $0.verdict == verdict } }
+        let rows = results.flatMap { [[$0.verdict, $0.subject, $0.sentence]] + $0.details.map { ["", "", "  \($0)"] } }
+        let (failures, warnings) = (results.count { $0.severity == .critical }, results.count { $0.severity == .warning })
         let end =
             hasFailed
-            ? "Do not begin: \(counts[0]) of \(results.count) checks failed."
-            : counts[1] > 0 ? "Nothing stops the upgrade. Warnings: \(counts[1])." : "Nothing stops the upgrade."
-        return (lines + ["", end, ""]).joined(separator: "\n")
+            ? "Do not begin: \(failures) of \(results.count { $0.severity != .notice }) checks failed."
+            : warnings > 0 ? "Nothing stops the upgrade. Warnings: \(warnings)." : "Nothing stops the upgrade."
+        return (TextTable.lines(rows) + ["", end, ""]).joined(separator: "\n")
     }
 
-    /// The same as one JSON object: `{"ready": ..., "checks": [{"verdict", "subject", "file", "line", "finding", "remedy"}]}`.
+    /// The same as one JSON object. Notes have a list of their own, so that `checks` keeps to its three verdicts.
     public func json() throws -> String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        let document = Document(
-            ready: !hasFailed,
-            checks: results.map {
-                Document.Check(
-                    verdict: $0.verdict,
-                    subject: $0.subject,
-                    file: $0.place?.file,
-                    line: $0.place?.line,
-                    finding: $0.finding,
-                    remedy: $0.remedy
-                )
-            }
-        )
-        return String(decoding: try encoder.encode(document), as: UTF8.self) + "\n"
+        let (notes, checks) = (results.filter { $0.severity == .notice }, results.filter { $0.severity != .notice })
+        return try JSON.line(Document(ready: !hasFailed, checks: checks.map(Entry.init), notes: notes.map(Entry.init)))
     }
 
     private struct Document: Encodable {
-        struct Check: Encodable {
-            var verdict: CheckResult.Verdict
-            var subject: String
-            var file: String?
-            var line: Int?
-            var finding: String
-            var remedy: String?
-        }
-
         var ready: Bool
-        var checks: [Check]
+        var checks: [Entry]
+        var notes: [Entry]
+    }
+
+    private struct Entry: Encodable {
+        var verdict: String
+        var subject: String
+        var file: String?
+        var line: Int?
+        var finding: String
+        var remedy: String?
+        var details: [String]?
+
+        init(_ result: Finding) {
+            (verdict, subject, file, line) = (result.verdict, result.subject, result.place?.file, result.place?.line)
+            (finding, remedy, details) = (result.summary, result.remedy, result.details.isEmpty ? nil : result.details)
+        }
+    }
+}
+
+extension Finding {
+    /// The severity as `check` prints it.
+    var verdict: String {
+        switch severity {
+        case .critical: "fail"
+        case .warning: "warn"
+        case .notice: "note"
+        case .passed: "ok"
+        }
     }
 }

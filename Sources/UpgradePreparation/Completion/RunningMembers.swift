@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 import WireFormat
 
 /// The members of a running ring, from what `corosync-cmapctl` prints on one of its nodes. Votes come from `corosync-quorumtool -l`, if that

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 /// The lines of a corosync.conf while some of them change. All others, comments too, stay as they are.
 struct ConfigurationLines {

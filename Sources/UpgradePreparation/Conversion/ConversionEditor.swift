@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 /// Changes a corosync.conf key by key, and notes what it did.
 struct ConversionEditor {

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 /// What an operator must know about a conversion.
 public struct ConversionNote: Sendable, Hashable, CustomStringConvertible {

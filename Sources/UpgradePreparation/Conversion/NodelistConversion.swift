@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 import WireFormat
 
 /// The section nodelist.

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 /// What corosync 3 does not read, or does not start with.
 extension ConversionEditor {

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 
 /// The section totem, from corosync 2 over udpu to corosync 3.
 extension ConversionEditor {

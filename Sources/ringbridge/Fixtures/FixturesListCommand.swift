@@ -1,5 +1,6 @@
 import ArgumentParser
 import Fixtures
+import Reporting
 
 /// `ringbridge fixtures list`.
 struct FixturesListCommand: ParsableCommand {
@@ -16,11 +17,7 @@ struct FixturesListCommand: ParsableCommand {
             for fixture in fixtures { print(FixtureText.json(fixture)) }
             return
         }
-        let width = fixtures.map(\.name.count).max() ?? 0
-        for fixture in fixtures {
-            let padding = String(repeating: " ", count: width - fixture.name.count)
-            let kind = fixture.settings.provenance.kind == .constructed ? "(constructed) " : ""
-            print("\(fixture.name)\(padding)  \(kind)\(fixture.settings.shows)")
-        }
+        let rows = fixtures.map { [$0.name, ($0.settings.provenance.kind == .constructed ? "(constructed) " : "") + $0.settings.shows] }
+        for line in TextTable.lines(rows) { print(line) }
     }
 }

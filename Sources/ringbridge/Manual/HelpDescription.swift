@@ -1,5 +1,5 @@
 import ArgumentParser
-import FoundationEssentials
+import Reporting
 
 /// What the commands' declarations say of themselves, as `--experimental-dump-help` tells it to other programs.
 struct HelpDescription: Decodable {
@@ -45,6 +45,6 @@ struct HelpDescription: Decodable {
 
     /// What `root` and all commands below it declare.
     init(of root: any ParsableCommand.Type) throws {
-        self = try JSONDecoder().decode(Self.self, from: Data(root._dumpHelp().utf8))
+        self = try JSON.read(Self.self, from: root._dumpHelp().utf8)
     }
 }

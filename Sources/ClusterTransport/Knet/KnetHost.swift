@@ -1,0 +1,211 @@
+import Captures
+import Configuration
+import EngineKit
+import KnetNode
+import LinuxRuntime
+import TotemNode
+import TotemSecurity
+import TotemWire
+import WireFormat
+
+/// A knet host with its sockets, below one Totem processor (docs/protocol/knet.md#totem-inside-knet).
+package final class KnetHost {
+    /// Takes an event, and the bytes of a message that was received.
+    ///
+    /// No message comes compressed: those of peers that do it with zlib or zstd are inflated, and others refused.
+    package typealias Handler = (KnetEvent, UnsafeRawBufferPointer) -> Void
+
+    private var node: KnetNode
+    /// One for each link, at this host's end: peers look at address and port.
+    private let sockets: [DatagramSocket]
+    private var reception = JointReception()
+    private let settings: KnetSettings
+    private let room: KnetPacketRoom
+    private let recorder: PacketRecorder?
+    /// What comes of received datagrams and of time.
+    private var effects = KnetNode.Output()
+    /// What is being carried out while the processor may send.
+    private var current = KnetNode.Output()
+    /// What comes of sending.
+    private var sending = KnetNode.Output()
+    /// Only of use where peers compress.
+    private lazy var inflater = MessageInflater(limit: 65_536)
+    /// A packet with its target.
+    private var addressed: [UInt8] = []
+    /// When the interfaces were last asked for their MTUs, and how many datagrams had been too large for them by then.
+    private var latestLook: Instant?
+    private var knownTooLarge: UInt64 = 0
+
+    /// How long an interface's word on its MTU counts while it refuses packets.
+    private static let lookInterval = Interval.milliseconds(100)
+
+    /// Opens the sockets of host `id` at `ends`, one for each link. `peers` are the other hosts.
+    package init(
+        _ id: UInt32,
+        at ends: [Endpoint],
+        peers: [KnetConfiguration.Peer],
+        _ settings: KnetSettings,
+        _ security: RingSecurity?,
+        in room: KnetPacketRoom,
+        recorder: PacketRecorder?
+    ) throws {
+        let envelope = try security.map { try KnetEnvelope($0.scheme, key: $0.key) }
+        node = try KnetNode(
+            configuration: KnetConfiguration(
+                hostID: UInt16(truncatingIfNeeded: id),
+                peers: peers,
+                links: settings.hostLinks(interfaces: try ends.map { try NetworkInterface.holding($0.address).interface.mtu }),
+                linkMode: settings.linkMode,
+                security: envelope.map { KnetSecurity(active: $0) } ?? .none
+            ),
+            salts: SaltSource()
+        )
+        sockets = try ends.map { end in
+            let socket = try DatagramSocket(bindingTo: end, role: .node)
+            try socket.keepPacketsWhole()
+            return socket
+        }
+        self.settings = settings
+        self.room = room
+        self.recorder = recorder
+    }
+
+    /// Has the event loop watch every link as the token that `token` gives for its number.
+    package func watch(with registry: EventLoop.Registry, as token: (Int) -> EventLoop.Token) throws(SystemCallError) {
+        for (link, socket) in sockets.enumerated() { try registry.watch(socket.descriptor, as: token(link)) }
+    }
+
+    /// When `advance` must be called next.
+    package var nextDeadline: Instant? { node.nextDeadline }
+
+    /// Every link as it stands.
+    package var status: [KnetLinkStatus] { node.status }
+
+    /// From now on `peers` are the other hosts. When it throws, nothing has changed.
+    package func setPeers(_ peers: [KnetConfiguration.Peer]) throws(KnetConfiguration.Failure) { try node.setPeers(peers) }
+
+    // MARK: Receiving
+
+    /// Reads what waits at this host's end of `link`.
+    package func receive(_ link: Int, at now: Instant, _ handler: Handler) {
+        guard sockets.indices.contains(link) else { return }
+        if let isWanted = reception.change() { for socket in sockets { socket.receiveTogether(isWanted) } }
+        let socket = sockets[link]
+        room.receive(from: socket) { datagram, source in
+            recorder?.received(datagram, from: source, at: socket.local)
+            node.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects)
+        }
+        carryOut(handler)
+    }
+
+    /// Lets every timer that is due expire.
+    package func advance(to now: Instant, _ handler: Handler) {
+        let isPacketRefused = room.tooLarge != knownTooLarge
+        if latestLook.map({ $0 + (isPacketRefused ? Self.lookInterval : settings.timers.pathMTUInterval) <= now }) ?? true {
+            lookAtInterfaces(at: now)
+        }
+        node.advance(to: now, into: &effects)
+        carryOut(handler)
+    }
+
+    /// The MTU of an interface can change while it is used.
+    private func lookAtInterfaces(at now: Instant) {
+        latestLook = now
+        knownTooLarge = room.tooLarge
+        for (link, socket) in sockets.enumerated() {
+            // An interface that is gone comes back with an MTU of its own.
+            guard let interface = try? NetworkInterface.holding(socket.local.address).interface else { continue }
+            try? node.setInterfaceMTU(settings.packetLimit(interface: interface.mtu), ofLink: link, at: now, into: &effects)
+        }
+    }
+
+    private func carryOut(_ handler: Handler) {
+        guard !effects.isEmpty else { return }
+        swap(&effects, &current)
+        transmit(current)
+        for case .event(let event) in current.effects {
+            switch event {
+            case .received(let message, _): current.withBytes(message) { handler(event, $0) }
+            case .compressed(let message, let compression, let host):
+                current.withBytes(message) { open($0, compression, from: host, handler) }
+            default: handler(event, Self.nothing)
+            }
+        }
+        current.removeAll()
+    }
+
+    private static var nothing: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: nil, count: 0) }
+
+    private func open(_ message: UnsafeRawBufferPointer, _ compression: KnetCompression, from host: UInt16, _ handler: Handler) {
+        if let method = MessageInflater.Method(rawValue: compression.rawValue), let inflated = inflater.inflate(message, method) {
+            handler(.received(ByteRange(start: 0, count: inflated.count), from: host), inflated)
+        } else if let source = node.status.first(where: { $0.host == host })?.endpoint {
+            handler(.refused(.compressed(host: host, by: compression.rawValue), from: source), Self.nothing)
+        }
+    }
+
+    // MARK: Sending
+
+    /// Sends a packet of the processor with the next `flush` of the room, or earlier.
+    package func send(_ packet: UnsafeRawBufferPointer, to destination: TotemDestination, at now: Instant) {
+        switch destination {
+        case .everyone, .members: node.send(packet, to: .all, at: now, into: &sending)
+        case .node(let id):
+            address(packet, to: id)
+            addressed.withUnsafeBytes { _ = node.send($0, to: .host(UInt16(truncatingIfNeeded: id)), at: now, into: &sending) }
+        }
+        transmit(sending)
+        sending.removeAll()
+    }
+
+    /// Tells every peer to forget what it knows of this host's packets: somebody else will speak for it.
+    package func handOver(at now: Instant) {
+        node.beginAnew(at: now, into: &sending)
+        transmit(sending)
+        sending.removeAll()
+        room.flush()
+    }
+
+    /// Copies a packet with `id` in its header: with it a daemon tells that the packet is for itself.
+    private func address(_ packet: UnsafeRawBufferPointer, to id: UInt32) {
+        addressed.removeAll(keepingCapacity: true)
+        addressed.append(contentsOf: packet)
+        addressed.withUnsafeMutableBytes { bytes in
+            guard let order = Corosync3.byteOrder(of: UnsafeRawBufferPointer(bytes)),
+                var header = try? Corosync3.Header(reading: UnsafeRawBufferPointer(bytes), byteOrder: order)
+            else { return }
+            header.targetNodeID = id
+            var writer = WireWriter(bytes, byteOrder: order)
+            try? header.visit(&writer)
+        }
+    }
+
+    private func transmit(_ effects: borrowing KnetNode.Output) {
+        room.beginMessages()
+        var run: KnetPacketRun?
+        for case .transmit(let packet, let destination) in effects.effects {
+            if run?.takes(packet, to: destination) ?? false { continue }
+            if let run { send(run, effects) }
+            run = KnetPacketRun(packet, to: destination)
+        }
+        if let run { send(run, effects) }
+    }
+
+    private func send(_ run: KnetPacketRun, _ effects: borrowing KnetNode.Output) {
+        let socket = sockets[Int(run.destination.link)]
+        effects.withBytes(run.place) { bytes in
+            if let recorder { run.forEach(in: bytes) { recorder.sent($0, from: socket.local, to: run.destination.endpoint) } }
+            room.send(run, bytes, through: socket)
+        }
+    }
+}
+
+extension NodeConfiguration.Totem {
+    /// The other knet hosts, as host `id` reaches them.
+    package func knetPeers(of id: UInt32) -> [KnetConfiguration.Peer] {
+        peers.filter { $0.id != id }.map { peer in
+            let links = zip(peer.addresses, networks).map { Endpoint($0, $1.port) }
+            return KnetConfiguration.Peer(id: UInt16(truncatingIfNeeded: peer.id), links: links)
+        }
+    }
+}

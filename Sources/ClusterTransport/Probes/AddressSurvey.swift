@@ -1,0 +1,33 @@
+import Captures
+import EngineKit
+import LinuxRuntime
+import WireFormat
+
+/// Asks a network who has an address. Needs CAP_NET_RAW.
+package enum AddressSurvey {
+    /// The Ethernet addresses of all other hosts that answer for each of `addresses` within `patience`. Nil on an interface that has no Ethernet
+    /// address, where nobody can be asked.
+    package static func holders(
+        of addresses: [IPAddress],
+        on interface: NetworkInterface,
+        patience: Interval = .milliseconds(600)
+    ) throws(SystemCallError) -> [IPAddress: Set<HardwareAddress>]? {
+        guard let hardware = interface.hardwareAddress, !interface.isLoopback, let family = addresses.first?.family else { return nil }
+        let socket = try PacketSocket(on: interface, type: family == .ipv4 ? EtherType.arp : EtherType.ipv6)
+        let frames = addresses.map { AddressFrames(address: $0, hardware: hardware) }
+        for each in frames {
+            guard let probe = try? each.probe() else { continue }
+            try socket.send(probe)
+        }
+        var holders = Dictionary(uniqueKeysWithValues: addresses.map { ($0, Set<HardwareAddress>()) })
+        let end = MonotonicClock.now() + patience
+        while PortSurvey.wait(for: socket.descriptor.number, until: end) {
+            socket.receive { frame in
+                for each in frames {
+                    if let claimant = each.claimant(in: frame) { holders[each.address]?.insert(claimant) }
+                }
+            }
+        }
+        return holders
+    }
+}

@@ -1,0 +1,50 @@
+import Captures
+import Configuration
+import EngineKit
+import LinuxRuntime
+import Logging
+import WireFormat
+
+/// Records the datagrams that this process sends and receives, in a capture file that `ringbridge decode` reads, or in memory for a
+/// `FlightRecorder`, or in both.
+///
+/// A thread of its own writes the file: a file system may stand still, and the event loop must not.
+package final class PacketRecorder {
+    private let direction: CaptureDirection
+    private let queue: RecordingQueue?
+    private let flight: FlightRecorder?
+
+    /// Records into the file `path`, which is emptied; `direction` is for that file only.
+    package init(path: String?, direction: CaptureDirection, flight: FlightRecorder? = nil, logger: Logger) throws(CaptureError) {
+        self.direction = direction
+        self.flight = flight
+        guard let path else {
+            queue = nil
+            return
+        }
+        let writer = try CaptureWriter(path: path)
+        do throws(SystemCallError) {
+            let queue = try RecordingQueue()
+            try queue.begin(writer, logger: logger)
+            self.queue = queue
+        } catch {
+            throw CaptureError(path: path, reason: "\(error)")
+        }
+    }
+
+    deinit { queue?.finish() }
+
+    /// A datagram that is about to be sent.
+    package func sent(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, to target: Endpoint) {
+        let time = WallClock.now()
+        queue?.add(datagram, from: source, to: target, time: time)
+        flight?.add(datagram, from: source, to: target, time: time)
+    }
+
+    /// A datagram that came in on a socket bound to `local`.
+    package func received(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, at local: Endpoint) {
+        let time = WallClock.now()
+        if direction == .all { queue?.add(datagram, from: source, to: local, time: time) }
+        flight?.add(datagram, from: source, to: local, time: time)
+    }
+}

@@ -1,0 +1,42 @@
+import CLinuxNet
+import LinuxRuntime
+import WireFormat
+
+/// Exchanges datagrams with a UDP port that another process has, to learn whether firewalls let them through. That process gets them too.
+package final class PortTap {
+    package let descriptor: FileDescriptor
+    private let port: UInt16
+    private let sourcePort: UInt16
+    private var room = [UInt8](repeating: 0, count: 2048)
+
+    /// How many datagrams one call takes at most.
+    private static let batch = 32
+
+    /// Receives what comes to `local` from `sourcePort` of any host. Needs CAP_NET_RAW, and the address on an interface.
+    package init(_ local: Endpoint, sourcePort: UInt16) throws(SystemCallError) {
+        var address = linuxnet_address(local.address)
+        let number = linuxnet_tap_open(&address, sourcePort, local.port)
+        descriptor = FileDescriptor(owning: try SystemCallError.check(number, "open a raw socket for \(local)"))
+        port = local.port
+        self.sourcePort = sourcePort
+    }
+
+    /// Sends a small datagram from `sourcePort` to the same port of `host`, past any `PortInterception`. False if the kernel refuses it.
+    package func send(_ datagram: UnsafeRawBufferPointer, to host: IPAddress) -> Bool {
+        var target = linuxnet_address(host)
+        return linuxnet_tap_send(descriptor.number, sourcePort, &target, port, datagram.baseAddress, UInt16(datagram.count)) == 0
+    }
+
+    /// Hands out the datagrams that wait, with their senders.
+    package func receive(_ body: (UnsafeRawBufferPointer, IPAddress) -> Void) {
+        let number = descriptor.number
+        room.withUnsafeMutableBufferPointer { room in
+            for _ in 0..<Self.batch {
+                var (source, offset) = (linuxnet_address(), Int32(0))
+                let end = linuxnet_tap_receive(number, room.baseAddress, room.count, &source, &offset)
+                guard end >= 0, let sender = source.ipAddress else { return }
+                body(UnsafeRawBufferPointer(rebasing: UnsafeRawBufferPointer(room)[Int(offset)..<Int(end)]), sender)
+            }
+        }
+    }
+}

@@ -1,0 +1,208 @@
+import LinuxRuntime
+import TotemNode
+import TotemWire
+import WireFormat
+
+/// The sockets of one Totem processor on one network.
+///
+/// With udpu one socket sends and receives everything; peers look at the source address only. With udp there is a second one that
+/// receives multicasts, or broadcasts.
+package final class TotemSockets {
+    /// Sends everything of the processor and receives what is addressed to it.
+    package let node: DatagramSocket
+    /// Receives multicasts, with udp.
+    package let group: DatagramSocket?
+
+    private let generation: TotemGeneration
+    private let nodeID: UInt32
+    /// Whether packets are in envelopes, so that a token cannot be told from other packets here.
+    private let isSealed: Bool
+    /// The endpoints of all processors, this one included.
+    private var peers: [UInt32: Endpoint] = [:]
+    private var others: [Endpoint] = []
+    /// Endpoints of `ringMembers` without this processor, from the next one on, kept because the same members are sent to again and again.
+    private var ringPeers: [Endpoint] = []
+    private var ringMembers: [UInt32] = []
+    /// Multicasts that have left for nobody but the next member.
+    private var delayed: [SendBatch.Stored] = []
+    /// Whether the last multicast is all that waits to be sent.
+    private var isAlone = false
+    private let recorder: PacketRecorder?
+    private var reception = JointReception()
+    private var incoming = ReceiveBatch()
+    private var multicasts = ReceiveBatch()
+    private var outgoing = SendBatch(joinsEqual: true)
+    /// Refused datagrams after which the group was joined anew.
+    private var knownFailures: UInt64 = 0
+
+    /// Opens the sockets of processor `nodeID`, which speaks as `generation`, at `local`; `peers` are the endpoints of all processors, this one included.
+    package init(
+        _ generation: TotemGeneration,
+        local: Endpoint,
+        interface: NetworkInterface,
+        group: Endpoint?,
+        hops: Int,
+        peers: [UInt32: Endpoint],
+        nodeID: UInt32,
+        isSealed: Bool,
+        recorder: PacketRecorder?
+    ) throws(SystemCallError) {
+        // As with the daemons, one processor with udp per interface: each packet back from the kernel would cost a wake-up. On the
+        // loopback interface nobody would hear anything otherwise.
+        node = try DatagramSocket.node(at: local, on: interface, hops: hops, loops: interface.isLoopback)
+        self.group = try group.map { group throws(SystemCallError) in try DatagramSocket.receivingGroup(group, on: interface) }
+        self.generation = generation
+        self.nodeID = nodeID
+        self.isSealed = isSealed
+        self.recorder = recorder
+        setPeers(peers)
+    }
+
+    /// From now on the processors are at `peers`.
+    package func setPeers(_ peers: [UInt32: Endpoint]) {
+        flush()
+        self.peers = peers
+        others = peers.filter { $0.key != nodeID }.sorted { $0.key < $1.key }.map(\.value)
+        ringMembers = []
+        ringPeers = []
+    }
+
+    /// Datagrams that the kernel took.
+    package var sent: UInt64 { outgoing.sent }
+    /// Datagrams that the kernel refused.
+    package var failed: UInt64 { outgoing.failed }
+
+    /// Reads a batch from one of the sockets and hands in what others sent. On a token, multicasts that already wait come first, as
+    /// in the daemons: the token's sender sent them before it.
+    ///
+    /// With `inOrder` the event loop has reported the socket, and the group's before it if that could be read: what is first in the queue
+    /// was there then, and nothing that was sent before it waits any more.
+    package func receive(viaGroup: Bool, inOrder: Bool, _ body: (UnsafeRawBufferPointer, Endpoint, Bool) -> Void) {
+        if let isWanted = reception.change() {
+            node.receiveTogether(isWanted)
+            group?.receiveTogether(isWanted)
+        }
+        if viaGroup { return receiveMulticasts(body) }
+        incoming.receive(from: node)
+        var token: Token?
+        var isFirst = true
+        for index in 0..<incoming.count {
+            let source = incoming.source(index)
+            incoming.eachPart(of: index) { datagram in
+                // In an envelope everything that is addressed to this processor alone counts as a token: hardly anything else is.
+                let kind = isSealed ? (group == nil ? nil : .token) : generation.identify(datagram)?.kind
+                if kind != .mcast, let earlier = token {
+                    hand(earlier, inOrder: inOrder, body)
+                    token = nil
+                }
+                if kind == .token {
+                    token = Token(datagram: datagram, source: source, isFirst: isFirst)
+                } else {
+                    hand(datagram, from: source, viaGroup: false, body)
+                }
+                isFirst = false
+            }
+        }
+        if let token { hand(token, inOrder: inOrder, body) }
+    }
+
+    /// A token that waits for the multicasts before it.
+    private struct Token {
+        var datagram: UnsafeRawBufferPointer
+        var source: Endpoint
+        /// Whether it was the first in the queue.
+        var isFirst: Bool
+    }
+
+    private func hand(_ token: Token, inOrder: Bool, _ body: (UnsafeRawBufferPointer, Endpoint, Bool) -> Void) {
+        if group != nil, !inOrder || !token.isFirst || multicasts.isFull { receiveMulticasts(body) }
+        hand(token.datagram, from: token.source, viaGroup: false, body)
+    }
+
+    /// Reads and hands in the multicasts that wait.
+    package func receiveMulticasts(_ body: (UnsafeRawBufferPointer, Endpoint, Bool) -> Void) {
+        guard let group else { return }
+        // Bounded, because senders could keep it up for ever: a token must be passed on in time.
+        for _ in 0..<8 {
+            multicasts.receive(from: group)
+            for index in 0..<multicasts.count {
+                let source = multicasts.source(index)
+                multicasts.eachPart(of: index) { hand($0, from: source, viaGroup: true, body) }
+            }
+            guard multicasts.isFull else { return }
+        }
+    }
+
+    private func hand(
+        _ datagram: UnsafeRawBufferPointer,
+        from source: Endpoint,
+        viaGroup: Bool,
+        _ body: (UnsafeRawBufferPointer, Endpoint, Bool) -> Void
+    ) {
+        guard source != node.local else { return }
+        recorder?.received(datagram, from: source, at: viaGroup ? group?.local ?? node.local : node.local)
+        body(datagram, source, viaGroup)
+    }
+
+    /// Sends a datagram. `members` are the members of the ring, or nil while it changes: copies then go to every processor.
+    package func send(_ datagram: UnsafeRawBufferPointer, to destination: TotemDestination, members: [UInt32]?) {
+        switch destination {
+        case .node(let id):
+            // The engine refuses an id that is not configured; one that is not any more may still be in the ring, which ends with its token.
+            guard let peer = peers[id] else { return }
+            if peer != ringPeers.first || !isAlone { sendDelayed() }
+            send(datagram, to: peer)
+            sendDelayed()
+        case .everyone, .members:
+            if group == nil, destination == .members, let members { return send(datagram, toRingOf: members) }
+            sendDelayed()
+            if let group {
+                send(datagram, to: group.local)
+            } else {
+                for peer in others { send(datagram, to: peer) }
+            }
+        }
+    }
+
+    /// Sends copies to the members of the ring. The next one gets all of them first: packets of one length for one node pass through the kernel
+    /// together. When there is only one and the token follows, that goes before the other copies: those members see it later by a hop for each
+    /// copy at least, and the ring need not wait until all have left. In a burst they could fall behind, and everything keeps its order.
+    private func send(_ datagram: UnsafeRawBufferPointer, toRingOf members: [UInt32]) {
+        if members != ringMembers {
+            sendDelayed()
+            ringMembers = members
+            let next = members.firstIndex { $0 > nodeID } ?? 0
+            ringPeers = (members[next...] + members[..<next]).compactMap { $0 == nodeID ? nil : peers[$0] }
+        }
+        guard let next = ringPeers.first else { return }
+        // What the batch sends to make room is gone.
+        if !outgoing.hasRoom(for: datagram.count) { sendDelayed() }
+        isAlone = outgoing.isEmpty
+        recorder?.sent(datagram, from: node.local, to: next)
+        if let stored = outgoing.add(datagram, to: next, through: node) { delayed.append(stored) }
+    }
+
+    private func sendDelayed() {
+        guard !delayed.isEmpty else { return }
+        for peer in ringPeers.dropFirst() {
+            for stored in delayed {
+                recorder?.sent(outgoing.bytes(of: stored), from: node.local, to: peer)
+                outgoing.add(stored, to: peer, through: node)
+            }
+        }
+        delayed.removeAll(keepingCapacity: true)
+    }
+
+    private func send(_ datagram: UnsafeRawBufferPointer, to target: Endpoint) {
+        recorder?.sent(datagram, from: node.local, to: target)
+        outgoing.add(datagram, to: target, through: node)
+    }
+
+    /// Sends what `send` has gathered.
+    package func flush() {
+        sendDelayed()
+        outgoing.flush(through: node)
+        // Something was refused: the interface may have been made anew.
+        if outgoing.failed != knownFailures, node.renewMulticasts(), group?.renewMulticasts() ?? true { knownFailures = outgoing.failed }
+    }
+}

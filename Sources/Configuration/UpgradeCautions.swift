@@ -1,0 +1,66 @@
+import ClusterServices
+import Reporting
+
+/// What an operator has to know before the bridge starts, because the daemons' own settings can hurt the cluster during the upgrade although
+/// nothing goes wrong.
+package enum UpgradeCautions {
+    /// One of them for the log.
+    package static func warning(_ caution: Finding) -> ConfigurationWarning {
+        ConfigurationWarning(caution.place ?? ConfigurationPlace(file: ""), "\(caution.summary): \(caution.remedy ?? "")")
+    }
+
+    /// How long fenced has to wait, in seconds: the bridge gives a proxy to one node after the other.
+    private static let longEnough = 120
+
+    /// All that there are about the files of both sides.
+    package static func all(_ clusterConf: ClusterConf, _ corosyncConf: CorosyncConf) -> [Finding] {
+        var cautions: [Finding] = []
+        func add(_ subject: String, isGrave: Bool = false, at place: ConfigurationPlace? = nil, _ finding: String, _ remedy: String) {
+            cautions.append(
+                Finding(isGrave ? .critical : .warning, about: subject, at: place ?? clusterConf.place, finding, remedy: remedy)
+            )
+        }
+        if !clusterConf.signsOfTotem.isEmpty {
+            add(
+                "generation",
+                "\(clusterConf.signsOfTotem.joined(separator: ", ")) is for cman of RHEL 5 and 6, which speaks Totem",
+                "the bridge bridges kernel cman (RHEL 4) only, and does not hear such a cluster"
+            )
+        }
+        if clusterConf.twoNode || corosyncConf.quorumOptions.twoNode {
+            add(
+                "two nodes",
+                isGrave: true,
+                at: clusterConf.twoNode ? clusterConf.place : corosyncConf.place,
+                "with two_node each node goes on alone, with all services, when the bridge stops",
+                "add a third node first, or stop both nodes and start both with corosync (docs/operating.md#two-nodes)"
+            )
+        }
+        // Without a fence device fenced switches nobody off.
+        let delay = clusterConf.postJoinDelay ?? 6
+        if clusterConf.hasFencing, delay >= 0, delay < longEnough {
+            add(
+                "fencing",
+                isGrave: true,
+                "fenced switches off every node that is no member \(delay) s after it starts, upgraded ones too",
+                "write <fence_daemon post_join_delay=\"-1\"/> until the upgrade is done"
+            )
+        }
+        if clusterConf.nodes.contains(where: { $0.id == nil }) {
+            add(
+                "ids",
+                "not every node has a nodeid",
+                "ids then go by the order of joining; compare those of \(corosyncConf.place.file) with `cman_tool nodes`, and write them here before the first node moves"
+            )
+        }
+        if let place = clusterConf.clusterFileSystem {
+            add(
+                "file systems",
+                at: place,
+                "the cluster has GFS, whose locks do not cross the bridge, and which two sides at once destroy",
+                "mount it on one side only"
+            )
+        }
+        return cautions
+    }
+}

@@ -1,0 +1,68 @@
+import EngineKit
+import Glibc
+
+/// Runs one of the node's own tools, which match its daemons as a static executable cannot.
+package enum ClusterTool {
+    /// What a tool has printed, and how it ended.
+    package struct Answer: Sendable {
+        package var status: Int32
+        package var output: String
+
+        package init(status: Int32, output: String) { (self.status, self.output) = (status, output) }
+    }
+
+    /// Why there is no answer.
+    package struct Failure: Error, CustomStringConvertible {
+        package let description: String
+        /// Whether the node has no such tool.
+        package let isMissing: Bool
+
+        package init(_ description: String, isMissing: Bool = false) { (self.description, self.isMissing) = (description, isMissing) }
+    }
+
+    /// Where the tool `name` is installed. Relative directories in PATH do not count.
+    package static func path(of name: String) -> String? {
+        let searchPath = getenv("PATH").map { String(cString: $0) } ?? ""
+        let directories = "\(searchPath):/usr/sbin:/sbin".split(separator: ":").filter { $0.hasPrefix("/") }
+        return directories.map { "\($0)/\(name)" }.first(where: FilePaths.isExecutable)
+    }
+
+    /// Runs the tool `name`, and kills it at `deadline` or when it has printed more than `limit` bytes. `withErrors` includes its standard
+    /// error in the output.
+    package static func run(
+        _ name: String,
+        _ arguments: [String],
+        withErrors: Bool = false,
+        limit: Int = 64 << 20,
+        until deadline: Instant
+    ) throws(Failure) -> Answer {
+        guard let path = path(of: name) else { throw Failure("\(name) is not installed", isMissing: true) }
+        let child: ChildProcess
+        do { child = try ChildProcess(path, arguments, output: .pipe, error: withErrors ? .output : .null) } catch {
+            throw Failure("\(error)")
+        }
+        // With whatever it has started: it leads a process group.
+        defer { if child.exitStatus() == nil { kill(-child.processID, SIGKILL) } }
+        var (output, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 65_536))
+        while MonotonicClock.now() < deadline, let pipe = child.output {
+            var waiting = pollfd(fd: pipe.descriptor.number, events: Int16(POLLIN), revents: 0)
+            poll(&waiting, 1, Int32(clamping: max(1, (deadline - MonotonicClock.now()).milliseconds)))
+            let count = read(waiting.fd, &buffer, buffer.count)
+            if count > 0 {
+                output += buffer[..<count]
+                guard output.count <= limit else { throw Failure("\(name) printed more than \(limit) bytes") }
+            } else if count == 0 {
+                if let status = child.exitStatus() { return Answer(status: status, output: String(decoding: output, as: UTF8.self)) }
+                usleep(1000)
+            }
+        }
+        throw Failure("\(name) did not answer in time")
+    }
+
+    /// The output of the tool `name`, if it succeeds within `timeout`.
+    package static func output(of name: String, _ arguments: [String], timeout: Interval) throws(Failure) -> String {
+        let answer = try run(name, arguments, until: MonotonicClock.now() + timeout)
+        guard answer.status == 0 else { throw Failure("\(name) failed with exit status \(answer.status)") }
+        return answer.output
+    }
+}

@@ -1,0 +1,63 @@
+import EngineKit
+import Glibc
+import Logging
+import Reporting
+
+/// Writes log records to the standard error as lines, and where the journal reads it, to the journal with fields. It does not wait for whoever
+/// reads them.
+///
+/// Metadata (`node`, `side`, `cluster`) are for the journal, where one looks for them; a line says the same in its text.
+public struct LineLogHandler: LogHandler {
+    public var logLevel: Logger.Level = .info
+    public var metadata: Logger.Metadata = [:]
+
+    private let program: String
+    private let journal: Journal?
+
+    /// A handler for lines from `info` up, of the program that its logger is called after.
+    public init(program: String) {
+        self.init(program: program, journal: Journal.ofStandardError)
+    }
+
+    init(program: String, journal: Journal?) {
+        self.program = program
+        self.journal = journal
+    }
+
+    public subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+        get { metadata[key] }
+        set { metadata[key] = newValue }
+    }
+
+    public func log(event: LogEvent) {
+        let text = Self.shown("\(event.message)")
+        if let journal {
+            var record = JournalRecord(text, level: event.level, program: program)
+            for (key, value) in metadata.merging(event.metadata ?? [:], uniquingKeysWith: { $1 }) { record.add(key, "\(value)") }
+            if journal.take(record) { return }
+        }
+        // systemd reads the priority off the line, and notes the time itself (sd-daemon(3)).
+        let beginning = journal == nil ? "\(Self.timestamp(WallClock.now())) \(event.level) " : "<\(JournalRecord.priority(event.level))>"
+        BackgroundOutput.log.write(Array("\(beginning)\(text)\n".utf8))
+    }
+
+    /// `message`, which may quote what came from the network, with its control characters made visible. Further lines are set in, so that none
+    /// passes for a record of its own.
+    static func shown(_ message: String) -> String {
+        message.split(separator: "\n").map { String($0).visible }.joined(separator: "\n    ")
+    }
+
+    /// `nanoseconds` since 1970 as local date and time with milliseconds and the offset from UTC: in autumn an hour comes twice.
+    package static func timestamp(_ nanoseconds: Int64) -> String {
+        var seconds = time_t(nanoseconds / 1_000_000_000)
+        var parts = tm()
+        localtime_r(&seconds, &parts)
+        var text = [CChar](repeating: 0, count: 32)
+        strftime(&text, text.count, "%Y-%m-%d %H:%M:%S", &parts)
+        var offset = [CChar](repeating: 0, count: 8)
+        strftime(&offset, offset.count, "%z", &parts)
+        let milliseconds = String(nanoseconds / 1_000_000 % 1000 + 1000).dropFirst()
+        func string(_ text: [CChar]) -> String { String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self) }
+        return "\(string(text)).\(milliseconds)\(string(offset))"
+    }
+}

@@ -1,0 +1,72 @@
+import Bridging
+import Reporting
+
+/// A status for people to read.
+package enum StatusText {
+    /// The lines of `status`. Where the table of nodes does not fit into `width` columns, it goes without addresses.
+    package static func render(_ status: StatusDocument, width: Int = .max) -> String {
+        var lines: [String] = []
+        let health = status.isStopping ? "stopping" : status.problems.isEmpty ? "healthy" : "needs attention"
+        let titles = ["node", "id", "votes", "native on", "proxy on", "legacy address", "totem address"]
+        // Who is where is always shown.
+        let table = TextTable.lines([titles] + status.nodes.map { columns($0, status) }, width: width, keeping: 5)
+        for side in [status.legacy, status.totem] { lines += describe(side) }
+        let sockets = status.sockets
+        if sockets.sendFailures + sockets.truncated > 0 {
+            lines.append("datagrams: \(sockets.sendFailures) that the system would not send, \(sockets.truncated) too long to be read")
+        }
+        if let recording = status.recording { lines.append("recording: \(recording)") }
+        for problem in status.problems { lines.append("problem: \(problem)") }
+        lines.append("next step: \(status.nextStep)")
+        // Names come from files, and who holds an address from the network.
+        return (["cluster \(status.cluster.visible): \(health)", ""] + table + [""] + lines.map(\.visible)).joined(separator: "\n") + "\n"
+    }
+
+    private static func columns(_ node: StatusDocument.Node, _ status: StatusDocument) -> [String] {
+        let natives = [status.legacy, status.totem].filter { $0.natives.contains { $0.id == node.id } }.map(\.name)
+        let proxies = [status.legacy, status.totem].compactMap { side -> String? in
+            guard let proxy = side.proxies.first(where: { $0.id == node.id }) else { return nil }
+            return proxy.phase == .member ? side.name : "\(side.name) (\(proxy.phase))"
+        }
+        return [
+            node.name, "\(node.id)", "\(node.votes)", natives.isEmpty ? absence(node) : natives.joined(separator: "+"),
+            proxies.isEmpty ? "-" : proxies.joined(separator: ", "), node.legacyAddress, node.totemAddress,
+        ]
+    }
+
+    private static func absence(_ node: StatusDocument.Node) -> String {
+        switch node.standing {
+        case .unheard: "not heard"
+        case .unseen: "not seen"
+        default: "down"
+        }
+    }
+
+    private static func describe(_ side: StatusDocument.Side) -> [String] {
+        var lines: [String] = []
+        let isSeen = !side.natives.isEmpty || side.proxies.contains { $0.phase == .member }
+        let quorum =
+            !isSeen
+            ? "nobody is seen there"
+            : side.quorum.map { "\($0.isQuorate ? "quorate" : "NOT quorate"), \($0.votes) of \($0.expected) votes, \($0.needed) needed" }
+                ?? "quorum unknown"
+        lines.append("\(side.name): \(quorum)\(side.isOperational || !isSeen ? "" : ", not operational")")
+        let counters = side.counters
+        lines.append(
+            "  messages of its nodes: \(counters.carried) carried across, \(counters.withoutRecipient) for nobody there, \(counters.withoutListener) to ports nobody there listens on, \(counters.acknowledgedEarly) acknowledged early"
+        )
+        if !counters.refused.isEmpty {
+            let reasons = counters.refused.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
+            lines.append("  refused: \(reasons.joined(separator: ", "))")
+        }
+        if counters.refusedPackets > 0 { lines.append("  packets refused: \(counters.refusedPackets)") }
+        for queue in side.queues {
+            lines.append("  \(queue.messages) messages of node \(queue.sender) wait for it, the oldest for \(queue.oldestMilliseconds) ms")
+        }
+        if !side.listeners.isEmpty {
+            let ports = side.listeners.map { "node \($0.node): \($0.ports.map(String.init).joined(separator: " "))" }
+            lines.append("  ports listened on: \(ports.joined(separator: ", "))")
+        }
+        return lines
+    }
+}

@@ -1,0 +1,101 @@
+import CLinuxNet
+import Glibc
+import LinuxRuntime
+import Synchronization
+
+/// Answers `ringbridge status` on a Unix socket, from a thread of its own that sees snapshots only.
+///
+/// The protocol is one JSON object per connection: whoever may connect (mode 0600) is told, and nothing is read from it. A privileged
+/// daemon needs no web server for that.
+public final class StatusEndpoint: Sendable {
+    /// What does not change while the process lives.
+    public struct Process: Sendable {
+        public var id: Int32
+        /// Nanoseconds since 1970.
+        public var started: Int64
+    }
+
+    /// Makes the bytes of an answer; called from the thread that answers.
+    public typealias Answer = @Sendable () -> [UInt8]?
+
+    /// The process that answers.
+    public let process: Process
+    private let path: String
+    private let snapshot: SnapshotBox
+
+    private final class SnapshotBox: Sendable {
+        let latest = Mutex<Answer?>(nil)
+    }
+
+    /// Listens at `path`. A socket that an earlier process left behind is replaced; one that answers is an error, whose message calls the
+    /// other program `program`.
+    public init(path: String, of program: String) throws(SystemCallError) {
+        // First: once all properties are set, an error runs `deinit`, which would remove the other program's socket.
+        let listener = try UnixListener.open(path, of: program)
+        self.path = path
+        process = Process(id: getpid(), started: WallClock.now())
+        snapshot = SnapshotBox()
+        let endpoint = ListeningEnd(listener, snapshot)
+        try BackgroundThread.start { endpoint.serve() }
+    }
+
+    deinit {
+        unlink(path)
+    }
+
+    /// From now on `answer` makes the answers.
+    public func publish(_ answer: @escaping Answer) {
+        snapshot.latest.withLock { $0 = answer }
+    }
+
+    /// What the endpoint at `path` answers; empty when nothing came within 5 s.
+    public static func ask(_ path: String) throws(SystemCallError) -> [UInt8] {
+        let number = try SystemCallError.check(linuxnet_unix_connect(path), "connect to \(path)")
+        defer { close(number) }
+        var patience = timeval(tv_sec: 5, tv_usec: 0)
+        setsockopt(number, SOL_SOCKET, SO_RCVTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
+        var answer: [UInt8] = []
+        var buffer = [UInt8](repeating: 0, count: 65_536)
+        while true {
+            let count = read(number, &buffer, buffer.count)
+            if count > 0 { answer += buffer[..<count] } else if count == 0 || errno != EINTR { return answer }
+        }
+    }
+
+    private final class ListeningEnd: Sendable {
+        let listener: FileDescriptor
+        let snapshot: SnapshotBox
+
+        init(_ listener: consuming FileDescriptor, _ snapshot: SnapshotBox) {
+            self.listener = listener
+            self.snapshot = snapshot
+        }
+
+        /// Serves one client after the other, for as long as the process lives.
+        func serve() {
+            while true {
+                let client = accept(listener.number, nil, nil)
+                guard client >= 0 else {
+                    // Out of descriptors, perhaps: it passes.
+                    usleep(100_000)
+                    continue
+                }
+                answer(client)
+                close(client)
+            }
+        }
+
+        private func answer(_ client: Int32) {
+            guard let json = snapshot.latest.withLock({ $0 })?() else { return }
+            // A client that does not read must not keep the next one waiting.
+            var patience = timeval(tv_sec: 2, tv_usec: 0)
+            setsockopt(client, SOL_SOCKET, SO_SNDTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
+            var rest = json[...]
+            while !rest.isEmpty {
+                let count = rest.withUnsafeBytes { Glibc.send(client, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }
+                guard count > 0 else { return }
+                rest = rest.dropFirst(count)
+            }
+        }
+    }
+}
