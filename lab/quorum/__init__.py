@@ -1,0 +1,1 @@
+"""Records what real corosync daemons make of generated quorum configurations."""
