@@ -50,7 +50,7 @@ def _options() -> argparse.Namespace:
     parser.add_argument("--shrink", type=int, metavar="RUNS", help="runs to spend on shrinking a failure (default: 12 for seeds, else 0)")
     parser.add_argument("--output", type=Path, default=REPOSITORY / ".build/campaign", help="for results and evidence (%(default)s)")
     parser.add_argument("--again", action="store_true", help="also run the seeds that already have a result")
-    parser.add_argument("--keep", action="store_true", help="keep the evidence of every run, not only of failed and spoiled ones")
+    parser.add_argument("--keep", action="store_true", help="keep the evidence of every run, not only of failed, doubtful and spoiled ones")
     options = parser.parse_args()
     if options.lanes < 1:
         parser.error("--lanes must be at least 1")

@@ -85,7 +85,7 @@ def conduct(jobs: Iterable[Job], trial: Trial, lanes: int, output: Path, results
     def report(job: Job, result: Result, note: str) -> None:
         done[job.name] = result
         print(f"{job.name}: {result.outcome} ({note})", *(f"    {line}" for line in result.lines), sep="\n")
-        if result.outcome in (Outcome.FAIL, Outcome.SPOILED):
+        if result.needs_a_look:
             stack = "" if job.stack is Stack.RINGBRIDGE else f" --without-ringbridge {job.stack.value}"
             print(f"    evidence: {output / job.name}\n    repeat: {command}{stack} --script {shlex.quote(result.script or str(job.plan))}")
 
@@ -116,16 +116,18 @@ def summary(results: dict[str, Result]) -> list[str]:
     outcomes = Counter(result.outcome for result in results.values())
     known = Counter(name for result in results.values() for name in result.known)
     lines = [f"{count:5} {name}" for name, count in known.most_common()]
-    for outcome in (Outcome.FAIL, Outcome.SPOILED):
+    for outcome in (Outcome.FAIL, Outcome.DOUBTFUL, Outcome.SPOILED):
         if outcomes[outcome]:
             lines.append(f"{outcome}: {' '.join(name for name, result in results.items() if result.outcome is outcome)}")
+    if answers := sum(result.answers for result in results.values()):
+        lines.append(f"{answers} answers of status judged, {sum(result.unknown for result in results.values())} of them with `unknown`")
     return [*lines, f"{len(results)} runs: " + ", ".join(f"{outcomes[outcome]} {outcome}" for outcome in Outcome)]
 
 
 def exit_status(results: dict[str, Result]) -> int:
-    """1 for a new failure; 2 if more than a quarter of the runs are spoiled, so that the campaign proves too little."""
+    """1 for a new failure; 2 if more than a quarter of the runs are spoiled or doubtful, so that the campaign proves too little."""
     outcomes = Counter(result.outcome for result in results.values())
-    return 1 if outcomes[Outcome.FAIL] else 2 if 4 * outcomes[Outcome.SPOILED] > len(results) else 0
+    return 1 if outcomes[Outcome.FAIL] else 2 if 4 * (outcomes[Outcome.SPOILED] + outcomes[Outcome.DOUBTFUL]) > len(results) else 0
 
 
 def check_expected(results: dict[str, Result]) -> tuple[list[str], int]:

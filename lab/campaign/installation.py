@@ -15,8 +15,7 @@ UNITS = "usr/lib/systemd/system"
 DROP_INS = "usr/share/ringbridge"
 SHIM = "/usr/lib/corosync2.so"
 """Preloaded into a Pacemaker that runs on corosync 2."""
-
-C_LIBRARY = re.compile(r"ld-linux.*|lib(c|m|dl|rt|pthread|resolv)\.so\..*")
+RELEASES = ("bookworm", "trixie")
 
 
 @dataclass(frozen=True)
@@ -116,24 +115,24 @@ def _check_host() -> None:
     if os.geteuid():
         raise LaboratoryError("campaigns create namespaces: run them as root")
     missing = [tool for tool in ("cc", "ip", "nft", "tcpdump") if not shutil.which(tool)]
-    missing += [str(_root(release)) for release in ("bookworm", "trixie") if not _root(release).is_dir()]
+    missing += [str(_root(release)) for release in RELEASES if not _root(release).is_dir()]
     if missing:
         raise LaboratoryError(f"missing {', '.join(missing)}: run `scripts/setup test`")
     harness_program()
 
 
 def _install_program(program: Path, directory: Path) -> Path:
-    """Returns what starts it. A dynamic build brings its libraries along, except the C library, which must match the system's loader."""
+    """Returns what starts it. A dynamic build brings only the libraries that a system lacks: the tools that it runs inherit its path."""
     directory.mkdir()
     shutil.copy(program, directory / "ringbridge")
     libraries = [Path(path) for path in re.findall(r"=> (/.*) \(0x", run(["ldd", str(program)]).text)]
     if not libraries:
         return directory / "ringbridge"
     for library in libraries:
-        if not C_LIBRARY.fullmatch(library.name):
+        if not all(any(_root(release).glob(f"usr/lib/*/{library.name}")) for release in RELEASES):
             shutil.copy(library, directory)
     launcher, quoted = directory / "launch", shlex.quote(str(directory))
-    launcher.write_text(f'#!/bin/sh\nLD_LIBRARY_PATH={quoted} exec {quoted}/ringbridge "$@"\n')
+    launcher.write_text(f'#!/bin/sh\nLD_LIBRARY_PATH={quoted}${{LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}} exec {quoted}/ringbridge "$@"\n')
     launcher.chmod(0o755)
     return launcher
 

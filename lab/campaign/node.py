@@ -11,7 +11,7 @@ from typing import Any
 from lab.campaign.installation import DROP_INS, SHIM
 from lab.campaign.journal import Journal
 from lab.campaign.services import Services
-from lab.harness import Host, System
+from lab.harness import Host, Output, System
 
 SERVICES = {
     "relay": "ringbridge-relay",
@@ -20,6 +20,16 @@ SERVICES = {
     "pacemaker": "pacemaker",
     "qdevice": "corosync-qdevice",
 }
+STATUS_TIMEOUT = 20
+"""Far more than the 3 s that `status` promises, so that only a hang counts, and never a slow machine."""
+
+
+def document(output: Output) -> dict[str, Any]:
+    """The JSON object that a command printed, or an empty one. Whether that is malformed is for the judge to say."""
+    try:
+        return dict(json.loads(output.text))
+    except (ValueError, TypeError):
+        return {}
 
 
 class Excuse(IntEnum):
@@ -118,13 +128,14 @@ class Node:
         else:
             self.services.signal(SERVICES[process], number)
 
-    def status(self) -> tuple[int, dict[str, Any]]:
-        """The exit status of `ringbridge status`, and its document or an empty one. Whether that is malformed is for the judge to say."""
-        output = self.host.run("ringbridge", "status", "--json")
-        try:
-            return output.code, dict(json.loads(output.text))
-        except (ValueError, TypeError):
-            return output.code, {}
+    def run_status(self, cluster: bool = False) -> Output:
+        """Runs `ringbridge status --json`, with or without `--cluster`."""
+        return self.host.run("ringbridge", "status", "--json", *["--cluster"] * cluster, timeout=STATUS_TIMEOUT)
+
+    def status(self, cluster: bool = False) -> tuple[int, dict[str, Any]]:
+        """The exit status of `ringbridge status`, and its document."""
+        output = self.run_status(cluster)
+        return output.code, document(output)
 
     def drop(self, matches: dict[str, str]) -> Callable[[], None]:
         """Drops the packets that match at each nftables hook, ahead of the reassembly of fragments. Returns what ends that."""

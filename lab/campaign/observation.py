@@ -4,13 +4,17 @@ import re
 import time
 from dataclasses import asdict
 
-from lab.campaign.cluster import Cluster, wait_until
-from lab.campaign.node import Excuse, Node
+from lab.campaign.cluster import Cluster, Stack, wait_until
+from lab.campaign.node import Excuse, Node, document
 from lab.campaign.procedure import Procedure
+from lab.judge.alarms import PERSISTENT, TRANSIENT
 
 STATUS_DELAY = 1.3
 """The relay renews its status once a second."""
 RECOVERY = 40
+TOOL_TIMEOUT = 6
+NO_ANSWER = 2
+"""The exit status of `ringbridge status` without a relay."""
 
 
 def settle(cluster: Cluster, procedure: Procedure) -> None:
@@ -34,7 +38,10 @@ def settle(cluster: Cluster, procedure: Procedure) -> None:
 
 def observe(cluster: Cluster, event: str = "checkpoint") -> None:
     """Records what every running host says."""
-    cluster.journal.record(event, nodes={node.number: _ask(node) for node in cluster.nodes.values() if node.host.is_on})
+    with_status = cluster.stack is Stack.RINGBRIDGE and event == "checkpoint"
+    cluster.journal.record(
+        event, nodes={node.number: _ask(cluster, node, with_status) for node in cluster.nodes.values() if node.host.is_on}
+    )
 
 
 def observe_recovery(cluster: Cluster) -> None:
@@ -61,18 +68,43 @@ def observe_absence(cluster: Cluster, away: Node) -> None:
     cluster.journal.record("absence", node=away.number, quorum=answers)
 
 
-def _ask(node: Node) -> dict[str, object]:
-    """corosync is asked before and after `status`, so that the judge can tell whether the truth changed in between."""
+def _ask(cluster: Cluster, node: Node, with_status: bool) -> dict[str, object]:
+    """The daemons are asked before and after each call of `status`, so that the judge can tell whether the truth changed in between."""
+    seen = _reading(node)
+    calls: list[dict[str, object]] = []
+    without_relay = not node.has_ringbridge
+    while with_status and not node.has_release and node.host.is_on:
+        output = node.run_status(cluster=without_relay)
+        # An earlier release has no `--cluster`.
+        if "Unknown option '--cluster'" in output.errors:
+            break
+        kinds = document(output).get("problemKinds", [])
+        after = _reading(node, with_controller="pacemaker-busy" in kinds)
+        if node.host.is_on:
+            calls.append({**asdict(output), "cluster": without_relay, "after": after})
+        if output.code == NO_ANSWER and not without_relay:
+            without_relay = True
+        elif TRANSIENT.intersection(kinds) and sum(call["code"] == 1 for call in calls) < PERSISTENT and _is_whole(cluster):
+            time.sleep(STATUS_DELAY)
+        else:
+            break
+    return {**seen, "calls": calls}
+
+
+def _is_whole(cluster: Cluster) -> bool:
+    return all(node.view.members == cluster.nodes.keys() for node in cluster.nodes.values())
+
+
+def _reading(node: Node, with_controller: bool = False) -> dict[str, object]:
+    """What the daemons' own tools say. `with_controller` adds the state of the DC's controller."""
     seen: dict[str, object] = {"asked": time.time(), "processes": [process.arguments for process in node.host.processes()]}
     seen["quorum"] = _quorum(node)
-    if node.has_ringbridge and not node.has_release:
-        seen["status"] = asdict(node.host.run("ringbridge", "status", "--json"))
-        seen["answered"] = time.time()
-        seen["quorum_after"] = _quorum(node)
     if node.runs("pacemaker"):
-        seen["crm_mon"] = node.host.run("crm_mon", "--output-as=xml").text
-    return seen
+        seen["crm_mon"] = report = node.host.run("crm_mon", "--output-as=xml").text
+        if with_controller and (dc := re.search(r'<current_dc [^>]*\bname="(\w+)"', report)):
+            seen["crmadmin"] = node.host.run("crmadmin", "--status", dc[1], timeout=TOOL_TIMEOUT).text
+    return {**seen, "answered": time.time()}
 
 
 def _quorum(node: Node) -> str:
-    return node.host.run("corosync-quorumtool", "-s", "-i", timeout=2).text
+    return node.host.run("corosync-quorumtool", "-s", "-i", timeout=TOOL_TIMEOUT).text

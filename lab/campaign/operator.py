@@ -1,21 +1,28 @@
 """What an operator types after a fault, including what `ringbridge status` advises."""
 
 import re
+import time
+from typing import Any
 
 from lab.campaign.cluster import Cluster, Stack, wait_until
 from lab.campaign.faults import Faults
 from lab.campaign.node import SERVICES, Excuse, Node
 from lab.campaign.plan import Step, step
-from lab.campaign.procedure import PACEMAKER_TIME, STOP_RELAYS, Procedure
+from lab.campaign.procedure import PACEMAKER_TIME, Procedure
+from lab.judge.alarms import TRANSIENT
 
-NOTHING_TO_DO = re.compile(r"^wait|^ask corosync-quorumtool|^no node can leave|not in the ring|^fix this first: the bypass is waiting")
-"""Advice that names no command."""
+PATIENCE = 15
+"""For how many seconds the operator repeats `status` while it reports only problems that pass by themselves."""
+NO_COMMAND = ("unknown", "no-quorum", "node-missing", "pacemaker-busy", "no-margin")
+"""The kinds of problems for which `status` names no command."""
+WAIT = re.compile(r"^the bypass is waiting|is not heard, although")
+"""The relay's problems whose remedy lies with another node."""
 REPAIR = re.compile(
-    r"^fix this first: (UDP port \d+ is blocked|no token reaches|the ring is stalled|no interface|the state of the upgrade would not"
+    r"^(UDP port \d+ is blocked|no token reaches|the ring is stalled|no interface|the state of the upgrade would not"
     r"|the configuration has changed|.* has changed in the configuration|the direct path cannot be tested"
     r"|the relay cannot join|the relay refuses packets)"
 )
-"""Problems whose remedy is to undo a fault."""
+"""The relay's problems whose remedy is to undo a fault."""
 
 
 class Operator:
@@ -63,6 +70,10 @@ class Operator:
         for family in ("-4", "-6"):
             node.host.configure_network("ip", family, "-batch", "-", given="rule flush\nrule add priority 32766 lookup main\n")
 
+    def clean_up(self, node: Node) -> None:
+        """Has Pacemaker forget its failed actions."""
+        node.host.run("crm_resource", "--cleanup", timeout=PACEMAKER_TIME)
+
     def repair(self) -> None:
         """Undoes every fault, and power-cycles the nodes that may have suffered."""
         cluster = self.cluster
@@ -103,33 +114,67 @@ class Operator:
             old = [node for node in cluster.healthy if not node.upgraded]
             return [step("upgrade", old[0].number)] if old and len(cluster.healthy) == len(cluster.nodes) else []
         for node in sorted(cluster.nodes.values(), key=lambda node: (not node.excuse, node.number)):
-            if node.relays() and not node.has_release and (text := node.status()[1].get("nextStep")):
-                steps = self._interpret(node, text)
+            if node.relays() and not node.has_release and "next" in (status := self._settled_status(node)):
+                steps = self._interpret(node, status)
+                text = status["nextStep"]
                 cluster.journal.record("advice", node=node.number, text=text, steps=None if steps is None else list(map(str, steps)))
                 return steps or []
         return []
 
-    def _interpret(self, node: Node, text: str) -> list[Step] | None:
-        """None for advice that this operator does not understand."""
-        cluster = self.cluster
-        if (named := re.search(r"\bupgrade node(\d)", text)) and int(named[1]) in cluster.nodes:
-            # The advice holds only when Pacemaker has every node online.
-            is_ready = not cluster.shape.pacemaker or self.procedure.is_managed(node, list(cluster.nodes.values()))
-            return [step("upgrade", named[1])] if is_ready else []
-        if STOP_RELAYS in text:
-            return [step("retire-relay", number) for number in cluster.nodes]
-        if "start ringbridge-guard" in text:
+    @staticmethod
+    def _settled_status(node: Node) -> dict[str, Any]:
+        deadline = time.monotonic() + PATIENCE
+        while True:
+            status = node.status()[1]
+            kinds = set(status.get("problemKinds", ()))
+            if not kinds or not kinds <= TRANSIENT or time.monotonic() > deadline:
+                return status
+            time.sleep(1)
+
+    def _interpret(self, node: Node, status: dict[str, Any]) -> list[Step] | None:
+        """None for advice that this operator does not understand. It trusts `status`, and asks no daemon whether a step is safe."""
+        match status["next"]:
+            case {"action": "upgrade", "node": number} if number in self.cluster.nodes:
+                return [step("upgrade", number)]
+            case {"action": "stop-relays"}:
+                return [step("retire-relay", number) for number in self.cluster.nodes]
+            case {"action": "wait" | "roll-back"}:
+                return []
+            case {"action": "fix"} if status["problems"]:
+                return self._remedy(node, status["problemKinds"][0], status["problems"][0])
+        return None
+
+    def _remedy(self, node: Node, kind: str, problem: str) -> list[Step] | None:
+        match kind:
+            case "guard" | "relay":
+                return self._remedy_of_the_relay(node, problem)
+            case "corosync-stopped":
+                return [step("restart", node.number, "corosync")]
+            case "no-progress":
+                return [step("repair")]
+            case "quorum-device":
+                return self._start_where_stopped("qdevice")
+            case "pacemaker-stopped" | "pacemaker-node":
+                return self._start_where_stopped("pacemaker")
+            case "pacemaker-failure":
+                return [step("clean-up", node.number)]
+        return [] if kind in NO_COMMAND else None
+
+    def _start_where_stopped(self, process: str) -> list[Step]:
+        return [step("restart", node.number, process) for node in self.cluster.healthy if node.runs("corosync") and not node.runs(process)]
+
+    def _remedy_of_the_relay(self, node: Node, problem: str) -> list[Step] | None:
+        """Relay and guard have one kind each for many problems, so their words decide."""
+        if "start ringbridge-guard" in problem:
             return [step("restart", node.number, "guard")]
-        if "power-cycle" in text:
+        if "power-cycle" in problem:
             return [step("crash", node.number), step("repair")]
-        if "wait until this node is fenced" in text and cluster.shape.pacemaker:
+        if "wait until this node is fenced" in problem and self.cluster.shape.pacemaker:
             return []
-        if "corosync does not run" in text or "then start corosync" in text:
+        if "then start corosync" in problem:
             return [step("restart", node.number, "corosync")]
-        if "start it again" in text or "then start ringbridge-relay" in text:
+        if "start it again" in problem or "then start ringbridge-relay" in problem:
             return [step("restart", node.number, "relay")]
-        if "if any node is still old" in text and cluster.is_upgraded:
+        if WAIT.search(problem) or ("if any node is still old" in problem and self.cluster.is_upgraded):
             return []
-        if REPAIR.search(text):
-            return [step("repair")]
-        return [] if NOTHING_TO_DO.search(text) else None
+        return [step("repair")] if REPAIR.search(problem) else None

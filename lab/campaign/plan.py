@@ -75,7 +75,10 @@ COMMANDS: dict[str, tuple[Argument, ...]] = {
 }
 """What an operator types."""
 
-VERBS = PROCEDURE | FAULTS | RELAY_FAULTS | RELOADS | COMMANDS
+REMEDIES: dict[str, tuple[Argument, ...]] = {"clean-up": (NODE,)}
+"""What an operator types only when `status` advises it. No seed draws these."""
+
+VERBS = PROCEDURE | FAULTS | RELAY_FAULTS | RELOADS | COMMANDS | REMEDIES
 
 
 class ScriptError(Exception):

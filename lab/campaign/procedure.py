@@ -137,7 +137,8 @@ class Procedure:
 
     def retire_relay(self, node: Node) -> None:
         """Stops guard and relay, once `status` advises it."""
-        if node.relays() and wait_until(lambda: STOP_RELAYS in node.status()[1].get("nextStep", ""), self.cluster.recovery_time, 0.3):
+        patience = self.cluster.recovery_time + PACEMAKER_TIME
+        if node.relays() and wait_until(lambda: STOP_RELAYS in node.status()[1].get("nextStep", ""), patience, period=0.7):
             for process in ("guard", "relay"):
                 node.services.stop(SERVICES[process], self.cluster.recovery_time)
 

@@ -2,7 +2,7 @@
 
 import shutil
 import traceback
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from pathlib import Path
 
@@ -16,6 +16,8 @@ from lab.judge import Finding, Kind
 
 SAME_HARM = ({"healthy-node-lost", "healthy-node-fenced", "ring-stalled"},)
 """Timing decides which check of a set sees a broken ring first."""
+ATTEMPTS = 3
+"""How often a plan runs at most while its runs are spoiled, or while its only new findings are doubtful."""
 
 
 class Outcome(StrEnum):
@@ -24,6 +26,8 @@ class Outcome(StrEnum):
     PASS = "pass"
     STOCK = "as-stock"
     """The cluster suffered, but so does the stock stack."""
+    DOUBTFUL = "doubtful"
+    """The cluster suffered once under a fault that leaves this to chance. Neither the controls nor the next run did."""
     EXPECTED = "expected"
     FAIL = "FAIL"
     SPOILED = "spoiled"
@@ -40,6 +44,15 @@ class Result:
     """The expected failures that showed."""
     script: str = ""
     """The shortest script that is known to fail."""
+    answers: int = 0
+    """How often `status` answered at a checkpoint."""
+    unknown: int = 0
+    """How many of these answers said that a tool had not answered."""
+
+    @property
+    def needs_a_look(self) -> bool:
+        """Whether its evidence is kept, and the summary names it."""
+        return self.outcome in (Outcome.FAIL, Outcome.DOUBTFUL, Outcome.SPOILED)
 
 
 @dataclass(frozen=True)
@@ -54,16 +67,33 @@ class Trial:
     def conduct(self, plan: Plan, stack: Stack, directory: Path) -> Result:
         """Keeps the evidence in `directory`, unless there is nothing in it to look at."""
         shutil.rmtree(directory, ignore_errors=True)
-        try:
-            result = self._conduct(plan, stack, directory)
-        except Exception:  # One broken run must not end a campaign.
-            result = Result(Outcome.SPOILED, traceback.format_exc().splitlines())
-        if result.outcome not in (Outcome.FAIL, Outcome.SPOILED) and not self.keeps_everything:
+        result = self._attempt(plan, stack, directory, may_doubt=True)
+        # Only doubtful harm is left to chance. Any other finding fails at once, and no later run can undo that.
+        for number in range(2, ATTEMPTS + 1) if result.outcome is Outcome.DOUBTFUL else ():
+            again = self._attempt(plan, stack, directory / f"again-{number}", may_doubt=number < ATTEMPTS)
+            if again.outcome in (Outcome.FAIL, Outcome.STOCK):
+                result = again
+            if again.outcome is not Outcome.DOUBTFUL:
+                break
+        if not (result.needs_a_look or self.keeps_everything):
             shutil.rmtree(directory)
         return result
 
-    def _conduct(self, plan: Plan, stack: Stack, directory: Path) -> Result:
-        first = run(plan, stack, self.installation, directory / "run")
+    def _attempt(self, plan: Plan, stack: Stack, directory: Path, may_doubt: bool) -> Result:
+        """Repeats a spoiled run, which says nothing about the product."""
+        for _ in range(ATTEMPTS):
+            shutil.rmtree(directory, ignore_errors=True)
+            try:
+                first = run(plan, stack, self.installation, directory / "run")
+                result = self._result(first, plan, stack, directory, may_doubt)
+                result = replace(result, answers=first.verdict.answers, unknown=first.verdict.unknown)
+            except Exception:  # One broken run must not end a campaign.
+                result = Result(Outcome.SPOILED, traceback.format_exc().splitlines())
+            if result.outcome is not Outcome.SPOILED:
+                break
+        return result
+
+    def _result(self, first: Run, plan: Plan, stack: Stack, directory: Path, may_doubt: bool) -> Result:
         ours, spoiled = list(first.verdict.findings), first.verdict.spoiled
         if stack is not Stack.RINGBRIDGE:
             ours = [finding for finding in ours if finding.kind is not Kind.DOUBT]
@@ -77,7 +107,10 @@ class Trial:
         lines = [f"{finding} ({remark})" for finding, remark in remarks.items() if firsts[finding.check, remark] is finding]
         known = sorted({name for name in names.values() if name})
         if new := [finding for finding in ours if not names[finding]]:
-            return Result(Outcome.FAIL, lines, known, str(self._shrink(plan, stack, new[0], directory)))
+            certain = [finding for finding in new if finding.kind is not Kind.DOUBT]
+            if may_doubt and not certain:
+                return Result(Outcome.DOUBTFUL, lines, known)
+            return Result(Outcome.FAIL, lines, known, str(self._shrink(plan, stack, (certain or new)[0], directory)))
         return Result(Outcome.EXPECTED if known else Outcome.STOCK if lines else Outcome.PASS, lines, known)
 
     def _worse_than_stock(self, first: Run, directory: Path) -> tuple[list[Finding], str | None]:

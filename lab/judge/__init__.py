@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from lab.judge import availability, claims, fencing, messages
+from lab.judge import answers, availability, claims, fencing, messages
 from lab.judge.evidence import Evidence, Finding, Kind, Verdict, read
 
 __all__ = ["Finding", "Kind", "Verdict", "judge"]
@@ -14,7 +14,9 @@ def judge(directory: Path) -> Verdict:
     evidence = read(directory)
     findings = [finding for checks in (messages, fencing, availability, claims) for finding in checks.check(evidence)]
     first = {(re.sub(r"\d", "", str(f)), f.history): f for f in sorted(findings, key=lambda finding: finding.time, reverse=True)}
-    return Verdict(tuple(sorted(first.values(), key=lambda finding: finding.time)), _spoiled(evidence))
+    given = [answer for series in answers.series(evidence) for answer in series if answer.status]
+    unknown = sum("unknown" in answer.kinds for answer in given)
+    return Verdict(tuple(sorted(first.values(), key=lambda finding: finding.time)), _spoiled(evidence), len(given), unknown)
 
 
 def _spoiled(evidence: Evidence) -> str | None:

@@ -3,9 +3,9 @@
 import itertools
 from collections.abc import Iterator
 from dataclasses import replace
-from xml.etree import ElementTree
 
-from lab.judge.evidence import Event, Evidence, Finding, Kind, parse_quorum
+from lab.judge.evidence import Event, Evidence, Finding, Kind
+from lab.judge.tools import parse_pacemaker, parse_quorum
 
 
 def check(evidence: Evidence) -> Iterator[Finding]:
@@ -36,15 +36,15 @@ def _departures(evidence: Evidence) -> Iterator[Finding]:
                     yield evidence.finding("healthy-node-lost", Kind.HARM, after.time, f"node{life.node} lost node{node}")
 
 
-def silence(evidence: Evidence, node: int, time: float) -> float | None:
-    """For how long a node's witness had received nothing, if that is more than a ring needs to recover from a failure."""
+def silence(evidence: Evidence, node: int, time: float, limit: float | None = None) -> float | None:
+    """For how long a node's witness had received nothing, if that is more than `limit`, or than a ring needs to recover from a failure."""
     booted = evidence.latest("boot", time, node).get("time", 0)
     lives = [life for life in evidence.lives if life.node == node and booted < life.connected <= time][-1:]
     if not lives or (lives[0].disconnected or time) < time:
         return None
     signs = [delivery.time for life in lives for delivery in life.deliveries] + [view.time for life in lives for view in life.groups]
     seconds = time - max((sign for sign in signs if sign <= time), default=time)
-    return seconds if seconds > 3 * evidence.token(time) + 2 else None
+    return seconds if seconds > (limit or 3 * evidence.token(time) + 2) else None
 
 
 def _membership(evidence: Evidence, time: float, healthy: dict[int, Event]) -> Iterator[Finding]:
@@ -70,14 +70,10 @@ def _service(evidence: Evidence, time: float, healthy: dict[int, Event]) -> Iter
     for node, seen in healthy.items():
         if not evidence.latest("managed", time, node).get("value"):
             continue
-        try:
-            report = ElementTree.fromstring(seen.get("crm_mon", ""))
-        except ElementTree.ParseError:
-            report = ElementTree.Element("unknown")
-        dc = report.find("summary/current_dc[@present='true']")
-        if dc is None or report.find(f"nodes/node[@name='node{node}'][@online='true']") is None:
+        pacemaker = parse_pacemaker(seen.get("crm_mon", ""))
+        if not pacemaker or not pacemaker.has_dc or "offline" in pacemaker.nodes.get(f"node{node}", ["offline"]):
             yield evidence.finding("pacemaker-down", Kind.DOUBT, time, f"Pacemaker is not online on node{node}, or has no DC")
-        elif dc.get("with_quorum") == "true" and not any(seen["asked"] - 2 < written <= time for written, _, _ in evidence.records):
-            has_service = report.find("resources/resource[@id='writer']") is not None
+        elif pacemaker.has_quorum and not any(seen["asked"] - 2 < written <= time for written, _, _ in evidence.records):
+            has_service = "writer" in pacemaker.resources
             check, text = ("service-down", "the service does not run") if has_service else ("cib-lost", "the CIB has no resources")
             yield evidence.finding(check, Kind.DOUBT, time, f"node{node} has quorum and a DC, but {text}")

@@ -1,7 +1,6 @@
 """Reads the files of a run: the laboratory's journal, the witnesses' logs, the fence log and the service's records."""
 
 import json
-import re
 from dataclasses import dataclass, field
 from enum import Enum
 from pathlib import Path
@@ -45,6 +44,10 @@ class Verdict:
     findings: tuple[Finding, ...]
     spoiled: str | None
     """Why the run proves nothing."""
+    answers: int = 0
+    """How often `status` answered at a checkpoint."""
+    unknown: int = 0
+    """How many of these answers said that a tool had not answered."""
 
     @property
     def is_harmed(self) -> bool:
@@ -85,21 +88,6 @@ class Life:
     rings: list[View] = field(default_factory=list)
     damaged: list[float] = field(default_factory=list)
     disconnected: float | None = None
-
-
-class Quorum(NamedTuple):
-    """What corosync-quorumtool said."""
-
-    ring: str
-    members: frozenset[int]
-    is_quorate: bool
-
-
-def parse_quorum(text: str) -> Quorum | None:
-    """Reads `corosync-quorumtool -s -i` of corosync 2 or 3; None if corosync did not answer."""
-    ring, quorate = re.search(r"^Ring ID: *(\S+)", text, re.MULTILINE), re.search(r"^Quorate: *(Yes|No)", text, re.MULTILINE)
-    members = frozenset(map(int, re.findall(r"^ +([1-9]\d*) +\d+ ", text, re.MULTILINE)))
-    return Quorum(ring[1], members, quorate[1] == "Yes") if ring and quorate and members else None
 
 
 @dataclass

@@ -49,8 +49,8 @@ async def upgrade(cluster: Cluster, node: Machine, image: Image) -> None:
     await node.run(_INSTALL)
     await configure(cluster, node)
     await _join_ring(cluster, node)
-    await node.retry("ringbridge status")
     await _start_pacemaker(cluster, node)
+    await node.retry("ringbridge status")
 
 
 async def configure(cluster: Cluster, node: Machine) -> None:

@@ -14,11 +14,11 @@ from lab.campaign import campaign
 from lab.campaign.installation import Installation, install
 from lab.campaign.trial import Outcome, Result
 from lab.harness import REPOSITORY, LaboratoryError
-from lab.regressions.case import Case
+from lab.regressions.case import PROMTOOL, Case
 from lab.regressions.suite import cases
 
-ATTEMPTS = 3
-"""A spoiled run is repeated; a failed one never is."""
+ATTEMPTS = 2
+"""A spoiled run is repeated, and as often again when no other cluster runs. A failed one never is."""
 
 
 def _options() -> argparse.Namespace:
@@ -43,6 +43,8 @@ def _options() -> argparse.Namespace:
 def _lack(case: Case, installation: Installation) -> str | None:
     if case.plan.needs_corosync2 and not installation.corosync2:
         return "RINGBRIDGE_DAEMON names no corosync 2.4"
+    if case.needs_promtool and not PROMTOOL.exists():
+        return f"{PROMTOOL} is missing: run `scripts/setup test`"
     return "RINGBRIDGE_RELEASE names no earlier release" if case.plan.needs_release and not installation.has_release else None
 
 
@@ -56,7 +58,14 @@ def _attempt(case: Case, installation: Installation, directory: Path, keeps: boo
 
 
 def _conduct(options: argparse.Namespace) -> dict[str, Result]:
-    output, results = options.output.resolve(), {}
+    output: Path = options.output.resolve()
+    results: dict[str, Result] = {}
+
+    def report(case: Case, result: Result, seconds: float) -> None:
+        results[case.name] = result
+        lines = [*result.lines, f"evidence: {output / case.name}"] if result.lines else []
+        print(f"{case.name}: {result.outcome} ({seconds:.0f} s)", *(f"    {line}" for line in lines), sep="\n", flush=True)
+
     with tempfile.TemporaryDirectory(prefix="ringbridge-regressions-", dir="/var/tmp") as scratch, campaign.pool(options.lanes) as pool:
         installation = install(Path(scratch), options.package)
         running = {}
@@ -65,12 +74,12 @@ def _conduct(options: argparse.Namespace) -> dict[str, Result]:
                 print(f"{case.name}: skipped, because {lack}", flush=True)
                 continue
             delay = campaign.LANE_OFFSET * index * (index < options.lanes)
-            running[pool.submit(_attempt, case, installation, output / case.name, options.keep, delay)] = case.name
+            running[pool.submit(_attempt, case, installation, output / case.name, options.keep, delay)] = case
         for future in as_completed(running):
-            name, (result, seconds) = running[future], future.result()
-            results[name] = result
-            lines = [*result.lines, f"evidence: {output / name}"] if result.lines else []
-            print(f"{name}: {result.outcome} ({seconds:.0f} s)", *(f"    {line}" for line in lines), sep="\n", flush=True)
+            report(running[future], *future.result())
+        for case in running.values():
+            if results[case.name].outcome is Outcome.SPOILED:
+                report(case, *pool.submit(_attempt, case, installation, output / case.name, options.keep, 0).result())
     return results
 
 

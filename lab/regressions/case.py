@@ -1,6 +1,7 @@
 """A case of the regression suite, and the means by which it goes beyond its script."""
 
 import contextlib
+import json
 import re
 import shutil
 import time
@@ -16,6 +17,12 @@ from lab.campaign.plan import Plan, parse
 from lab.campaign.procedure import STOP_RELAYS
 from lab.campaign.run import Performance, run
 from lab.campaign.trial import Outcome, Result
+from lab.harness import REPOSITORY
+
+PROMTOOL = REPOSITORY / ".build/promtool"
+"""`scripts/setup test` unpacks it from Debian's prometheus package."""
+SLACK = 30
+"""Seconds that an expectation gets beyond the time in which a ring recovers. Only a case that fails waits that long."""
 
 
 class UnmetError(Exception):
@@ -55,21 +62,27 @@ class Stage:
         time.sleep(tokens * self.cluster.token)
 
     def expect(self, claim: str, condition: Callable[[], object]) -> None:
-        """`condition` must come true in the time that a ring may take to recover."""
-        if not wait_until(condition, self.cluster.recovery_time, period=0.4):
+        """`condition` must come true. How soon is never part of a case."""
+        if not self._await(condition):
             raise UnmetError(claim)
 
-    def expect_status(self, number: int, code: int, **patterns: str) -> None:
-        """`status` must come to exit with `code`, and each named field of its document to contain a regular expression."""
+    def _await(self, condition: Callable[[], object]) -> bool:
+        return wait_until(condition, self.cluster.recovery_time + SLACK, period=0.5)
+
+    def expect_status(self, number: int, code: int, cluster: bool = False, **patterns: str) -> None:
+        """`status` must come to exit with `code`, and each named field to match a regular expression, as text or JSON with sorted keys."""
+        seen: list[object] = []
 
         def holds() -> bool:
-            found, status = self[number].status()
-            return found == code and all(re.search(pattern, str(status.get(key, ""))) for key, pattern in patterns.items())
+            found, status = self[number].status(cluster)
+            values = {key: status.get(key, "") for key in (*patterns, "problems")}
+            texts = {key: value if isinstance(value, str) else json.dumps(value, sort_keys=True) for key, value in values.items()}
+            seen[:] = found, texts
+            return found == code and all(re.search(pattern, texts[key]) for key, pattern in patterns.items())
 
-        if not wait_until(holds, self.cluster.recovery_time, period=0.4):
-            found, status = self[number].status()
-            seen = {key: status.get(key) for key in (*patterns, "problems")}
-            raise UnmetError(f"status on node{number} exits with {code} and has {patterns}, but it exits with {found} and has {seen}")
+        if not self._await(holds):
+            command = f"status{' --cluster' * cluster} on node{number}"
+            raise UnmetError(f"{command} exits with {code} and has {patterns}, but it exits with {seen[0]} and has {seen[1]}")
 
     def expect_bypass(self) -> None:
         """Every relay must come to advise its own end."""
@@ -91,6 +104,7 @@ class Case:
     name: str
     script: str
     sequel: Callable[[Stage], None] | None = None
+    needs_promtool: bool = False
 
     @property
     def plan(self) -> Plan:
@@ -117,7 +131,7 @@ class Case:
             return Result(Outcome.SPOILED, [verdict.spoiled, *lines])
         if not (lines or keeps):
             shutil.rmtree(directory)
-        return Result(Outcome.FAIL if lines else Outcome.PASS, lines)
+        return Result(Outcome.FAIL if lines else Outcome.PASS, lines, answers=verdict.answers, unknown=verdict.unknown)
 
 
 @dataclass(frozen=True)
@@ -128,3 +142,20 @@ class Steadily:
 
     def __call__(self, stage: Stage) -> None:
         stage.play_steadily(self.script)
+
+
+@dataclass(frozen=True)
+class Each:
+    """Sequels that share a cluster, because it is slow to start. Each leaves it as it was, so one that fails does not hide the next."""
+
+    sequels: tuple[Callable[[Stage], None], ...]
+
+    def __call__(self, stage: Stage) -> None:
+        unmet = []
+        for sequel in self.sequels:
+            try:
+                sequel(stage)
+            except UnmetError as error:
+                unmet.append(str(error))
+        if unmet:
+            raise UnmetError("\n    expected: ".join(unmet))

@@ -38,10 +38,12 @@ def _late_relay(stage: Stage) -> None:
     stage.expect("the other relays are stopped", lambda: not any(stage[number].relays() for number in range(1, last)))
     stage.play_steadily(f"kill {last} relay")
     stage.play(f"reboot {last}")
-    answer = stage[last].host.run("ringbridge", "status")
-    stage.expect(
-        "status says that the upgrade is over", lambda: re.search(f"{STOP_RELAYS}|upgrade is complete", answer.text + answer.errors)
-    )
+
+    def is_over() -> object:
+        answer = stage[last].run_status()
+        return re.search(f"{STOP_RELAYS}|upgrade is complete", answer.text + answer.errors)
+
+    stage.expect("status says that the upgrade is over", is_over)
 
 
 def _rollback(stage: Stage) -> None:

@@ -52,8 +52,7 @@ def _latch(stage: Stage) -> None:
     stage.expect("the guard kills corosync alone", lambda: impostor_runs() and not node.runs("corosync"))
     stage.cluster.write_files(node)
     stage.expect("systemd does not start corosync", lambda: not node.services.start("corosync"))
-    answer = node.host.run("ringbridge", "status")
-    stage.expect("status advises fencing", lambda: answer.code and "fence" in answer.text + answer.errors)
+    stage.expect("status advises fencing", lambda: (answer := node.run_status()).code and "fence" in answer.text + answer.errors)
     corosync_runs = stage.start_by_hand(3, "/usr/sbin/corosync -f")
     stage.expect("the guard kills a corosync that is started by hand", lambda: not corosync_runs())
     stage.wait(2.5)
@@ -92,7 +91,7 @@ def _late_address(stage: Stage) -> None:
     node.host.configure_network("ip", "address", "delete", *address)
     threading.Timer(3, node.host.configure_network, ("ip", "address", "add", *address)).start()
     stage.play("start-corosync 3")
-    stage.expect_status(3, 0, hasGuard="True")
+    stage.expect_status(3, 0, hasGuard="true")
 
 
 def crashes(count: int) -> Iterator[Case]:

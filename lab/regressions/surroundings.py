@@ -4,6 +4,7 @@ import ipaddress
 import sys
 
 from lab.campaign import configuration
+from lab.campaign.node import Node
 from lab.regressions.case import Case, Stage, Steadily
 
 ONE_UPGRADED = "cluster nodes=3 token=2000; upgrade 3"
@@ -23,14 +24,18 @@ def _token_in_one_file(stage: Stage) -> None:
     stage.expect_status(3, 0)
 
 
+def _listed(node: Node) -> set[int]:
+    return {entry["id"] for entry in node.status()[1].get("nodes", ())}
+
+
 def _follows_the_reload(stage: Stage) -> None:
-    """With the default `token_coefficient` a new number of nodes also makes the timeouts of the two files disagree."""
-    if stage.cluster.shape.coefficient:
+    """If only the old file has the default `token_coefficient`, a new number of nodes makes the timeouts of the two disagree."""
+    if stage.cluster.shape.coefficient and "token_coefficient: 0" in stage.cluster.files["new"]:
         stage.expect_status(3, 1, problems="token")
     else:
         stage.expect_status(3, 0)
     stage.play_steadily("kill 3 relay")
-    stage.expect("status lists the nodelist", lambda: {node["id"] for node in stage[3].status()[1]["nodes"]} == stage.cluster.nodes.keys())
+    stage.expect("status lists the nodelist", lambda: _listed(stage[3]) == stage.cluster.nodes.keys())
 
 
 def _relay_port_closed(stage: Stage) -> None:

@@ -7,7 +7,7 @@ from dataclasses import fields
 from lab.campaign.draw import draw
 from lab.campaign.faults import Faults
 from lab.campaign.operator import Operator
-from lab.campaign.plan import LONGEST_SCRIPT, VERBS, Plan, ScriptError, Shape, parse, step
+from lab.campaign.plan import LONGEST_SCRIPT, REMEDIES, VERBS, Plan, ScriptError, Shape, parse, step
 from lab.campaign.procedure import Procedure
 from lab.campaign.relay_faults import RelayFaults
 from lab.campaign.reloads import Reloads
@@ -22,7 +22,7 @@ class DrawingTests(unittest.TestCase):
         self.assertGreater(len(set(PLANS)), 990)
 
     def test_every_step_and_shape_is_drawn(self):
-        self.assertEqual({step.verb for plan in PLANS for step in plan.steps}, set(VERBS))
+        self.assertEqual({step.verb for plan in PLANS for step in plan.steps}, VERBS.keys() - REMEDIES.keys())
         for field in fields(Shape):
             self.assertGreater(len({getattr(plan.shape, field.name) for plan in PLANS}), 1, field.name)
         self.assertEqual({plan.shape.nodes for plan in PLANS}, {2, 3, 4, 5})

@@ -8,7 +8,7 @@ from pathlib import Path
 from unittest import mock
 
 from lab.campaign import expected
-from lab.campaign.campaign import Job, Results, check_expected, exit_status
+from lab.campaign.campaign import Job, Results, check_expected, exit_status, summary
 from lab.campaign.cluster import Stack
 from lab.campaign.expected import ExpectedFailure
 from lab.campaign.plan import parse
@@ -26,12 +26,12 @@ KNOWN = ExpectedFailure("known", "healthy-node-lost", "upgrade.*; pause[^;]*$", 
 
 class TrialTests(unittest.TestCase):
     def conduct(self, verdicts, stack=Stack.RINGBRIDGE, known=()):
-        """`verdicts` has findings, or a reason for being spoiled, for each stack that must run."""
+        """`verdicts` has findings, or a reason for being spoiled, for each stack that must run; or a list of them, one for each run."""
         pending = set(verdicts)
 
         def run(plan, stack, _, directory, is_control=False):
             directory.mkdir(parents=True, exist_ok=True)
-            verdict = verdicts[stack]
+            verdict = verdicts[stack].pop(0) if isinstance(verdicts[stack], list) else verdicts[stack]
             pending.discard(stack)
             if not isinstance(verdict, Verdict):
                 verdict = Verdict((), verdict) if isinstance(verdict, str) else Verdict(verdict, None)
@@ -39,8 +39,9 @@ class TrialTests(unittest.TestCase):
 
         with tempfile.TemporaryDirectory() as directory, mock.patch("lab.campaign.trial.run", run):
             result = Trial(None, list(known), shrink_budget=0, keeps_everything=False).conduct(PLAN, stack, Path(directory, "seed"))
-            self.assertEqual(Path(directory, "seed").exists(), result.outcome in (Outcome.FAIL, Outcome.SPOILED))
+            self.assertEqual(Path(directory, "seed").exists(), result.outcome in (Outcome.FAIL, Outcome.DOUBTFUL, Outcome.SPOILED))
         self.assertEqual(pending, set())
+        self.assertEqual([runs for runs in verdicts.values() if isinstance(runs, list) and runs], [])
         return result.outcome
 
     def test_only_harm_gets_a_control(self):
@@ -52,6 +53,25 @@ class TrialTests(unittest.TestCase):
     def test_doubtful_harm_is_tried_on_both_wire_protocols(self):
         self.assertIs(self.conduct({Stack.RINGBRIDGE: (DOUBTFUL,), Stack.OLD: (), Stack.KNET: (LOST,)}), Outcome.STOCK)
         self.assertIs(self.conduct({Stack.RINGBRIDGE: (DOUBTFUL,), Stack.OLD: (), Stack.KNET: ()}), Outcome.FAIL)
+
+    def test_doubtful_harm_fails_only_if_it_recurs_and_every_control_escapes(self):
+        def outcome(ours, controls=()):
+            return self.conduct({Stack.RINGBRIDGE: ours, Stack.OLD: controls, Stack.KNET: ()})
+
+        self.assertIs(outcome([(DOUBTFUL,)] * 3, [()] * 6), Outcome.FAIL)
+        self.assertIs(outcome([(DOUBTFUL,), ()]), Outcome.DOUBTFUL)
+        self.assertIs(outcome([(DOUBTFUL,), (DOUBTFUL,), ()]), Outcome.DOUBTFUL)
+        self.assertIs(outcome([(DOUBTFUL,)] * 2, [(), (), (LOST,)]), Outcome.STOCK)
+        self.assertIs(outcome([(DOUBTFUL,), (CLAIM,)]), Outcome.FAIL)
+
+    def test_no_other_finding_gets_a_second_chance(self):
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: [(CLAIM,)]}), Outcome.FAIL)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: [(LOST,)], Stack.OLD: [()]}), Outcome.FAIL)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: [(DOUBTFUL, CLAIM)], Stack.OLD: (), Stack.KNET: ()}), Outcome.FAIL)
+
+    def test_a_spoiled_run_is_repeated(self):
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: ["overloaded", "overloaded", ()]}), Outcome.PASS)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: ["overloaded", (CLAIM,)]}), Outcome.FAIL)
 
     def test_a_control_excuses_no_other_finding(self):
         self.assertIs(self.conduct({Stack.RINGBRIDGE: (LOST, CLAIM), Stack.OLD: (LOST,)}), Outcome.FAIL)
@@ -88,7 +108,7 @@ class ExpectedFailureTests(unittest.TestCase):
 
     def test_the_list_only_shrinks(self):
         # Lower this number with every entry that goes.
-        self.assertEqual(len(expected.load()), 1)
+        self.assertEqual(len(expected.load()), 0)
 
     def test_no_entry_excuses_lost_or_damaged_data(self):
         for check in ("message-lost", "message-order", "message-damaged", "write-after-fencing", "split-brain"):
@@ -117,6 +137,11 @@ class ResumingTests(unittest.TestCase):
         self.assertEqual(status(Outcome.PASS, Outcome.STOCK, Outcome.EXPECTED, Outcome.SPOILED), 0)
         self.assertEqual(status(Outcome.PASS, Outcome.FAIL), 1)
         self.assertEqual(status(Outcome.PASS, Outcome.SPOILED), 2)
+        self.assertEqual(status(Outcome.PASS, Outcome.DOUBTFUL), 2)
+
+    def test_the_summary_counts_answers_and_names_doubtful_runs(self):
+        lines = summary({"a": Result(Outcome.PASS, answers=7, unknown=1), "b": Result(Outcome.DOUBTFUL, answers=3)})
+        self.assertEqual(lines[:2], ["doubtful: b", "10 answers of status judged, 1 of them with `unknown`"])
 
     def test_every_expected_failure_must_be_seen(self):
         seen = {name: Result(Outcome.EXPECTED, known=[name]) for name in "abcd"}

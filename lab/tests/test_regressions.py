@@ -11,8 +11,8 @@ from lab.campaign.plan import parse
 from lab.campaign.run import Run
 from lab.campaign.trial import Outcome
 from lab.judge import Finding, Kind, Verdict
-from lab.regressions import guard
-from lab.regressions.case import Case, Stage, Steadily, UnmetError
+from lab.regressions import alerts, guard
+from lab.regressions.case import Case, Each, Stage, Steadily, UnmetError
 from lab.regressions.suite import cases
 
 
@@ -67,3 +67,17 @@ class ResultTests(unittest.TestCase):
             pass
         with self.assertRaisesRegex(UnmetError, "node1"), stage.steady():
             node.view.changes += 1
+
+    def test_a_failed_sequel_does_not_hide_the_next(self):
+        sequels = tuple(mock.Mock(side_effect=effect) for effect in (UnmetError("first"), None, UnmetError("third")))
+        with self.assertRaisesRegex(UnmetError, "(?s)first.*third"):
+            Each(sequels)(None)
+
+
+class AlertTests(unittest.TestCase):
+    def test_counters_go_on_growing_and_gauges_stay(self):
+        scrape = 'HTTP/1.1 200 OK\r\n\r\n# TYPE ringbridge_up gauge\nringbridge_up {}\nringbridge_x_total{{reason="a b"}} {}\n'
+        first, second = (alerts.parse_metrics(scrape.format(*values)) for values in ((0, 5), (1, 7)))
+        inputs = {entry["series"]: entry["values"] for entry in alerts.rule_test(first, second, set())["tests"][0]["input_series"]}
+        self.assertEqual(inputs['ringbridge_up{job="ringbridge",instance="node"}'], "1.000000+0.000000x20")
+        self.assertEqual(inputs['ringbridge_x_total{job="ringbridge",instance="node",reason="a b"}'], "7.000000+2.000000x20")
