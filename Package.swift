@@ -32,7 +32,8 @@ let commit = Context.gitInformation.map { "\($0.currentCommit.prefix(12))\($0.ha
 
 /// Modules that `scripts/fuzz` feeds and `make bench` measures, and that others are not offered: what a product has must go on working.
 let internals: [Product] =
-    Context.environment["RINGBRIDGE_INTERNALS"] == nil ? [] : [.library(name: "RingbridgeInternals", targets: ["KnetNode", "RingRelay"])]
+    Context.environment["RINGBRIDGE_INTERNALS"] == nil
+    ? [] : [.library(name: "RingbridgeInternals", targets: ["KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel"])]
 
 let package = Package(
     name: "ringbridge",
@@ -134,12 +135,16 @@ let package = Package(
                 "WireFormat", "LinuxRuntime", "Reporting",
             ]
         ),
-        module("UpgradePreparation", ["Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting"]),
+        module("UpgradeModel", ["EngineKit", "Reporting"]),
+        module(
+            "UpgradePreparation",
+            ["Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "ClusterServices", "UpgradeModel"]
+        ),
         .target(
             name: "Rehearsal",
             dependencies: [
                 "UpgradePreparation", "Configuration", "Simulation", "Sides", "Bridging", "CmanNode", "ClusterServices", "RingRelay",
-                "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting",
+                "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "UpgradeModel",
             ],
             resources: [.embedInCode("Report/rehearsal.css")],
             swiftSettings: settings
@@ -152,8 +157,17 @@ let package = Package(
             ]
         ),
 
+        // What the daemons of this host say.
+        module("DaemonQueries", ["Configuration", "EngineKit", "LinuxRuntime", "UpgradeModel"]),
+
         // What bridges and relays report, and the client that asks them.
-        module("StatusAPI", ["Bridging", "CLinuxNet", "ClusterServices", "EngineKit", "LinuxRuntime", "Reporting"]),
+        module(
+            "StatusAPI",
+            [
+                "Bridging", "CLinuxNet", "ClusterServices", "EngineKit", "LinuxRuntime", "Reporting", "DaemonQueries", "RingRelay",
+                "UpgradeModel",
+            ]
+        ),
 
         // What other hosts say when they are asked.
         module(
@@ -178,22 +192,23 @@ let package = Package(
             [
                 "UpgradePreparation", "Configuration", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices", "UpgradeSurvey",
                 "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime",
-                "Reporting", "StatusAPI", .product(name: "Logging", package: "swift-log"),
+                "Reporting", "StatusAPI", "UpgradeModel", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         hotModule(
             "RelayProgram",
             [
-                "UpgradePreparation", "Configuration", "RingRelay", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit",
-                "WireFormat", "ClusterTransport", "LinuxRuntime", "Reporting", "StatusAPI", .product(name: "Logging", package: "swift-log"),
+                "Configuration", "RingRelay", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit", "WireFormat",
+                "ClusterTransport", "LinuxRuntime", "Reporting", "StatusAPI", "DaemonQueries", "UpgradeModel",
+                .product(name: "Logging", package: "swift-log"),
             ]
         ),
         // The only module that speaks HTTP.
         .target(
             name: "MonitorProgram",
             dependencies: [
-                "RelayProgram", "Configuration", "Bridging", "WireFormat", "LinuxRuntime", "Reporting", "StatusAPI",
-                .product(name: "Logging", package: "swift-log"), .product(name: "NIOCore", package: "swift-nio"),
+                "Configuration", "Bridging", "WireFormat", "LinuxRuntime", "Reporting", "StatusAPI", "DaemonQueries", "EngineKit",
+                "UpgradeModel", .product(name: "Logging", package: "swift-log"), .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
             ],
             resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
@@ -220,6 +235,7 @@ let package = Package(
             name: "TestSupport",
             dependencies: [
                 "TotemWire", "TotemSecurity", "Captures", "CZlib", "CZstd", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime",
+                "StatusAPI", "UpgradeModel",
             ],
             path: "Tests/TestSupport",
             swiftSettings: settings
@@ -253,7 +269,13 @@ let package = Package(
             ]
         ),
         tests("RingRelay", ["TestSupport", "VirtualNetworking", "RingRelay", "TotemWire", "EngineKit", "WireFormat"]),
-        tests("RelayProgram", ["TestSupport", "RelayProgram", "Configuration", "RingRelay", "EngineKit", "LinuxRuntime", "StatusAPI"]),
+        tests(
+            "RelayProgram",
+            [
+                "TestSupport", "RelayProgram", "Configuration", "RingRelay", "EngineKit", "LinuxRuntime", "StatusAPI", "DaemonQueries",
+                "Reporting", "UpgradeModel",
+            ]
+        ),
         tests("Captures", ["TestSupport", "Captures", "CPcap", "CLZ4", "CZstd", "WireFormat"]),
         tests(
             "Simulation",
@@ -291,7 +313,7 @@ let package = Package(
             "UpgradeSurvey",
             ["UpgradeSurvey", "UpgradePreparation", "Configuration", "TotemSecurity", "WireFormat", "ClusterTransport", "Reporting"]
         ),
-        tests("Rehearsal", ["TestSupport", "Rehearsal", "UpgradePreparation", "Configuration"]),
+        tests("Rehearsal", ["TestSupport", "Rehearsal", "UpgradePreparation", "Configuration", "Reporting", "UpgradeModel"]),
         tests("Reporting", ["Reporting"]),
         tests(
             "LinuxRuntime",
@@ -300,7 +322,18 @@ let package = Package(
                 .product(name: "Logging", package: "swift-log"),
             ]
         ),
-        tests("StatusAPI", ["LinuxRuntime", "TestSupport", "StatusAPI"]),
+        .testTarget(
+            name: "UpgradeModelTests",
+            dependencies: ["UpgradeModel", "Reporting"],
+            exclude: ["Recorded"],
+            swiftSettings: settings
+        ),
+        .testTarget(
+            name: "DaemonQueriesTests",
+            dependencies: ["DaemonQueries", "EngineKit", "LinuxRuntime", "TestSupport", "UpgradeModel"],
+            swiftSettings: settings
+        ),
+        tests("StatusAPI", ["LinuxRuntime", "TestSupport", "StatusAPI", "Reporting", "UpgradeModel"]),
         tests(
             "ClusterTransport",
             [
@@ -318,10 +351,7 @@ let package = Package(
         ),
         tests(
             "MonitorProgram",
-            [
-                "TestSupport", "MonitorProgram", "BridgeProgram", "RelayProgram", "EngineKit", "WireFormat", "Bridging", "LinuxRuntime",
-                "StatusAPI",
-            ]
+            ["TestSupport", "MonitorProgram", "EngineKit", "WireFormat", "Bridging", "LinuxRuntime", "StatusAPI", "UpgradeModel"]
         ),
         tests("NodeProgram", ["NodeProgram", "EngineKit"]),
         // Whole programs over loopback.
@@ -336,10 +366,10 @@ let package = Package(
         .testTarget(
             name: "CompatibilityTests",
             dependencies: [
-                "ringbridge", "TestSupport", "BridgeProgram", "NodeProgram", "Configuration", "RingRelay", "TotemSecurity", "CZlib",
-                "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI",
+                "ringbridge", "TestSupport", "NodeProgram", "Configuration", "RingRelay", "TotemSecurity", "CZlib", "EngineKit",
+                "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI",
             ],
-            exclude: ["Released"],
+            exclude: ["Released", "recorded-tool"],
             swiftSettings: settings
         ),
         // No link, citation or source position of pages and sources leads nowhere.

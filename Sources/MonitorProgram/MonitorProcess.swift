@@ -1,6 +1,7 @@
 import Glibc
 import LinuxRuntime
 import Logging
+import StatusAPI
 
 /// Shows browsers and monitoring systems what a bridge or relay says of itself. It is a process of its own: whatever happens to it, the cluster
 /// does not notice.
@@ -8,8 +9,8 @@ public enum MonitorProcess {
     /// Where it answers when it is not told. The name differs from those of the sockets that are asked, of which there may be only one.
     public static let defaultPath = "/run/ringbridge/monitor.http"
 
-    /// Answers at `address` what the bridge or relay at the Unix socket `path` says, until a signal; returns the exit code.
-    public static func run(asking path: String, at address: ListenAddress) throws -> Int32 {
+    /// Answers at `address` what `client` learns, until a signal; returns the exit code.
+    public static func run(asking client: StatusClient, at address: ListenAddress) throws -> Int32 {
         let logger = Logger(label: "monitor", factory: LineLogHandler.init)
         // Threads have the mask of the one that starts them.
         var signals = sigset_t()
@@ -18,7 +19,7 @@ public enum MonitorProcess {
         pthread_sigmask(SIG_BLOCK, &signals, nil)
 
         if case .path(let path) = address { try RuntimeFolder.make(containing: path) }
-        let watch = StatusWatch(path)
+        let watch = StatusWatch(client)
         let server = try MonitorServer(Site(watch: watch), at: address)
         try watch.begin(logger: logger)
         logger.info("answers at \(server.address)")

@@ -1,4 +1,3 @@
-import Configuration
 import LinuxRuntime
 import Reporting
 import StatusAPI
@@ -24,7 +23,7 @@ public struct StatusScreen {
         // The title, a free line above it, and one below everything.
         var room = height - rows.count - 3
         var events: [Line] = []
-        for event in status.events.reversed() {
+        for event in status.summary.events.reversed() {
             let time = LineLogHandler.timestamp(Int64(exactly: (event.time * 1e9).rounded()) ?? 0).dropFirst(11).prefix(8)
             let rows = Self.wrapped(Self.plain("  \(time)  \(event.text.visible)"), width)
             guard rows.count <= room else { break }

@@ -1,9 +1,14 @@
+import DaemonQueries
+import EngineKit
 import Glibc
 import LinuxRuntime
 import Logging
+import StatusAPI
 import Synchronization
+import UpgradeModel
 
-/// Asks a bridge or relay again and again, and keeps what it answered last. However many clients there are, the program is asked once a second.
+/// Asks a bridge or relay again and again, and keeps what it answered last. However many clients there are, the program is asked once a second,
+/// and the daemons every few seconds.
 final class StatusWatch: Sendable {
     /// What is known at a moment.
     struct Picture: Sendable {
@@ -15,12 +20,22 @@ final class StatusWatch: Sendable {
         var number: UInt64 = 0
     }
 
-    /// The Unix socket of the program.
-    let path: String
-    private let latest = Mutex(Picture())
+    /// For how long an observation is used before the daemons are asked again. Their tools cost far more than the relay's answer.
+    private static let renewal = Interval.seconds(5)
 
-    /// Watches the program at the Unix socket `path`.
-    init(_ path: String) { self.path = path }
+    private let client: StatusClient
+    private let observe: @Sendable () -> ClusterObservation
+    private let latest = Mutex(Picture())
+    private let observation = Mutex<(value: ClusterObservation, time: Instant)?>(nil)
+
+    init(
+        _ client: StatusClient,
+        observe: @escaping @Sendable () -> ClusterObservation = {
+            DaemonQuery(until: MonotonicClock.now() + StatusClient.timeout).observe()
+        }
+    ) {
+        (self.client, self.observe) = (client, observe)
+    }
 
     /// What is known now.
     var picture: Picture { latest.withLock { $0 } }
@@ -33,20 +48,38 @@ final class StatusWatch: Sendable {
                 guard let self else { return }
                 let picture = look()
                 if let status = picture.status, isTold != true {
-                    logger.info("process \(status.processID) answers at \(path)")
+                    logger.info(
+                        "\(status.summary.process.map { "process \($0.id) answers at \(self.client.path)" } ?? "asks the daemons only")"
+                    )
                 } else if picture.status == nil, isTold != false {
                     logger.warning("\(picture.failure)")
                 }
                 isTold = picture.status != nil
-                usleep(1_000_000)
+                // After the picture has been renewed, so that a tool that hangs does not make the relay look hung.
+                let isDue = observation.withLock { $0.map { MonotonicClock.now() - $0.time > Self.renewal } ?? false }
+                if isDue, picture.status != nil { renewObservation() } else { usleep(1_000_000) }
             }
         }
+    }
+
+    @discardableResult
+    private func renewObservation() -> ClusterObservation {
+        let (time, value) = (MonotonicClock.now(), observe())
+        observation.withLock { $0 = (value, time) }
+        return value
     }
 
     /// Asks once.
     @discardableResult
     func look() -> Picture {
-        let answer = Result { try ProgramStatus.ask(path) }
+        let answer = Result {
+            try client.ask {
+                let known = observation.withLock { $0 }.flatMap {
+                    MonotonicClock.now() - $0.time < ClusterObservation.lifetime ? $0.value : nil
+                }
+                return known ?? renewObservation()
+            }
+        }
         return latest.withLock { picture in
             picture.number += 1
             switch answer {

@@ -1,8 +1,10 @@
 import Configuration
 import Dispatch
 import EngineKit
+import Reporting
 import Simulation
 import Synchronization
+import UpgradeModel
 import UpgradePreparation
 
 /// An upgrade in the simulator, with the operator's own files: the plan, the whole way without faults, then with those of an operator's night
@@ -12,10 +14,12 @@ public struct UpgradeRehearsal: Sendable {
     typealias Cluster = @Sendable (Set<Int>, UInt64) -> any RehearsedCluster
 
     /// The plan.
-    public let plan: RehearsalPlan
+    public let plan: UpgradeSchedule
     /// What is wrong with the files before anything runs.
     let premises: [RehearsalFinding]
-    let words: FileWords
+    let timing: RingTiming
+    /// What is done on each node, by its index.
+    let instructions: [[String]]
     /// nil where the files do not go together, so that nothing can run.
     let cluster: Cluster?
 
@@ -28,7 +32,15 @@ public struct UpgradeRehearsal: Sendable {
     ///   - command: what repeats the rehearsal, for the report.
     ///   - progress: is told, on any thread, how many of how many runs are done.
     public func run(seeds: [UInt64], command: String, progress: @escaping @Sendable (Int, Int) -> Void) -> RehearsalReport {
-        var report = RehearsalReport(plan: plan, findings: premises, outcomes: [], seeds: seeds, virtualSeconds: 0, command: command)
+        var report = RehearsalReport(
+            plan: plan,
+            instructions: instructions,
+            findings: premises,
+            outcomes: [],
+            seeds: seeds,
+            virtualSeconds: 0,
+            command: command
+        )
         guard let cluster else { return report }
         let passages: [Episode.Passage] = [.upgrade, .back]
         let quiet = passages.map { (passage: $0, seed: Self.quietSeed, hasFaults: false) }
@@ -49,19 +61,18 @@ public struct UpgradeRehearsal: Sendable {
             progress(done, jobs.count)
         }
         let done = results.withLock { results in jobs.indices.compactMap { results[$0] } }
+        report.findings += Diagnosis(plan: plan, timing: timing).findings(of: done.flatMap(\.run.breaches))
         if plan.hasQuorumDevice { report.findings.append(Self.deviceWarning) }
-        report.findings += Diagnosis(plan: plan, words: words).findings(of: done.flatMap(\.run.breaches))
         report.outcomes = Self.outcomes(of: done.map(\.run))
         report.virtualSeconds = Int(done.reduce(0) { $0 + $1.seconds })
         return report
     }
 
-    /// The plan counts its votes, and the run has nobody to ask.
     private static let deviceWarning = RehearsalFinding(
-        severity: .warning,
-        summary: "the vote of the quorum device is in the plan, and not in the run",
-        cause: "the simulator has no device, and therefore did not look at quorum",
-        remedy: "see that the device works on every node before it moves and afterwards (`corosync-quorumtool`, `cman_tool status`)"
+        .warning,
+        "quorum was calculated for each step, but not simulated",
+        cause: "the simulator has no quorum device",
+        remedy: "before and after each node, check that the device votes (`ringbridge status`, or `cman_tool status` for a quorum disk)"
     )
 
     private static func outcomes(of runs: [UpgradeRun.Record]) -> [RehearsalReport.Outcome] {

@@ -2,6 +2,7 @@ import Configuration
 import EngineKit
 import LinuxRuntime
 import RingRelay
+import StatusAPI
 import Synchronization
 import TotemNode
 

@@ -1,59 +1,78 @@
+import DaemonQueries
+import EngineKit
 import FoundationEssentials
 import LinuxRuntime
+import UpgradeModel
 
-/// Asks a running bridge for its status.
-public enum StatusClient {
+/// Asks a bridge or a relay for its status, and beside a relay the daemons too.
+public struct StatusClient: Sendable {
     /// Nobody answers, or not with a status.
     public struct Failure: Error, CustomStringConvertible {
         public var description: String
     }
 
-    /// The answer of the bridge at the Unix socket `path`.
-    public static func ask(_ path: String) throws -> StatusDocument { try document(in: answer(at: path), of: path) }
+    /// The Unix socket of the bridge or relay.
+    public let path: String
+    /// Whether the daemons alone are enough when nobody answers there.
+    private let needsNoRelay: Bool
 
-    /// What the bridge or relay at the Unix socket `path` answers.
-    public static func answer(at path: String) throws(Failure) -> [UInt8] {
-        do throws(SystemCallError) {
-            return try StatusEndpoint.ask(path)
-        } catch {
-            throw Failure(
-                description:
-                    "no bridge answers at \(path), and no relay (\(error.reason)); is `ringbridge run` or `ringbridge relay` running, and may you read the socket?"
-            )
-        }
+    /// For how long the relay and the daemons together are waited for. `ringbridge status` answers within 3 s.
+    package static let timeout = Interval.milliseconds(2600)
+
+    /// Without `path`, it asks the only bridge or relay that has a socket in /run/ringbridge.
+    public init(_ path: String?, needsNoRelay: Bool = false) throws {
+        self.needsNoRelay = needsNoRelay
+        self.path = try path ?? (needsNoRelay ? RelayPaths.statusSocket : Self.onlySocket())
     }
 
-    /// The status in the `answer` of the bridge at `path`.
-    public static func document(in answer: [UInt8], of path: String) throws -> StatusDocument {
-        guard !answer.isEmpty, var document = try? StatusCoding.decode(answer) else {
-            throw Failure(
-                description:
-                    "the bridge or relay at \(path) did not answer; try again in a second, and start it again if it stays like this"
-            )
+    /// The status now.
+    public func ask() throws -> ProgramStatus {
+        let deadline = MonotonicClock.now() + Self.timeout
+        return try ask { DaemonQuery(until: deadline).observe() }
+    }
+
+    /// The status with what `observe` returns, which is not called for a bridge.
+    package func ask(observe: () -> ClusterObservation) throws -> ProgramStatus {
+        var cause = "it sent no status"
+        do throws(SystemCallError) {
+            let answer = try StatusEndpoint.ask(path, timeout: needsNoRelay ? .seconds(1) : .milliseconds(1500))
+            if var status = RelayStatus(answer: answer) {
+                let age = status.age(at: WallClock.now(), clock: MonotonicClock.now())
+                status.assess(observe(), age: age, guardAction: .recorded(beside: path))
+                return .relay(status)
+            }
+            if var document = try? StatusCoding.decode(answer) {
+                document.noteAge(at: WallClock.now(), clock: MonotonicClock.now())
+                return .bridge(document)
+            }
+        } catch {
+            cause = error.reason
         }
-        document.noteAge(at: WallClock.now(), clock: MonotonicClock.now())
+        guard needsNoRelay else {
+            let advice = "check that `ringbridge run` or `ringbridge relay` runs, and that you may read its socket"
+            throw NoAnswer(at: path, cause: "no answer at \(path)")
+                ?? Failure(description: "no bridge answers at \(path), and no relay (\(cause)): \(advice)")
+        }
+        let (observation, isDead) = (observe(), FileManager.default.fileExists(atPath: path))
+        return .node(NodeStatus(observation, at: Double(WallClock.now()) / 1e9, hasDeadRelay: isDead, guardAction: .recorded(beside: path)))
+    }
+
+    /// The answer of the bridge at the Unix socket `path`.
+    public static func ask(_ path: String) throws -> StatusDocument {
+        guard case .bridge(let document) = try StatusClient(path).ask() else {
+            throw Failure(description: "\(path) is the socket of a relay")
+        }
         return document
     }
 
-    /// The one admin socket of this host.
-    public static func onlySocket(in folder: String = "/run/ringbridge") throws -> String {
-        let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-        let sockets = names.filter { $0.hasSuffix(".sock") }.sorted()
-        guard let only = sockets.first, sockets.count == 1 else {
-            throw Failure(
-                description: sockets.isEmpty
-                    ? "no bridge or relay of this host has a socket in \(folder); name it with --socket or --config"
-                    : "several bridges or relays run on this host: \(sockets.joined(separator: ", ")); name one with --socket or --config"
-            )
-        }
-        return "\(folder)/\(only)"
-    }
-
-    /// The status as lines for people, with a table of nodes that fits into `width` columns.
-    public static func text(_ document: StatusDocument, width: Int = .max) -> String { StatusText.render(document, width: width) }
-
-    /// The status as one JSON object.
-    public static func json(_ document: StatusDocument) throws -> String {
-        try StatusCoding.encode(document)
+    /// The one status socket in `folder`.
+    static func onlySocket(in folder: String = "/run/ringbridge") throws -> String {
+        let sockets = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).filter { $0.hasSuffix(".sock") }.sorted()
+        if sockets.count == 1 { return "\(folder)/\(sockets[0])" }
+        let cause =
+            sockets.isEmpty
+            ? "no bridge or relay of this host has a socket in \(folder): name it with --socket or --config, or ask only the daemons with --cluster"
+            : "several bridges or relays run on this host (\(sockets.joined(separator: ", "))): name one with --socket or --config"
+        throw NoAnswer(at: nil, cause: cause) ?? Failure(description: cause)
     }
 }

@@ -1,4 +1,5 @@
 import CLinuxNet
+import EngineKit
 import Glibc
 import LinuxRuntime
 import Synchronization
@@ -48,11 +49,11 @@ public final class StatusEndpoint: Sendable {
         snapshot.latest.withLock { $0 = answer }
     }
 
-    /// What the endpoint at `path` answers; empty when nothing came within 5 s.
-    public static func ask(_ path: String) throws(SystemCallError) -> [UInt8] {
+    /// What the endpoint at `path` answers; empty when nothing came within `timeout`.
+    public static func ask(_ path: String, timeout: Interval = .seconds(5)) throws(SystemCallError) -> [UInt8] {
         let number = try SystemCallError.check(linuxnet_unix_connect(path), "connect to \(path)")
         defer { close(number) }
-        var patience = timeval(tv_sec: 5, tv_usec: 0)
+        var patience = timeval(tv_sec: Int(timeout.milliseconds / 1000), tv_usec: Int(timeout.milliseconds % 1000) * 1000)
         setsockopt(number, SOL_SOCKET, SO_RCVTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
         var answer: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 65_536)

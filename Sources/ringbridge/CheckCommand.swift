@@ -1,7 +1,6 @@
 import ArgumentParser
 import BridgeProgram
 import Configuration
-import Rehearsal
 import UpgradePreparation
 import UpgradeSurvey
 
@@ -56,9 +55,6 @@ struct CheckCommand: ParsableCommand {
         var report = plan.check()
         // What the relay does not take is told by the checks already.
         guard let settings = plan.relay else { return report }
-        if settings.nodes.count > 1 {
-            report.results.append(try UpgradeRehearsal(old: old, new: new, pacemaker: cib, first: first).plan.margin)
-        }
         if network { report.results += NetworkSurvey.run(settings) }
         return report
     }
@@ -66,7 +62,6 @@ struct CheckCommand: ParsableCommand {
     private func checkBridge(_ config: String) throws -> UpgradeReport {
         let settings = try BridgeSettings(contentsOf: config)
         var report = UpgradeReport(bridge: settings)
-        report.results.append(try UpgradeRehearsal(bridge: settings).plan.margin)
         if network { report.results += BridgeSurvey.run(settings) }
         return report
     }

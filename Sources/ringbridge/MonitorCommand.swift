@@ -23,6 +23,6 @@ struct MonitorCommand: ParsableCommand {
     var listen = MonitorProcess.defaultPath
 
     func run() throws {
-        throw ExitCode(try MonitorProcess.run(asking: program.socketPath, at: ListenAddress(listen)))
+        throw ExitCode(try MonitorProcess.run(asking: program.client, at: ListenAddress(listen)))
     }
 }

@@ -1,7 +1,5 @@
 import ArgumentParser
-import BridgeProgram
 import Configuration
-import RelayProgram
 import StatusAPI
 
 /// Which bridge or relay of this host is asked.
@@ -15,16 +13,16 @@ struct ProgramChoice: ParsableArguments {
     )
     var socket: String?
 
-    /// The Unix socket of the program.
-    var socketPath: String {
-        get throws { try socket ?? config.map { try BridgeSettings(contentsOf: $0).adminSocket } ?? Self.onlySocket() }
+    @Flag(help: "If no relay answers, report what corosync, Pacemaker, SBD and the DLM of this node say.")
+    var cluster = false
+
+    func validate() throws {
+        guard !cluster || config == nil else {
+            throw ValidationError("--cluster is for a node of the cluster, and --config for a bridge: drop one")
+        }
     }
 
-    private static func onlySocket() throws -> String {
-        do {
-            return try StatusClient.onlySocket()
-        } catch {
-            throw NoAnswer(at: nil, cause: "\(error)") ?? error
-        }
+    var client: StatusClient {
+        get throws { try StatusClient(socket ?? config.map { try BridgeSettings(contentsOf: $0).adminSocket }, needsNoRelay: cluster) }
     }
 }

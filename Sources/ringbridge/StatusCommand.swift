@@ -1,14 +1,17 @@
 import ArgumentParser
 import Glibc
 import MonitorProgram
+import StatusAPI
 
-/// `ringbridge status`: ask a running bridge.
+/// `ringbridge status`: the state of the cluster, and the next step.
 struct StatusCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Show what a running bridge or relay sees, and the next safe step of the upgrade.",
+        abstract: "Show the state of the cluster, and the next safe step of the upgrade.",
         discussion: """
-            Exit status: 0 all is well, 1 something needs attention, 2 nobody answers.
+            Asks the bridge, or the relay together with corosync, Pacemaker, SBD and the DLM, and answers within 3 s. What it could not \
+            learn is shown as unknown. Exit status: 0 the next step is safe now, 1 something needs attention or is unknown, 2 no bridge or \
+            relay answers. See docs/watching.md.
 
             Files:
               /run/ringbridge/*.sock  the sockets of bridges and relays
@@ -24,10 +27,10 @@ struct StatusCommand: ParsableCommand {
     var watch = false
 
     func run() throws {
-        let path = try program.socketPath
-        if watch, !json, isatty(STDOUT_FILENO) == 1 { try show(path) }
+        let client = try program.client
+        if watch, !json, isatty(STDOUT_FILENO) == 1 { try show(client) }
         while true {
-            let status = try ProgramStatus.ask(path)
+            let status = try client.ask()
             print(json ? try status.json : status.text(), terminator: "")
             fflush(nil)
             guard watch else { throw ExitCode(status.problems.isEmpty ? 0 : 1) }
@@ -35,9 +38,9 @@ struct StatusCommand: ParsableCommand {
         }
     }
 
-    /// Shows the program at `path` on the terminal for as long as somebody looks.
-    private func show(_ path: String) throws -> Never {
-        var status: Result<ProgramStatus, any Error> = .success(try ProgramStatus.ask(path))
+    /// Shows the status on the terminal for as long as somebody looks.
+    private func show(_ client: StatusClient) throws -> Never {
+        var status: Result<ProgramStatus, any Error> = .success(try client.ask())
         var screen = StatusScreen()
         print("\u{1B}[2J", terminator: "")
         while true {
@@ -48,7 +51,7 @@ struct StatusCommand: ParsableCommand {
             }
             fflush(nil)
             sleep(2)
-            status = Result { try ProgramStatus.ask(path) }
+            status = Result { try client.ask() }
         }
     }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import RelayProgram
+import Reporting
 
 /// `ringbridge wait-for-ring`: what has to happen before the DLM or Pacemaker starts on an upgraded node.
 struct WaitForRingCommand: ParsableCommand {
@@ -24,7 +25,7 @@ struct WaitForRingCommand: ParsableCommand {
         case .go: break
         case .first: print("no other node is heard, so this one starts alone")
         case .alone(let reason):
-            print("this node has not joined the ring: \(reason)")
+            print("this node has not joined the ring: \(reason.visible)")
             throw ExitCode(1)
         }
     }

@@ -139,7 +139,7 @@ import Testing
 
     @Test func whatIsNotSeenIsNotCalledDown() {
         var status = StatusTests.document(legacy: [1, 2], totem: [])
-        for (standing, shown) in [("unseen", " not seen "), ("unheard", " not heard "), ("down", " down ")] {
+        for (standing, shown) in [(StatusDocument.Standing.unseen, " not seen "), (.unheard, " not heard "), (.down, " down ")] {
             status.nodes[2].standing = standing
             #expect(StatusText.render(status).contains(shown))
         }

@@ -69,6 +69,7 @@ private final class Monitor {
     init(_ release: Release, _ program: String) throws {
         let folder = try TemporaryFolder()
         self.folder = folder
+        try Program.installCorosyncTools(in: folder)
         let status = ["bridge": "outputs/status.json", "relay": "outputs/relay-status.json"][program]
         endpoint = try status.map { try release.serveStatus($0, at: "\(folder.path)/program.sock") }
         process = try Program.start(["monitor", "--socket", "program.sock", "--listen", "\(folder.path)/http"], in: folder.path)

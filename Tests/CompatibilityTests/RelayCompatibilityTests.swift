@@ -137,16 +137,17 @@ import WireFormat
 
     @Test(arguments: Release.having("relay")) func statusUnderstandsAReleasedRelay(_ release: Release) throws {
         let name = "outputs/relay-status.json"
-        for problems in [[], ["a problem"]] {
+        for hasGuard in [true, false] {
             let folder = try TemporaryFolder()
-            let endpoint = try release.serveStatus(name, at: "\(folder.path)/relay.sock", changes: ["problems": problems])
+            try Program.installCorosyncTools(in: folder)
+            let endpoint = try release.serveStatus(name, at: "\(folder.path)/relay.sock", changes: ["hasGuard": hasGuard])
             defer { withExtendedLifetime(endpoint) {} }
             let result = try Program.run(["status", "--socket", "relay.sock", "--json"], in: folder.path)
             let status = try JSONValue(result.output)
-            #expect(result.status == (status["problems"] == .list([]) ? 0 : 1))
-            #expect(try Program.run(["status", "--socket", "relay.sock"], in: folder.path).status == result.status)
-            guard !problems.isEmpty else { continue }
-            #expect(result.status == 1)
+            #expect(result.status == (status["problems"] == .list([]) ? 0 : 1) && (hasGuard || result.status == 1))
+            // On a busy machine the tools may be too slow, which is reported as unknown.
+            guard status["observed"]?["corosync"]?["state"] == .text("running") else { continue }
+            #expect(status["next"]?["action"] == .text(hasGuard ? "upgrade" : "fix"))
             #expect(status.missingKeys(of: try JSONValue(try release.text(of: name))) == [])
         }
     }

@@ -1,16 +1,15 @@
 import Foundation
-import StatusAPI
 import TestSupport
 import Testing
 
-@testable import BridgeProgram
+@testable import StatusAPI
 
 /// A bridge and the program that asks it may be of different versions, and so may whoever reads the JSON.
 @Suite struct StatusCompatibilityTests {
     @Test(arguments: Release.all) func nothingOfAnOldStatusIsLost(_ release: Release) throws {
         let old = try release.text(of: "outputs/status.json")
         let document = try StatusCoding.decode(Data(old.utf8))
-        let new = try JSONValue(try StatusClient.json(document))
+        let new = try JSONValue(try StatusCoding.encode(document))
         #expect(new.difference(from: try JSONValue(old)) == nil)
         #expect(!document.legacy.queues.isEmpty)
     }
@@ -24,8 +23,8 @@ import Testing
     @Test(arguments: Release.all) func theTotemSideHasBothNames(_ release: Release) throws {
         let document = try StatusCoding.decode(Data(try release.bytes(of: "outputs/status.json")))
         #expect(document.totem.name == "totem")
-        #expect(StatusClient.text(document).contains("\ntotem: quorate, "))
-        let json = try #require(try JSONSerialization.jsonObject(with: try StatusCoding.encode(document)) as? [String: Any])
+        #expect(StatusText.render(document).contains("\ntotem: quorate, "))
+        let json = try #require(try JSONSerialization.jsonObject(with: Data(try StatusCoding.encode(document).utf8)) as? [String: Any])
         var sides: [String: NSDictionary] = [:]
         for name in ["corosync", "totem"] {
             var side = try #require(json[name] as? [String: Any])
@@ -49,7 +48,7 @@ import Testing
             #expect(text.output.contains("has done nothing for") == (time == past))
             #expect(text.output.hasPrefix("cluster \(document.cluster): "))
             let json = try Program.run(["status", "--socket", "bridge.sock", "--json"], in: folder.path)
-            #expect(try JSONValue(json.output).hasShape(of: try JSONValue(try StatusClient.json(document))))
+            #expect(try JSONValue(json.output).hasShape(of: try JSONValue(try StatusCoding.encode(document))))
         }
     }
 }

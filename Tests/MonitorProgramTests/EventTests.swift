@@ -2,7 +2,6 @@ import Foundation
 import StatusAPI
 import Testing
 
-@testable import BridgeProgram
 @testable import MonitorProgram
 
 /// What clients are told as it happens.

@@ -1,9 +1,10 @@
 import EngineKit
 import Foundation
 import StatusAPI
+import TestSupport
 import Testing
+import UpgradeModel
 
-@testable import BridgeProgram
 @testable import MonitorProgram
 
 /// What Prometheus reads.
@@ -12,7 +13,12 @@ import Testing
 
     /// The names of all metrics that bridges and relays have.
     static var names: Set<String> {
-        let text = text(.bridge(SampleStatus.bridge())) + text(.relay(SampleStatus.relay()))
+        var observation = ClusterObservation.sample()
+        if var corosync = observation.corosync.value {
+            corosync.members[0].device = .voting
+            observation.corosync = .running(corosync)
+        }
+        let text = text(.bridge(SampleStatus.bridge())) + text(.relay(SampleStatus.relay(observation)))
         return Set(text.split(separator: "\n").filter { $0.hasPrefix("# TYPE ") }.map { String($0.split(separator: " ")[2]) })
     }
 
@@ -37,6 +43,22 @@ import Testing
             "ringbridge_relay_packets_refused_total{reason=\"of an unknown address\"} 4",
             "ringbridge_relay_added_latency_seconds{type=\"longest\"} 0.00025",
         ] { #expect(relay.contains("\n\(line)\n"), "\(line)") }
+    }
+
+    @Test func whatTheDaemonsSayNeedsNoRelay() {
+        let text = Self.text(.node(NodeStatus(.sample(members: [1]), at: StatusTime.fresh)))
+        for line in [
+            "ringbridge_up 1", "ringbridge_quorate{side=\"ring\"} 0", "ringbridge_token_timeout_seconds 3.0", "ringbridge_pacemaker_idle 1",
+            "ringbridge_observed{source=\"sbd\",status=\"absent\"} 1", "ringbridge_dlm_lockspaces{status=\"ready\"} 1",
+        ] { #expect(text.contains("\n\(line)\n"), "\(line)") }
+    }
+
+    @Test func whatIsUnknownHasNoValue() {
+        let text = Self.text(.relay(SampleStatus.relay(ClusterObservation(corosync: .unknown("it hangs")))))
+        #expect(
+            text.contains("\nringbridge_observed{source=\"corosync\",status=\"unknown\"} 1\n") && text.contains("\nringbridge_problems 1\n")
+        )
+        #expect(!text.contains("\nringbridge_quorum_votes") && !text.contains("\nringbridge_relay_ring_members"))
     }
 
     /// Names come from files and from the network; a line of theirs would be a metric of its own.

@@ -1,13 +1,12 @@
-import BridgeProgram
 import Foundation
 import Glibc
 import LinuxRuntime
 import StatusAPI
 import TestSupport
+import UpgradeModel
 import WireFormat
 
 @testable import MonitorProgram
-@testable import RelayProgram
 
 /// A monitor, with a status socket that it asks, in a folder of its own.
 final class MonitorUnderTest {
@@ -20,7 +19,7 @@ final class MonitorUnderTest {
     init(usesPort: Bool = false) throws {
         folder = try TemporaryFolder()
         program = try StatusEndpoint(path: "\(folder.path)/program.sock", of: "bridge")
-        watch = StatusWatch("\(folder.path)/program.sock")
+        watch = StatusWatch(try StatusClient("\(folder.path)/program.sock")) { .sample() }
         let address = try ListenAddress(usesPort ? "127.0.0.1:0" : "\(folder.path)/monitor.http")
         server = try MonitorServer(Site(watch: watch), at: address)
     }

@@ -2,9 +2,7 @@ import Bridging
 import EngineKit
 import StatusAPI
 import TestSupport
-
-@testable import BridgeProgram
-@testable import RelayProgram
+import UpgradeModel
 
 /// What bridges and relays answer.
 enum SampleStatus {
@@ -69,34 +67,13 @@ enum SampleStatus {
     }
 
     /// A relay whose node and one other of three are upgraded.
-    static func relay() -> RelayStatus {
+    static func relay(_ observation: ClusterObservation = .sample()) -> RelayStatus {
         var events = StatusEvents()
         events.add(.up, node: 2, "node 2 (node2) is upgraded", at: 1_700_000_000_000_000_000)
-        return RelayStatus(
-            cluster: "shop",
-            node: 1,
-            processID: 4712,
-            started: 1_700_000_000,
-            time: StatusTime.fresh,
-            progress: "mixed",
-            hasDaemon: true,
-            hasGuard: true,
-            nodes: (1...3).map {
-                RelayStatus.Node(
-                    id: $0,
-                    name: "node\($0)",
-                    address: "10.0.0.\($0)",
-                    votes: 1,
-                    standing: $0 == 3 ? "old" : "upgraded",
-                    isMember: true
-                )
-            },
-            packets: RelayStatus.Packets(upgraded: 1, downgraded: 2, passedOn: 3, refused: ["of an unknown address": 4], unsent: 0),
-            addedLatency: RelayStatus.Latency(meanMicroseconds: 25, longestMicroseconds: 250),
-            problems: [],
-            nextStep: "upgrade node3, the last old node",
-            events: events.list,
-            tokenRotation: StatusHistogram(DurationHistogram())
-        )
+        var status = RelayStatus.sample("uuo")
+        status.addedLatency = RelayStatus.Latency(meanMicroseconds: 25, longestMicroseconds: 250)
+        (status.events, status.tokenRotation) = (events.list, StatusHistogram(DurationHistogram()))
+        status.assess(observation)
+        return status
     }
 }

@@ -5,7 +5,6 @@ import StatusAPI
 import Testing
 import WireFormat
 
-@testable import BridgeProgram
 @testable import MonitorProgram
 
 /// What a monitor answers, and whom.

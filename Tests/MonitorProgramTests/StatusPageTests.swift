@@ -2,7 +2,6 @@ import Foundation
 import StatusAPI
 import Testing
 
-@testable import BridgeProgram
 @testable import MonitorProgram
 
 /// The admin page.

@@ -5,6 +5,7 @@ import Glibc
 import Laboratory
 import LaboratorySupport
 import LinuxRuntime
+import StatusAPI
 import TestSupport
 import Testing
 
@@ -201,7 +202,7 @@ import Testing
         #expect(second.exitStatus() == 1 && log("second").contains("another bridge serves this cluster"), "\(log("second"))")
         // The first has noticed nothing.
         #expect(first.exitStatus() == nil)
-        #expect(try StatusClient.ask("\(folder.path)/first.sock").totem.proxies.map(\.phase) == ["member", "member"])
+        #expect(try StatusClient.ask("\(folder.path)/first.sock").totem.proxies.map(\.phase) == [.member, .member])
         first.closeInput()
         try Self.wait("the first has ended") { first.exitStatus() != nil }
         for member in members {

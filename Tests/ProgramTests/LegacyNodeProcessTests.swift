@@ -1,4 +1,5 @@
 import ClusterTransport
+import LinuxRuntime
 import NodeProgram
 import TestSupport
 import Testing

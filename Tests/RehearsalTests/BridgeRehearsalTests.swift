@@ -1,6 +1,8 @@
 import Configuration
+import Reporting
 import TestSupport
 import Testing
+import UpgradeModel
 
 @testable import Rehearsal
 
@@ -52,20 +54,26 @@ import Testing
         let report = try rehearsal().run(seeds: [1], command: "ringbridge rehearse") { _, _ in }
         #expect(report.hasHeld, "\(report.text)")
         #expect(report.plan.steps.map(\.node) == [2, 1, 0])
-        #expect(report.plan.steps[0].instructions.contains { $0.contains("ip addr add 10.0.1.3/") })
+        #expect(report.instructions[2].contains { $0.contains("ip addr add 10.0.1.3/") })
         #expect(report.outcomes.contains { $0.fault == .gatewayDeath && $0.isOnTheWayBack })
     }
 
     @Test func votesThatLoseQuorumAtAStep() throws {
         let report = try rehearsal(votesOfFirst: 3).run(seeds: [], command: "ringbridge rehearse") { _, _ in }
         let finding = try #require(report.findings.first)
-        #expect(finding.severity == .critical && finding.node == "node1" && finding.cause.contains("node1 has 3 of 5"), "\(report.text)")
+        #expect(
+            finding.finding.severity == .critical && finding.node == "node1" && finding.cause.contains("node1 has 3 of all 5"),
+            "\(report.text)"
+        )
     }
 
     /// Each of two nodes is alone on its side, and goes on when the bridge is gone.
     @Test func noStepOfTwoNodesIsSafe() throws {
         let pair = try rehearsal(nodes: 2, cman: "<cman two_node=\"1\" expected_votes=\"1\"/>")
         let report = pair.run(seeds: [1], command: "ringbridge rehearse") { _, _ in }
-        #expect(report.findings.contains { $0.severity == .critical && $0.remedy.contains("third node") }, "\(report.text)")
+        #expect(
+            report.findings.contains { $0.finding.severity == .critical && $0.finding.sentence.contains("third node") },
+            "\(report.text)"
+        )
     }
 }

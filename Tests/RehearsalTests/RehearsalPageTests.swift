@@ -16,6 +16,6 @@ import Testing
     @Test func showsEveryStepAndWhatIsWrong() throws {
         let report = try RingFile(nodes: RingFile.nodes(4, votesOfFirst: 4)).report(seeds: [])
         for step in 1...4 { #expect(report.page.contains("id=\"step-\(step)\"")) }
-        #expect(report.page.contains("<b class=\"bad\">No quorum.</b>") && report.page.contains("<title>Do not begin: 1 thing"))
+        #expect(report.page.contains("<b class=\"bad\">No quorum.</b>") && report.page.contains("<title>Do not begin: 1 critical"))
     }
 }

@@ -1,11 +1,15 @@
 import Configuration
+import Reporting
 import Testing
+import UpgradeModel
 
 @testable import Rehearsal
 
 /// What a rehearsal says of files as people have them.
 @Suite struct RelayRehearsalTests {
-    private static func critical(_ report: RehearsalReport) -> [RehearsalFinding] { report.findings.filter { $0.severity == .critical } }
+    private static func critical(_ report: RehearsalReport) -> [RehearsalFinding] {
+        report.findings.filter { $0.finding.severity == .critical }
+    }
 
     @Test func aSoundClusterHolds() throws {
         let report = try RingFile().report()
@@ -34,7 +38,7 @@ import Testing
         let report = try file.report(seeds: [])
         let finding = try #require(Self.critical(report).first)
         #expect(finding.step == 4 && finding.node == "node1")
-        #expect(finding.cause.contains("3 of 4 votes needed") && finding.cause.contains("node1 has 4 of 7"))
+        #expect(finding.cause.contains("3 of the 4 votes") && finding.cause.contains("node1 has 4 of all 7"))
         #expect(report.plan.steps[3].quorum.contains { !$0.isQuorate })
     }
 
@@ -42,21 +46,21 @@ import Testing
     @Test func twoNodeInAClusterOfThree() throws {
         let report = try RingFile(quorum: "provider: corosync_votequorum\ntwo_node: 1").report()
         let finding = try #require(Self.critical(report).first)
-        #expect(finding.summary.contains("two parts of the cluster work at once") && finding.cause.contains("two_node is set for 3 nodes"))
-        #expect(finding.cause.contains("old.conf:"))
+        #expect(finding.finding.summary.contains("split brain") && finding.cause.contains("two_node is set with 3 nodes"))
+        #expect(finding.cause.contains("new.conf:"))
     }
 
     /// Two nodes without `two_node`: none can go on alone.
     @Test func twoNodesWithoutTwoNode() throws {
         let report = try RingFile(nodes: RingFile.nodes(2)).report(seeds: [])
         let finding = try #require(Self.critical(report).first)
-        #expect(finding.step == 1 && finding.node == "node2" && finding.remedy.contains("two_node: 1"))
+        #expect(finding.step == 1 && finding.node == "node2" && finding.finding.sentence.contains("two_node: 1"))
     }
 
     @Test func aPairThatFencesEachOther() throws {
         let report = try RingFile(nodes: RingFile.nodes(2), quorum: "provider: corosync_votequorum\ntwo_node: 1").report()
         #expect(report.hasHeld, "\(report.text)")
-        #expect(report.findings.contains { $0.severity == .warning && $0.remedy.contains("pcmk_delay_base") })
+        #expect(report.findings.contains { $0.finding.severity == .warning && $0.finding.sentence.contains("pcmk_delay_base") })
     }
 
     /// A timeout for a quiet laboratory.
@@ -64,7 +68,7 @@ import Testing
         let file = RingFile(totem: "secauth: off\ncluster_name: shop\ntransport: udpu\ntoken: 215\ntoken_coefficient: 0")
         let report = try file.report()
         let finding = try #require(Self.critical(report).first)
-        #expect(finding.cause.contains("after 215 ms") && finding.remedy.contains("token: 1000"), "\(report.text)")
+        #expect(finding.cause.contains("after 215 ms") && finding.finding.sentence.contains("token: 1000"), "\(report.text)")
         #expect(finding.repetition == "--seed 1")
     }
 
@@ -82,7 +86,15 @@ import Testing
     @Test func expectedVotesOfNodesThatAreGone() throws {
         let report = try RingFile(quorum: "provider: corosync_votequorum\nexpected_votes: 5").report(seeds: [])
         let finding = try #require(Self.critical(report).first)
-        #expect(finding.step == 1 && finding.cause.contains("expected_votes is 5 and all nodes together have 3"))
+        #expect(finding.step == 1 && finding.cause.contains("5 votes are expected and the cluster has only 3"))
+    }
+
+    /// The run does not simulate a quorum device, so the verdict must come from the plan.
+    @Test(arguments: [("3", true), ("7", false)]) func aStepWithoutQuorumIsCriticalWithADevice(_ expected: String, _ holds: Bool) throws {
+        let device = "device {\nmodel: net\nvotes: 1\nnet {\nhost: 10.0.0.9\n}\n}"
+        let file = RingFile(nodes: RingFile.nodes(2), quorum: "provider: corosync_votequorum\nexpected_votes: \(expected)\n\(device)")
+        let report = try file.report(seeds: [])
+        #expect(report.hasHeld == holds && report.text.contains("NO QUORUM") != holds, "\(report.text)")
     }
 
     /// Nobody is asked for their addresses.

@@ -1,6 +1,7 @@
-import EngineKit
+import DaemonQueries
 import Foundation
 import LinuxRuntime
+import Reporting
 import StatusAPI
 import TestSupport
 import Testing
@@ -9,16 +10,8 @@ import Testing
 
 @Suite struct CIBFolderTests {
     /// What `corosync-cpgtool -d '|'` prints when Pacemaker runs on `nodes`.
-    private static func listing(_ nodes: [Int], groups: [String] = ["attrd", "cib", "crmd"]) -> String {
-        "GRP_NAME|PID|NODEID\n" + groups.flatMap { group in nodes.map { "\(group)\\x00|2|\($0)\n" } }.joined()
-    }
-
-    @Test func onlyAnOldNodesPacemakerHasTheCIB() {
-        let status = RelayAdviceTests.status("uuo")
-        #expect(CIBFolder.hasOldPacemaker(Self.listing([2, 3]), status))
-        for listing in ["", Self.listing([]), Self.listing([1, 2]), Self.listing([33]), Self.listing([3], groups: ["cib", "dlm"])] {
-            #expect(!CIBFolder.hasOldPacemaker(listing, status), "\(listing)")
-        }
+    private static func listing(_ nodes: [Int], groups: [String] = ["attrd", "cib", "crmd"]) -> PacemakerGroups {
+        PacemakerGroups("GRP_NAME|PID|NODEID\n" + groups.flatMap { group in nodes.map { "\(group)\\x00|2|\($0)\n" } }.joined())
     }
 
     @Test func theCIBStaysUnlessPacemakerIsKnownToRunOnAnOldNode() throws {
@@ -28,12 +21,14 @@ import Testing
         let (socket, folder) = (temporary.path + "/relay.sock", CIBFolder(path: temporary.path + "/cib"))
         let endpoint = try StatusEndpoint(path: socket, of: "relay")
         defer { withExtendedLifetime(endpoint) {} }
-        endpoint.publish { try? RelayStatusClient.encode(RelayAdviceTests.status("uo")) }
+        endpoint.publish { try? Array(JSON.line(RelayStatus.sample("uo")).utf8) }
         let unknown = try folder.setAside(socket: socket, patience: 0) { () throws(ClusterTool.Failure) in
-            try ClusterTool.output(of: "false", [], timeout: .seconds(30))
+            throw ClusterTool.Failure("it hangs")
         }
         #expect("\(unknown)".contains("it is unknown whether"))
-        #expect("\(try folder.setAside(socket: socket, patience: 0) { Self.listing([]) })".contains("does not run on any old node"))
+        for groups in [Self.listing([]), Self.listing([1]), Self.listing([22]), Self.listing([2], groups: ["cib", "dlm"])] {
+            #expect("\(try folder.setAside(socket: socket, patience: 0) { groups })".contains("does not run on any old node"))
+        }
         #expect(FileManager.default.fileExists(atPath: file))
         _ = try folder.setAside(socket: socket, patience: 0) { Self.listing([2]) }
         #expect(!FileManager.default.fileExists(atPath: file))

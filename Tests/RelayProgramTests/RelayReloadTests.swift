@@ -2,6 +2,7 @@ import Configuration
 import EngineKit
 import Foundation
 import RingRelay
+import StatusAPI
 import TestSupport
 import Testing
 

@@ -220,10 +220,10 @@ import Testing
             let resource = "<group id=\"g\"><primitive id=\"x\" class=\"ocf\" provider=\"pacemaker\" type=\"\(agent)\"/></group>"
             #expect(try subjects(resource) == ["not tried"])
         }
-        let device = "provider: corosync_votequorum\ndevice {\nmodel: net\nvotes: 2\nnet {\nhost: q\n}\n}\n"
+        let device = "provider: corosync_votequorum\ndevice {\nmodel: net\nvotes: 1\nnet {\nhost: q\n}\n}\n"
         let add: (String) -> String = { $0.replacing("provider: corosync_votequorum\n", with: device) }
         let report = try plan(old: add, new: add)
-        #expect(report.results.first { $0.subject == "quorum device" }?.severity == .warning, "\(report.text)")
+        #expect(report.results.first { $0.subject == "quorum device" }?.severity == .notice, "\(report.text)")
     }
 
     /// The old node, which is upgraded last, must win when both fence each other.

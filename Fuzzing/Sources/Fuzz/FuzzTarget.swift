@@ -7,6 +7,7 @@ protocol FuzzTarget: Sendable {
 enum FuzzTargets {
     static let names = [
         "cman", "totem", "services", "security", "knet", "dlm", "capture", "dissector", "cman-node", "totem-node", "knet-node", "relay",
+        "tools",
     ]
 
     static func named(_ name: String) -> (any FuzzTarget)? {
@@ -23,6 +24,7 @@ enum FuzzTargets {
         case "totem-node": TotemNodeTarget()
         case "knet-node": KnetNodeTarget()
         case "relay": RelayTarget()
+        case "tools": ToolsTarget()
         default: nil
         }
     }

@@ -4,6 +4,7 @@ import Configuration
 import EngineKit
 import Sides
 import StatusAPI
+import TotemNode
 
 extension StatusDocument {
     /// The picture of a bridge at `time` (nanoseconds since 1970).
@@ -57,6 +58,7 @@ extension StatusDocument {
             events: events,
             tokenRotation: StatusHistogram(tokenRotations)
         )
+        tokenTimeout = settings.corosyncConf.timers.token.milliseconds
         let advice = UpgradeAdvice(self, circumstances)
         (problems, nextStep) = (advice.problems, advice.nextStep)
     }

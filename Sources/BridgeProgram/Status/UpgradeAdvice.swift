@@ -1,6 +1,6 @@
 import Bridging
 import StatusAPI
-import UpgradePreparation
+import UpgradeModel
 
 /// What an operator is told on top of the facts: what needs attention, and the next safe step of the upgrade.
 ///
@@ -186,12 +186,12 @@ struct UpgradeAdvice {
                 "none is safe node by node: with two_node each node goes on alone, with all services, when the bridge stops; add a third node first, or stop both nodes and start both with corosync"
         }
         let candidates = status.nodes.filter { legacy.contains($0.id) }
-        if let node = UpgradeOrder.next(of: candidates, votes: \.votes, from: margins().map(\.margin)) { return move(node) }
+        if let node = UpgradeOrder.next(of: candidates, canSpare: { shortage(without: $0) == nil }) { return move(node) }
         let disk = circumstances.quorumDiskVotes
         if status.legacy.quorum == nil, disk > 0,
-            let node = UpgradeOrder.next(of: candidates, votes: \.votes, from: margins(disk: disk).map(\.margin))
+            let node = UpgradeOrder.next(of: candidates, canSpare: { shortage(without: $0, disk: disk) == nil })
         {
-            let votes = UInt64(expectedQuorum?.votes ?? 0) + UInt64(disk)
+            let votes = legacyVotes + UInt64(disk)
             return
                 "if `cman_tool status` says that there are \(votes) votes, those of the quorum disk among them: \(move(node)); otherwise none is safe"
         }
@@ -204,33 +204,19 @@ struct UpgradeAdvice {
         "stop cman on \(node.name), remove the address \(node.legacyAddress) there, add and announce \(circumstances.totemAddresses(of: node)), and start \(circumstances.totemDaemon)"
     }
 
-    /// What is missing on a side while `node` is away; nil when both stay quorate.
-    private func shortage(without node: StatusDocument.Node) -> String? {
-        for (side, margin) in margins() {
-            let rest = margin.without(node.votes)
-            if !rest.isQuorate { return "the \(side) side would have \(rest.votes) of \(rest.needed) votes needed" }
+    /// What is missing on a side while `node` is away; nil when both stay quorate. Until the bridge has a proxy on the legacy side, its quorum
+    /// follows from its members and cluster.conf (docs/protocol/cman-membership.md#quorum), and a quorum disk is taken to add `disk`.
+    private func shortage(without node: StatusDocument.Node, disk: UInt32 = 0) -> String? {
+        let expected = UInt64(circumstances.legacyExpectedVotes)
+        let counted = QuorumMargin(total: legacyVotes + UInt64(disk), expected: expected, twoNode: circumstances.isLegacyTwoNode)
+        for (side, margin) in [(status.legacy, status.legacy.quorum?.margin ?? counted), (status.totem, status.totem.quorum?.margin)] {
+            guard let rest = margin?.without(node.votes), !rest.isQuorate else { continue }
+            return "the \(side.name) side would have \(rest.total) of \(rest.needed) votes needed"
         }
         return nil
     }
 
-    /// The votes of each side, as far as they are known. A quorum disk adds `disk` on the legacy side.
-    private func margins(disk: UInt32 = 0) -> [(side: String, margin: QuorumMargin)] {
-        [(status.legacy, status.legacy.quorum ?? expectedQuorum, disk), (status.totem, status.totem.quorum, 0)].compactMap {
-            side,
-            quorum,
-            more in
-            quorum.map { (side.name, QuorumMargin(votes: UInt64($0.votes) + UInt64(more), needed: UInt64($0.needed))) }
-        }
-    }
-
-    /// The quorum of the legacy side before the bridge has a proxy there that could tell: as cman counts it, from its members and
-    /// cluster.conf (docs/protocol/cman-membership.md#quorum).
-    private var expectedQuorum: StatusDocument.Quorum? {
-        guard !legacy.isEmpty else { return nil }
-        let votes = status.nodes.reduce(0) { $0 + (legacy.contains($1.id) ? $1.votes : 0) }
-        let needed = circumstances.isLegacyTwoNode ? 1 : max(circumstances.legacyExpectedVotes, votes) / 2 + 1
-        return StatusDocument.Quorum(isQuorate: votes >= needed, needed: needed, votes: votes, expected: circumstances.legacyExpectedVotes)
-    }
+    private var legacyVotes: UInt64 { status.nodes.reduce(0) { $0 + (legacy.contains($1.id) ? UInt64($1.votes) : 0) } }
 
     private func name(_ id: UInt32) -> String { status.nodes.first { $0.id == id }?.name ?? "node \(id)" }
 

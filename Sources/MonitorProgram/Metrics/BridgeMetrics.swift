@@ -14,14 +14,8 @@ extension ProgramMetrics {
         func perSide<Number>(_ value: (StatusDocument.Side) -> Number) -> [(MetricsText.Labels, Number)] {
             sides.map { (["side": $0.name], value($0)) }
         }
-        let known = sides.compactMap { side in side.quorum.map { (side: side.name, quorum: $0) } }
-        metrics.add(
-            "ringbridge_quorate",
-            .gauge,
-            "Whether the members of a side have quorum.",
-            known.map { side, quorum -> (MetricsText.Labels, Int) in (["side": side], quorum.isQuorate ? 1 : 0) }
-        )
-        add(known.map { ($0.side, $0.quorum.votes, $0.quorum.expected, $0.quorum.needed) }, to: &metrics)
+        add(sides.compactMap { side in side.quorum.map { (side.name, $0.margin) } }, to: &metrics)
+        add(tokenTimeout: status.tokenTimeout, to: &metrics)
         add(status.tokenRotation, to: &metrics)
 
         metrics.add("ringbridge_bridge_converged", "Whether both sides list the same members.", status.isConverged)

@@ -1,4 +1,5 @@
 import StatusAPI
+import UpgradeModel
 
 /// The metrics of a bridge or relay. They are called as those of ha_cluster_exporter are: the program, a part of it, what it is; and a state has
 /// a line for each value that it can have, of which one is 1.
@@ -7,29 +8,23 @@ enum ProgramMetrics {
     static func text(of picture: StatusWatch.Picture) -> String {
         var metrics = MetricsText()
         metrics.add("ringbridge_up", "Whether the bridge or relay answers, and still works.", picture.status?.age.isFresh ?? false)
-        switch picture.status {
-        case .bridge(let status):
-            addCommon(picture.status, "bridge", status.cluster, status.started, to: &metrics)
-            add(status, to: &metrics)
-        case .relay(let status):
-            addCommon(picture.status, "relay", status.cluster, status.started, to: &metrics)
-            add(status, to: &metrics)
-        case nil: break
+        guard let status = picture.status else { return metrics.text }
+        addCommon(status, to: &metrics)
+        switch status {
+        case .bridge(let status): add(status, to: &metrics)
+        case .relay(let status): add(status, to: &metrics)
+        case .node(let status): add(status.observed, to: &metrics)
         }
         return metrics.text
     }
 
-    private static func addCommon(
-        _ status: ProgramStatus?,
-        _ program: String,
-        _ cluster: String,
-        _ started: Double,
-        to metrics: inout MetricsText
-    ) {
-        guard let status else { return }
-        let info: [(MetricsText.Labels, Int)] = [(["program": program, "cluster": cluster], 1)]
+    private static func addCommon(_ status: ProgramStatus, to metrics: inout MetricsText) {
+        let summary = status.summary
+        let info: [(MetricsText.Labels, Int)] = [(["program": summary.program, "cluster": summary.cluster], 1)]
         metrics.add("ringbridge_info", .gauge, "Which program answers, and of which cluster.", info)
-        metrics.add("ringbridge_start_time_seconds", .gauge, "When the program began, in seconds since 1970.", value: started)
+        if let started = summary.process?.started {
+            metrics.add("ringbridge_start_time_seconds", .gauge, "When the program began, in seconds since 1970.", value: started)
+        }
         metrics.add("ringbridge_status_age_seconds", .gauge, "How old the numbers are that follow.", value: max(0, status.age.seconds))
         metrics.add(
             "ringbridge_problems",
@@ -65,13 +60,22 @@ enum ProgramMetrics {
         metrics.add("ringbridge_nodes", .gauge, "Where each node is in the upgrade: 1 for its status, 0 for the others.", samples)
     }
 
-    /// Adds the votes of each side that are known.
-    static func add(_ votes: [(side: String, total: UInt32, expected: UInt32, needed: UInt32)], to metrics: inout MetricsText) {
-        let samples = votes.flatMap { side, total, expected, needed in
-            [("total_votes", total), ("expected_votes", expected), ("quorum", needed)].map { type, count -> (MetricsText.Labels, UInt32) in
+    static func add(tokenTimeout milliseconds: Int64?, to metrics: inout MetricsText) {
+        guard let milliseconds else { return }
+        metrics.add("ringbridge_token_timeout_seconds", .gauge, "The token timeout of the ring.", value: Double(milliseconds) / 1000)
+    }
+
+    /// Adds the quorum of each side on which it is known.
+    static func add(_ sides: [(side: String, quorum: QuorumMargin)], to metrics: inout MetricsText) {
+        let quorate = sides.map { side, quorum -> (MetricsText.Labels, Int) in (["side": side], quorum.isQuorate ? 1 : 0) }
+        metrics.add("ringbridge_quorate", .gauge, "Whether the members of a side have quorum.", quorate)
+        let samples = sides.flatMap { side, quorum in
+            [("total_votes", quorum.total), ("expected_votes", quorum.expected), ("quorum", quorum.needed)].map {
+                type,
+                count -> (MetricsText.Labels, UInt64) in
                 (["side": side, "type": type], count)
             }
         }
-        metrics.add("ringbridge_quorum_votes", .gauge, "Votes that are there, that are expected, and that quorum needs.", samples)
+        metrics.add("ringbridge_quorum_votes", .gauge, "Votes that are present, that are expected, and that quorum needs.", samples)
     }
 }

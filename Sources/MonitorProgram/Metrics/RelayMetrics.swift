@@ -1,23 +1,19 @@
 import StatusAPI
+import UpgradeModel
 
 /// What only a relay has.
 extension ProgramMetrics {
     static func add(_ status: RelayStatus, to metrics: inout MetricsText) {
-        add(status.nodes.map { ($0.name, $0.id, $0.standing) }, of: ["old", "upgraded", "silent"], to: &metrics)
-        let members = status.nodes.filter { $0.isMember == true }
-        if status.nodes.allSatisfy({ $0.isMember != nil }) {
-            // The relay counts as corosync does that has no further options; whether that is quorate it does not know.
-            let expected = status.nodes.reduce(0) { $0 + $1.votes }
-            add([("ring", members.reduce(0) { $0 + $1.votes }, expected, expected / 2 + 1)], to: &metrics)
-        }
+        add(status.nodes.map { ($0.name, $0.id, $0.standing.rawValue) }, of: ["old", "upgraded", "silent"], to: &metrics)
+        if let observed = status.observed { add(observed, to: &metrics) }
         add(status.tokenRotation, to: &metrics)
 
         metrics.add(
             "ringbridge_relay_progress",
             .gauge,
             "How far the upgrade is: 1 for its status, 0 for the others.",
-            ["mixed", "complete", "aside"].map { progress -> (MetricsText.Labels, Int) in
-                (["status": progress], progress == status.progress ? 1 : 0)
+            RelayState.Progress.allCases.map { progress -> (MetricsText.Labels, Int) in
+                (["status": progress.rawValue], progress == status.progress ? 1 : 0)
             }
         )
         metrics.add("ringbridge_relay_daemon_up", "Whether corosync runs beside the relay.", status.hasDaemon)

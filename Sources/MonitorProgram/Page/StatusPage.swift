@@ -54,7 +54,7 @@ struct StatusPage {
         guard let status = picture.status else { return Self.list([(kind, "\(sign) \(title)", picture.failure)]) }
         // The first problem is also what the next step names.
         return Self.list(
-            [(kind, "\(sign) \(title): next step", status.nextStep)] + status.problems.map { (kind, "\(sign) problem", $0) }
+            [(kind, "\(sign) \(title): next step", status.summary.nextStep)] + status.problems.map { (kind, "\(sign) problem", $0) }
         )
     }
 
@@ -68,7 +68,8 @@ struct StatusPage {
     // MARK: Nodes
 
     private func nodes(_ upgrade: UpgradePicture) -> String {
-        var text = "<h2>Nodes</h2><p class=\"legend\">\(upgrade.progress)</p><table class=\"sides\"><thead><tr><th scope=\"col\">Node</th>"
+        var text =
+            "<h2>Nodes</h2><p class=\"legend\">\(PageText.html(upgrade.progress))</p><table class=\"sides\"><thead><tr><th scope=\"col\">Node</th>"
         for side in upgrade.sides {
             let votes = side.votes.isWell ? "<small>" : "<small class=\"bad\">▲ "
             text += "<th scope=\"col\">\(PageText.html(side.name))\(votes)\(side.votes.text)</small></th>"
@@ -92,7 +93,7 @@ struct StatusPage {
     // MARK: Events
 
     private var events: String {
-        let events = picture.status?.events ?? []
+        let events = picture.status?.summary.events ?? []
         guard !events.isEmpty else { return "" }
         let rows = events.suffix(Self.eventLimit).reversed().map { event in
             let begin = event.kind == StatusEvent.Kind.alarm.rawValue ? "<td class=\"bad\">▲ " : "<td>"

@@ -1,5 +1,6 @@
 import Bridging
 import StatusAPI
+import UpgradeModel
 
 /// An upgrade as a page shows it: a column for each of two sides, a row for each node, which moves from the first column to the second.
 struct UpgradePicture {
@@ -35,6 +36,7 @@ struct UpgradePicture {
         switch status {
         case .bridge(let status): self.init(status)
         case .relay(let status): self.init(status)
+        case .node(let status): self.init(status)
         }
     }
 
@@ -69,30 +71,36 @@ struct UpgradePicture {
     private init(_ status: RelayStatus) {
         cluster = status.cluster
         program = "relay of \(status.nodes.first { $0.id == status.node }?.name ?? "node \(status.node)"), process \(status.processID)"
-        let upgraded = status.nodes.count { $0.standing == "upgraded" }
-        progress =
-            "\(upgraded) of \(status.nodes.count) nodes are upgraded"
-            + (status.progress == "aside" ? ", and the relays are not needed any more" : "")
-        let isKnown = status.nodes.allSatisfy { $0.isMember != nil }
-        if isKnown {
-            let votes = [status.nodes.filter { $0.isMember == true }, status.nodes].map { $0.reduce(0) { $0 &+ $1.votes } }
-            progress += "; \(votes[0]) of \(votes[1]) votes are in the ring"
+        let upgraded = status.nodes.count { $0.standing == .upgraded }
+        let count =
+            "\(upgraded) of \(status.nodes.count) nodes are upgraded" + (status.progress == .aside ? ", and the relays are bypassed" : "")
+        progress = ([count] + ClusterText.daemons(status.observed)).joined(separator: " · ")
+        sides = [RelayState.Standing.old, .upgraded].map { standing in
+            let members = status.nodes.count { $0.standing == standing && $0.isMember == true }
+            let isKnown = status.nodes.allSatisfy { $0.isMember != nil }
+            return Side(name: standing.rawValue, votes: (isKnown ? "\(members) in the ring" : "membership unknown", isKnown))
         }
-        func side(_ name: String, _ standing: String) -> Side {
-            let present = status.nodes.filter { $0.standing == standing && $0.isMember != false }
-            let votes = present.reduce(0) { $0 &+ $1.votes }
-            return Side(name: name, votes: (isKnown ? "\(votes) of the votes" : "the ring is not known yet", true))
-        }
-        sides = [side("old", "old"), side("upgraded", "upgraded")]
         nodes = status.nodes.map { node in
-            let place: Place = node.isMember == false ? .gone("not in the ring") : .home("in the ring")
             let places: [Place] =
                 switch node.standing {
-                case "old": [place, .nothing]
-                case "upgraded": [.nothing, place]
-                default: [.gone("not heard"), .gone("not heard")]
+                case .old: [Place(node), .nothing]
+                case .upgraded: [.nothing, Place(node)]
+                case .silent, .unknown: [.gone("not heard"), .gone("not heard")]
                 }
             return (node.name, places)
         }
+    }
+
+    private init(_ status: NodeStatus) {
+        (cluster, program) = (status.cluster, "no relay on this node")
+        progress = ClusterText.daemons(status.observed).joined(separator: " · ")
+        sides = [Side(name: "corosync", votes: ("\(status.nodes.count { $0.isMember == true }) in the ring", true))]
+        nodes = status.nodes.map { ($0.name, [Place($0)]) }
+    }
+}
+
+extension UpgradePicture.Place {
+    fileprivate init(_ node: RelayStatus.Node) {
+        self = node.isMember.map { $0 ? .home("in the ring") : .gone("not in the ring") } ?? .standIn("unknown")
     }
 }

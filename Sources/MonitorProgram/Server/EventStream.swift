@@ -22,11 +22,11 @@ struct EventStream {
         guard picture.number != self.picture else { return "" }
         self.picture = picture.number
         guard let status = picture.status else { return "event: status\ndata: {\"answers\":false}\n\n" }
-        let began = Int64(exactly: (status.started * 1000).rounded()) ?? 0
+        let began = Int64(exactly: ((status.summary.process?.started ?? 0) * 1000).rounded()) ?? 0
         // A program that begins anew counts anew.
         if began != process { (process, event) = (began, 0) }
         var text = ""
-        for new in status.events where new.number > event {
+        for new in status.summary.events where new.number > event {
             event = new.number
             text += "id: \(process).\(event)\ndata: \(Self.json(new))\n\n"
         }
@@ -35,7 +35,7 @@ struct EventStream {
 
     /// All events that `picture` has, as one JSON object.
     static func list(of picture: StatusWatch.Picture) -> String {
-        "{\"events\":[\((picture.status?.events ?? []).map(json).joined(separator: ","))]}\n"
+        "{\"events\":[\((picture.status?.summary.events ?? []).map(json).joined(separator: ","))]}\n"
     }
 
     /// An event as JSON, on one line.

@@ -1,4 +1,5 @@
 import NIOHTTP1
+import StatusAPI
 import WireFormat
 
 /// What a monitor answers to which request. It changes nothing.
@@ -66,7 +67,7 @@ struct Site: Sendable {
             return Response(status: .serviceUnavailable, body: "no answer: \(picture.failure)\n")
         }
         guard status.age.isFresh else {
-            return Response(status: .serviceUnavailable, body: "stands still: \(status.problems.first ?? "")\n")
+            return Response(status: .serviceUnavailable, body: "hangs: \(status.problems.first ?? "")\n")
         }
         guard !status.problems.isEmpty else { return Response(body: "ok\n") }
         return Response(body: "needs attention\n" + status.problems.map { "\($0)\n" }.joined())

@@ -4,6 +4,7 @@ import EngineKit
 import Reporting
 import TotemNode
 import TotemWire
+import UpgradeModel
 import UpgradePreparation
 
 extension UpgradeRehearsal {
@@ -24,59 +25,20 @@ extension UpgradeRehearsal {
             // It is among the failures of the files.
             read = nil
         }
-        premises = files.ringFailures.map { result in
-            RehearsalFinding(
-                severity: .critical,
-                summary: "the files do not go together",
-                cause: "\(result.place.map { "\($0): " } ?? "")\(result.summary)",
-                remedy: result.remedy ?? "mend it"
-            )
-        }
-        let confs = read?.confs ?? []
-        let members = files.members
-        guard members.count != 1 else {
+        let (plan, confs) = (files.schedule, read?.confs ?? [])
+        guard plan.nodes.count != 1 else {
             throw ConfigurationError(
                 ConfigurationPlace(file: old),
-                "has one node, and nobody goes on while it moves",
+                "has only one node, so no other node can run its services during the upgrade",
                 remedy: "stop its services, and upgrade it without the relay"
             )
         }
-        let nodes: [RehearsalPlan.Node] =
-            if let settings = read?.settings {
-                settings.nodes.map { node in
-                    // As the file has it, be it a name.
-                    let address = members.first { $0.id == node.id }?.address ?? "\(node.address)"
-                    return .init(id: node.id, name: node.name, oldAddress: address, newAddress: address, votes: node.votes)
-                }
-            } else {
-                members.map { .init(id: $0.id, name: $0.name, oldAddress: $0.address, newAddress: $0.address, votes: $0.votes) }
-            }
-        let votes = members.reduce(UInt64(0)) { $0 + UInt64($1.votes) }
-        var rules = zip(["old nodes", "upgraded nodes"], confs).map { side, conf in
-            VoteRules(
-                side: side,
-                expected: UInt64(conf.expectedVotes),
-                all: votes,
-                isOneEnough: conf.quorumOptions.twoNode && members.count == 2,
-                counts: conf.hasVoteQuorum,
-                deviceVotes: UInt64(files.deviceVotes ?? 0)
-            )
-        }
-        if rules.isEmpty { rules = [VoteRules(side: "cluster", expected: votes, all: votes)] }
-        plan = RehearsalPlan(
-            kind: .relay,
-            cluster: confs.compactMap(\.clusterName).last,
-            nodes: nodes,
-            rules: rules,
-            first: first,
-            instructions: { MoveInstructions.besideRelay($0.name, address: $0.oldAddress, count: members.count) }
-        )
-        words = FileWords(
+        self.plan = plan
+        premises = files.ringFailures.map { RehearsalFinding($0, headline: "the two files do not fit together") }
+        instructions = plan.nodes.map { MoveInstructions.besideRelay($0.name, address: $0.oldAddress, count: plan.nodes.count) }
+        timing = RingTiming(
             token: confs.map(\.timers.token).min() ?? .zero,
-            twoNode: confs.first?.quorumOptions.twoNode == true ? files.place(of: "quorum.two_node").map { "\($0): " } : nil,
-            expectedVotes: files.place(of: "quorum.expected_votes").map { "\($0): " } ?? "",
-            waitsForAll: confs.contains { $0.quorumOptions.waitForAll ?? $0.quorumOptions.twoNode },
-            options: files.quorumOptions.joined(separator: ", ")
+            waitsForAll: plan.sides.contains { $0.whole.rules.waitsForAll }
         )
         guard let settings = read?.settings else {
             cluster = nil

@@ -1,4 +1,5 @@
 import Reporting
+import UpgradeModel
 
 /// The report as JSON. The names of its fields are stable.
 private struct RehearsalDocument: Encodable {
@@ -10,14 +11,14 @@ private struct RehearsalDocument: Encodable {
         var newAddress: String
         var reason: String
         /// The votes of the others meanwhile.
-        var quorum: [RehearsalPlan.Quorum]
+        var quorum: [UpgradeSchedule.Quorum]
         /// Others whose loss, too, would cost quorum meanwhile.
         var indispensable: [String]
         var instructions: [String]
     }
 
     struct Finding: Encodable {
-        var severity: RehearsalFinding.Severity
+        var severity: Reporting.Finding.Severity
         var step: Int?
         var isOnTheWayBack: Bool
         var node: String?
@@ -40,7 +41,7 @@ private struct RehearsalDocument: Encodable {
     }
 
     var held: Bool
-    var kind: RehearsalPlan.Kind
+    var kind: UpgradeSchedule.Kind
     var cluster: String?
     var steps: [Step]
     var findings: [Finding]
@@ -68,19 +69,19 @@ extension RehearsalReport {
                     reason: step.reason,
                     quorum: step.quorum,
                     indispensable: step.indispensable.map { plan.nodes[$0].name },
-                    instructions: step.instructions
+                    instructions: instructions[step.node]
                 )
             },
             findings: findings.map {
                 RehearsalDocument.Finding(
-                    severity: $0.severity,
+                    severity: $0.finding.severity,
                     step: $0.step,
                     isOnTheWayBack: $0.isOnTheWayBack,
                     node: $0.node,
-                    summary: $0.summary,
+                    summary: $0.finding.summary,
                     cause: $0.cause,
-                    remedy: $0.remedy,
-                    details: $0.details,
+                    remedy: $0.finding.remedy ?? "",
+                    details: $0.finding.details,
                     command: repetition(of: $0)
                 )
             },

@@ -1,4 +1,5 @@
 import Reporting
+import UpgradeModel
 
 /// The report as one page for a browser. It loads nothing and needs no script.
 struct RehearsalPage {
@@ -7,7 +8,7 @@ struct RehearsalPage {
     private static let style = Page.style(String(decoding: PackageResources.rehearsal_css, as: UTF8.self))
     private static let policy = "default-src 'none'; style-src 'unsafe-inline'"
 
-    private var plan: RehearsalPlan { report.plan }
+    private var plan: UpgradeSchedule { report.plan }
 
     var text: String {
         Page.head(title: report.result, style: Self.style, policy: Self.policy) + """
@@ -37,16 +38,17 @@ struct RehearsalPage {
     // MARK: Findings
 
     private var findings: String {
-        let items = report.findings.enumerated().map { index, finding in
+        let items = report.findings.enumerated().map { index, entry in
+            let finding = entry.finding
             // Severities differ by word and sign, not by colour alone.
             let sign = finding.severity == .critical ? "■" : "▲"
-            let place = finding.place.map { " · \($0)" } ?? ""
-            let details = finding.details + (report.repetition(of: finding).map { ["again: `\($0)`"] } ?? [])
+            let place = entry.place.map { " · \($0)" } ?? ""
+            let details = finding.details + (report.repetition(of: entry).map { ["again: `\($0)`"] } ?? [])
             return """
                 <li class="\(finding.severity.rawValue)" id="finding-\(index + 1)">
                 <h3><span class="severity">\(index + 1) \(sign) \(finding.severity.rawValue)\(html(place))</span> \(marked(finding.summary))</h3>
-                <p><b>Cause:</b> \(marked(finding.cause))</p>
-                <p class="advice"><b>What to do:</b> \(marked(finding.remedy))</p>
+                <p><b>Cause:</b> \(marked(entry.cause))</p>
+                <p class="advice"><b>What to do:</b> \(marked(finding.remedy ?? ""))</p>
                 <ul>\(details.map { "<li>\(marked($0))</li>" }.joined())</ul>
                 </li>
 
@@ -76,14 +78,14 @@ struct RehearsalPage {
                 return "<span class=\"\(state)\">\(state == "away" ? "moves" : state)</span>"
             }
         }
-        func quorum(_ text: @escaping (RehearsalPlan.Quorum) -> String) -> (Int) -> String {
+        func quorum(_ text: @escaping (UpgradeSchedule.Quorum) -> String) -> (Int) -> String {
             { plan.steps[$0].quorum.map(text).joined(separator: "<br>") }
         }
         let facts = [
             row("votes left", quorum { "\($0.votes)" }), row("needed", quorum { "\($0.needed)" }),
             row("quorum", quorum { $0.isQuorate ? "yes" : "<b class=\"bad\">no</b>" }),
             row("may fail, too") { html(plan.spareText(plan.steps[$0])) },
-            row("faults") { count($0, isBack: false) }, row("way back") { count($0, isBack: true) },
+            row("faults") { count($0, isBack: false) }, row("rollback") { count($0, isBack: true) },
         ].joined()
         return """
             <section id="timeline">
@@ -122,7 +124,7 @@ struct RehearsalPage {
                 Who may fail, too: \(html(plan.spareText(step))).</p>
                 \(nights(index))
                 <details><summary>What to do on \(html(node.name))</summary>
-                <ol>\(step.instructions.map { "<li>\(marked($0))</li>" }.joined())</ol>
+                <ol>\(report.instructions[step.node].map { "<li>\(marked($0))</li>" }.joined())</ol>
                 </details>
                 </li>
 
@@ -131,19 +133,20 @@ struct RehearsalPage {
         return "<section>\n<h2>Step by step</h2>\n<ol class=\"steps\">\n\(items.joined())</ol>\n</section>\n"
     }
 
-    private func addresses(of node: RehearsalPlan.Node) -> String {
+    private func addresses(of node: UpgradeSchedule.Node) -> String {
         node.oldAddress == node.newAddress ? node.oldAddress : "\(node.oldAddress), then \(node.newAddress)"
     }
 
     /// The votes as a bar, with a mark at what is needed. The sentence below says the same.
-    private func votes(_ step: RehearsalPlan.Step) -> String {
-        let all = plan.nodes.reduce(UInt64(0)) { $0 + UInt64($1.votes) }
+    private func votes(_ step: UpgradeSchedule.Step) -> String {
+        let all = plan.nodes.indices.reduce(0) { $0 + plan.votes(of: $1) }
         guard let needed = step.quorum.map(\.needed).max(), all > 0 else { return "" }
         // Whoever is away stands at the end, behind the mark or before it.
         let order = plan.nodes.indices.filter { $0 != step.node } + [step.node]
-        let bars = order.filter { plan.nodes[$0].votes > 0 }.map { place in
+        let bars = order.filter { plan.votes(of: $0) > 0 }.map { place in
             let node = plan.nodes[place]
-            return "<span\(place == step.node ? " class=\"away\"" : "") style=\"flex-grow:\(node.votes)\">\(html(node.name))</span>"
+            return
+                "<span\(place == step.node ? " class=\"away\"" : "") style=\"flex-grow:\(plan.votes(of: place))\">\(html(node.name))</span>"
         }
         let mark = min(100, Double(needed) / Double(all) * 100)
         return "<div class=\"votes\" aria-hidden=\"true\">\(bars.joined())<i style=\"left:\(mark)%\">needed</i></div>"

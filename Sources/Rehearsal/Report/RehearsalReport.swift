@@ -1,3 +1,6 @@
+import Reporting
+import UpgradeModel
+
 /// What a rehearsal found.
 public struct RehearsalReport: Sendable {
     /// What came of one kind of fault, or of the move itself, at one step.
@@ -15,7 +18,9 @@ public struct RehearsalReport: Sendable {
     }
 
     /// The plan.
-    public var plan: RehearsalPlan
+    public var plan: UpgradeSchedule
+    /// What is done on each node, by its index in the plan.
+    public var instructions: [[String]]
     /// The worst first.
     public var findings: [RehearsalFinding]
     /// In the order of the plan.
@@ -28,7 +33,7 @@ public struct RehearsalReport: Sendable {
     public var command: String
 
     /// Whether all that was promised held.
-    public var hasHeld: Bool { !findings.contains { $0.severity == .critical } }
+    public var hasHeld: Bool { !findings.contains { $0.finding.severity == .critical } }
 
     /// How many faults there were.
     var faultCount: Int { outcomes.reduce(0) { $0 + ($1.fault == nil ? 0 : $1.count) } }
@@ -39,11 +44,11 @@ public struct RehearsalReport: Sendable {
     /// What came of all of it, in one line.
     public var result: String {
         let steps = plan.steps.count == 1 ? "1 step" : "\(plan.steps.count) steps"
-        let critical = findings.count { $0.severity == .critical }
+        let critical = findings.count { $0.finding.severity == .critical }
         guard !outcomes.isEmpty else { return "Do not begin: nothing could be run with these files." }
         let time = virtualSeconds < 120 ? "\(virtualSeconds) seconds" : "\(virtualSeconds / 60) minutes"
-        let what = "\(steps) and the way back, \(faultCount) faults, \(time) of the cluster's time"
-        guard hasHeld else { return "Do not begin: \(critical) \(critical == 1 ? "thing" : "things") did not hold in \(what)." }
+        let what = "\(steps) and the rollback, \(faultCount) faults, \(time) of simulated time"
+        guard hasHeld else { return "Do not begin: \(critical) critical \(critical == 1 ? "finding" : "findings") in \(what)." }
         return "All held: \(what)."
     }
 }

@@ -1,13 +1,12 @@
 import Configuration
 import Reporting
+import UpgradeModel
 
 extension RehearsalReport {
     /// The plan as a table, the findings, and the result.
     public var text: String {
-        var lines = [title, ""]
-        if !plan.steps.isEmpty { lines += table + [""] + instructions + [""] }
-        for finding in findings { lines += text(of: finding) + [""] }
-        return (lines + [result]).map(\.visible).joined(separator: "\n") + "\n"
+        let rest = (plan.steps.isEmpty ? [] : [""] + firstInstructions + [""]) + findings.flatMap { text(of: $0) + [""] } + [result]
+        return ([title.visible, ""] + (plan.steps.isEmpty ? [] : table) + rest.map(\.visible)).joined(separator: "\n") + "\n"
     }
 
     var title: String {
@@ -23,28 +22,20 @@ extension RehearsalReport {
                 step.reason,
             ]
         }
-        let all = [head] + rows
-        let widths = head.indices.map { column in all.map { $0[column].visible.count }.max() ?? 0 }
-        return all.map { row in
-            let cells = row.enumerated().map { column, cell in
-                column == row.count - 1 ? cell.visible : cell.visible + String(repeating: " ", count: widths[column] - cell.visible.count)
-            }
-            return cells.joined(separator: "  ")
-        }
+        return TextTable.lines([head] + rows)
     }
 
-    private var instructions: [String] {
+    private var firstInstructions: [String] {
         guard let step = plan.steps.first else { return [] }
         let node = plan.nodes[step.node]
-        return ["On each node, here \(node.name):"] + step.instructions.enumerated().map { "  \($0.offset + 1). \($0.element)" }
+        return ["On each node, here \(node.name):"] + instructions[step.node].enumerated().map { "  \($0.offset + 1). \($0.element)" }
     }
 
-    private func text(of finding: RehearsalFinding) -> [String] {
-        var lines = ["\(finding.severity.rawValue)  \(finding.place.map { "\($0): " } ?? "")\(finding.summary)"]
-        lines.append("  cause: \(finding.cause)")
-        lines.append("  to do: \(finding.remedy)")
-        lines += finding.details.map { "  \($0)" }
-        if let command = repetition(of: finding) { lines.append("  again: \(command)") }
+    private func text(of entry: RehearsalFinding) -> [String] {
+        let finding = entry.finding
+        var lines = ["\(finding.severity.rawValue)  \(entry.place.map { "\($0): " } ?? "")\(finding.summary)"]
+        lines += ["  cause: \(entry.cause)", "  to do: \(finding.remedy ?? "")"] + finding.details.map { "  \($0)" }
+        if let command = repetition(of: entry) { lines.append("  repeat: \(command)") }
         return lines
     }
 }
@@ -52,11 +43,11 @@ extension RehearsalReport {
 extension RehearsalFinding {
     /// Where in the upgrade it happens.
     var place: String? {
-        step.map { "step \($0)\(isOnTheWayBack ? " back" : "")\(node.map { " (\($0))" } ?? "")" }
+        step.map { "step \($0)\(isOnTheWayBack ? " of the rollback" : "")\(node.map { " (\($0))" } ?? "")" }
     }
 }
 
-extension RehearsalPlan.Step {
+extension UpgradeSchedule.Step {
     /// The votes that are left, on each side that counts in its own way.
     var quorumText: String {
         quorum.map { part in
@@ -67,7 +58,7 @@ extension RehearsalPlan.Step {
     }
 }
 
-extension RehearsalPlan {
+extension UpgradeSchedule {
     /// Who of the others may fail, too, while a node moves.
     func spareText(_ step: Step) -> String {
         guard step.quorum.allSatisfy(\.isQuorate) else { return "nobody" }

@@ -1,3 +1,5 @@
+import UpgradeModel
+
 /// Something that was promised and did not hold in a run.
 struct Breach: Sendable, Hashable {
     /// What the files and the plan promise.

@@ -1,5 +1,6 @@
 import EngineKit
 import Simulation
+import UpgradeModel
 
 /// What goes wrong in an operator's night.
 public enum NightFault: String, Sendable, Hashable, CaseIterable, Encodable {
@@ -22,7 +23,7 @@ public enum NightFault: String, Sendable, Hashable, CaseIterable, Encodable {
     static let aftermathLoss = 0.02
 
     /// In a few words, with the name of what joins the sides.
-    func title(_ kind: RehearsalPlan.Kind) -> String {
+    func title(_ kind: UpgradeSchedule.Kind) -> String {
         switch self {
         case .loss: "packet loss"
         case .freeze: "a frozen node"

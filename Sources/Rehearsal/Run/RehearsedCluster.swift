@@ -1,5 +1,6 @@
 import EngineKit
 import Simulation
+import UpgradeModel
 
 /// What a node noticed that matters to its services.
 struct Change: Sendable, Hashable {

@@ -1,10 +1,11 @@
 import EngineKit
 import Simulation
+import UpgradeModel
 
 /// One run of the whole upgrade, or of the way back, in virtual time: nodes move as planned and say something to all now and then, faults
 /// come between, and what was promised is looked at.
 struct UpgradeRun {
-    let plan: RehearsalPlan
+    let plan: UpgradeSchedule
     let cluster: any RehearsedCluster
     let passage: Episode.Passage
     let seed: UInt64
@@ -28,7 +29,7 @@ struct UpgradeRun {
     /// How many changes of the cluster have been looked at.
     private var seen = 0
 
-    init(_ plan: RehearsalPlan, _ cluster: any RehearsedCluster, _ passage: Episode.Passage, seed: UInt64, hasFaults: Bool) {
+    init(_ plan: UpgradeSchedule, _ cluster: any RehearsedCluster, _ passage: Episode.Passage, seed: UInt64, hasFaults: Bool) {
         self.plan = plan
         self.cluster = cluster
         self.passage = passage
@@ -39,7 +40,7 @@ struct UpgradeRun {
     }
 
     /// Which nodes have moved when a run begins.
-    static func moved(_ plan: RehearsalPlan, before passage: Episode.Passage) -> Set<Int> {
+    static func moved(_ plan: UpgradeSchedule, before passage: Episode.Passage) -> Set<Int> {
         passage == .upgrade ? [] : Set(plan.steps.dropLast().map(\.node))
     }
 

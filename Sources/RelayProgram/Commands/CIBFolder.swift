@@ -1,8 +1,9 @@
-import Configuration
+import DaemonQueries
 import EngineKit
 import Glibc
 import LinuxRuntime
 import StatusAPI
+import UpgradeModel
 
 /// Where Pacemaker keeps its CIB on disk, on an upgraded node that is about to start it.
 ///
@@ -27,35 +28,25 @@ public struct CIBFolder {
         case keptAsOnlyCopy(reason: String)
     }
 
-    /// The process groups of Pacemaker's CIB manager and controller, as corosync-cpgtool escapes them.
-    private static let groups = [#"cib\x00"#, #"crmd\x00"#]
-
-    /// Whether `listing`, from `corosync-cpgtool -d '|'`, has Pacemaker on a node that `status` does not know as upgraded.
-    static func hasOldPacemaker(_ listing: String, _ status: RelayStatus) -> Bool {
-        let rows = listing.split(separator: "\n").map { $0.split(separator: "|", omittingEmptySubsequences: false) }
-        return status.nodes.contains { node in
-            node.standing != "upgraded"
-                && groups.allSatisfy { group in rows.contains { $0.count == 3 && $0[0] == group && $0[2] == "\(node.id)" } }
-        }
-    }
-
     /// Moves the files away if corosync has an old node's Pacemaker in its process groups now, or within `patience` seconds. Otherwise,
     /// and without a relay at `socket`, they stay.
     public func setAside(socket: String?, patience: Int) throws -> Outcome {
         try setAside(socket: socket, patience: patience) { () throws(ClusterTool.Failure) in
-            try ClusterTool.output(of: "corosync-cpgtool", ["-d", "|"], timeout: .seconds(3))
+            try DaemonQuery(until: MonotonicClock.now() + .seconds(3)).pacemakerGroups()
         }
     }
 
-    func setAside(socket: String?, patience: Int, listGroups: () throws(ClusterTool.Failure) -> String) throws -> Outcome {
+    func setAside(socket: String?, patience: Int, listGroups: () throws(ClusterTool.Failure) -> PacemakerGroups) throws -> Outcome {
         let deadline = MonotonicClock.now() + .seconds(Int64(min(patience, 86_400)))
         while true {
-            guard let status = RelayStatusClient.ask(socket), status.progress == "mixed",
-                status.nodes.contains(where: { $0.standing != "upgraded" })
+            guard let status = RelayStatus.ask(socket), status.progress == .mixed,
+                status.nodes.contains(where: { $0.standing != .upgraded })
             else { return .kept }
             var reason = "Pacemaker does not run on any old node in the ring"
             do {
-                if Self.hasOldPacemaker(try listGroups(), status) { break }
+                // A member whose relay is not heard may be old. If it is not, its Pacemaker still has the CIB.
+                let holders = try listGroups().nodesWithCIB
+                if status.nodes.contains(where: { $0.standing != .upgraded && holders.contains($0.id) }) { break }
             } catch {
                 reason = "it is unknown whether Pacemaker runs on an old node (\(error))"
             }

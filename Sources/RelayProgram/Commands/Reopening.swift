@@ -3,6 +3,7 @@ import Glibc
 import LinuxRuntime
 import RingRelay
 import StatusAPI
+import UpgradeModel
 
 /// Reopens a committed upgrade, so that a node can be rolled back. The relay of this node passes that on to the others.
 public enum Reopening {
@@ -25,7 +26,7 @@ public enum Reopening {
         for copy in CompletionRecord.Copy.allCases { try reopened.write(copy) }
         let deadline = MonotonicClock.now() + .seconds(Int64(min(patience, 86_400)))
         while true {
-            guard let status = RelayStatusClient.ask(nil) else { return .withoutRelay }
+            guard let status = RelayStatus.ask(nil) else { return .withoutRelay }
             let missing = unconfirmed(in: status)
             if missing.isEmpty { return .reopened }
             guard MonotonicClock.now() < deadline else { return .unconfirmed(missing) }
@@ -35,7 +36,7 @@ public enum Reopening {
 
     /// The nodes that an old node would throw out of the ring.
     static func unconfirmed(in status: RelayStatus) -> [String] {
-        guard let completion = status.completion, completion != "committed" else { return status.nodes.map(\.name) }
-        return status.nodes.filter { $0.standing == "silent" || status.unrecorded?.contains($0.name) == true }.map(\.name)
+        guard let completion = status.completion, completion != .committed else { return status.nodes.map(\.name) }
+        return status.nodes.filter { $0.standing == .silent || status.unrecorded?.contains($0.name) == true }.map(\.name)
     }
 }

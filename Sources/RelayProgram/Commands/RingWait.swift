@@ -1,7 +1,9 @@
+import DaemonQueries
 import EngineKit
 import Glibc
 import LinuxRuntime
 import StatusAPI
+import UpgradeModel
 
 /// Holds back the programs above corosync while a node that has just started is still alone. A DLM lockspace that is joined then never
 /// merges with the cluster's, and stops it.
@@ -19,41 +21,38 @@ public enum RingWait {
     /// For how long nobody must have been heard. Other nodes answer a starting daemon at once, and knet needs two pings to bring a link up.
     static let silence = Interval.seconds(10)
 
-    /// Tells whether the token circulates now. `hasToken` alone outlasts a restart of corosync or of the relay by a token timeout.
-    struct Rotations {
-        /// The latest status, and whether it was made after the wait began.
-        private var latest: (time: Double, process: Int32, count: UInt64, isNew: Bool)?
-
-        /// Whether the token has come round between two statuses that were both made during the wait.
-        mutating func haveGrown(in status: RelayStatus) -> Bool {
-            guard status.time != latest?.time else { return false }
-            let count = status.tokenRotation?.counts.reduce(0) { $0 + UInt64($1) } ?? 0
-            defer { latest = (status.time, status.processID, count, latest != nil) }
-            return latest.map { $0.isNew && $0.process == status.processID && count > $0.count } ?? false
-        }
-    }
-
-    /// Nil while it is too early to tell. `needsRelay` is what the heartbeat says, which also outlasts a restart of the relay.
-    static func judge(_ status: RelayStatus?, needsRelay: Bool, after waited: Interval, of patience: Interval) -> Outcome? {
+    /// Nil while it is too early to tell. `needsRelay` is what the heartbeat says, which outlasts a restart of the relay.
+    static func judge(
+        _ status: RelayStatus?,
+        needsRelay: Bool,
+        after waited: Interval,
+        of patience: Interval,
+        corosync: () -> Observed<CorosyncState>
+    ) -> Outcome? {
         if status == nil, needsRelay { return waited >= patience ? .alone(reason: "its relay does not answer") : nil }
         // A relay of 3a82cd2 does not say whom it hears.
-        guard let status, status.progress != "aside", let hearsOthers = status.hearsOthers else { return .go }
-        if status.hasToken == true, hearsOthers { return .go }
-        if status.hasDaemon, !hearsOthers, waited >= min(silence, patience) { return .first }
-        return waited >= patience ? .alone(reason: status.problems.first ?? "it has no token") : nil
+        guard let status, status.progress != .aside, let hearsOthers = status.hearsOthers else { return .go }
+        let answer = corosync()
+        if let ring = answer.value {
+            if ring.members.count > 1 { return .go }
+            if !hearsOthers, waited >= min(silence, patience) { return .first }
+        }
+        guard waited >= patience else { return nil }
+        let reason = answer.state == .absent ? "corosync does not run" : answer.reason
+        return .alone(reason: reason ?? status.relayProblems?.first ?? "corosync has no other member")
     }
 
-    /// Asks the relay at `socket` for up to `patience` seconds.
+    /// Asks corosync, and the relay at `socket`, for up to `patience` seconds.
     public static func wait(socket: String?, patience: Int) -> Outcome {
         let (start, limit) = (MonotonicClock.now(), Interval.seconds(Int64(min(patience, 86_400))))
-        let heartbeat = RelayPaths.heartbeat(beside: socket)
-        var rotations = Rotations()
         while true {
-            var status = RelayStatusClient.ask(socket)
-            if let current = status, !rotations.haveGrown(in: current) { status?.hasToken = false }
-            let needsRelay = status == nil && Heartbeat.isExpected(at: heartbeat)
-            if let outcome = judge(status, needsRelay: needsRelay, after: MonotonicClock.now() - start, of: limit) { return outcome }
-            usleep(200_000)
+            let status = RelayStatus.ask(socket)
+            let needsRelay = status == nil && Heartbeat.isExpected(at: RelayPaths.heartbeat(beside: socket))
+            let outcome = judge(status, needsRelay: needsRelay, after: MonotonicClock.now() - start, of: limit) {
+                DaemonQuery(until: MonotonicClock.now() + StatusClient.timeout).corosync()
+            }
+            if let outcome { return outcome }
+            usleep(300_000)
         }
     }
 }

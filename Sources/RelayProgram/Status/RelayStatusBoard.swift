@@ -4,8 +4,10 @@ import FoundationEssentials
 import Glibc
 import LinuxRuntime
 import Logging
+import Reporting
 import RingRelay
 import StatusAPI
+import UpgradeModel
 import WireFormat
 
 /// Tells what a relay sees and does: to the log, to the flight recorder, and to `ringbridge status`.
@@ -127,12 +129,13 @@ final class RelayStatusBoard {
         var document = document(engine, sockets, host, members: members)
         document.hasToken = isCarrying ? host.ring != .withoutToken : nil
         document.hearsOthers = engine.lastPacket.map { now - $0 < Self.memory } ?? false
-        (document.completion, document.notes) = ("\(engine.completion.phase)", findings.notes)
-        document.unrecorded = findings.unrecorded
-        let advice = RelayAdvice(document, found: findings.problems)
-        (document.problems, document.nextStep) = (advice.problems, advice.nextStep)
+        (document.completion, document.clock) = (.init(engine.completion.phase), Double(now.nanoseconds) / 1e9)
+        (document.relayProblems, document.notes, document.unrecorded) = (findings.problems, findings.notes, findings.unrecorded)
+        // For those who read the socket themselves. `ringbridge status` asks the daemons, and replaces both.
+        let advice = Assessment(relay: document.state, missing: document.nodes.filter { $0.isMember == false }.map(\.name))
+        (document.problems, document.nextStep) = (advice.problems.map(\.text), advice.nextStep)
         restoreSocket()
-        endpoint?.publish { [document] in try? RelayStatusClient.encode(document) }
+        endpoint?.publish { [document] in try? Array(JSON.line(document).utf8) }
     }
 
     private func findings(_ engine: RelayEngine, _ host: RelayFindings.Host, at now: Instant) -> RelayFindings {
@@ -157,13 +160,13 @@ final class RelayStatusBoard {
         var reasons = refused
         if unconfirmed.old > 0 { reasons["not confirmed by the old nodes' key"] = unconfirmed.old }
         if unconfirmed.relay > 0 { reasons["not confirmed by the upgraded nodes' key"] = unconfirmed.relay }
-        return RelayStatus(
+        var status = RelayStatus(
             cluster: setup.settings.cluster ?? "",
             node: setup.node.id,
             processID: process.id,
             started: Double(process.started) / 1e9,
             time: Double(WallClock.now()) / 1e9,
-            progress: "\(engine.progress)",
+            progress: .init(engine.progress),
             hasDaemon: host.hasDaemon,
             hasGuard: host.isWatched,
             nodes: setup.settings.nodes.map { other in
@@ -172,7 +175,8 @@ final class RelayStatusBoard {
                     name: other.name,
                     address: other.address.description,
                     votes: other.votes,
-                    standing: other.id == setup.node.id ? "upgraded" : "\(standings[other.id] ?? .silent)",
+                    standing: other.id == setup.node.id || standings[other.id] == .upgraded
+                        ? .upgraded : standings[other.id] == .old ? .old : .silent,
                     isMember: members.map { $0.contains(other.id) }
                 )
             },
@@ -182,16 +186,15 @@ final class RelayStatusBoard {
                 passedOn: counters.passedOn,
                 refused: reasons,
                 unsent: sockets.failed
-            ),
-            addedLatency: latency.map {
-                RelayStatus.Latency(meanMicroseconds: $0.mean.nanoseconds / 1000, longestMicroseconds: $0.longest.nanoseconds / 1000)
-            },
-            problems: [],
-            nextStep: "",
-            events: events.list,
-            tokenRotation: StatusHistogram(engine.tokenRotations),
-            recordings: recorder.latestFiles
+            )
         )
+        status.addedLatency = latency.map {
+            RelayStatus.Latency(meanMicroseconds: $0.mean.nanoseconds / 1000, longestMicroseconds: $0.longest.nanoseconds / 1000)
+        }
+        (status.events, status.tokenRotation, status.recordings) = (
+            events.list, StatusHistogram(engine.tokenRotations), recorder.latestFiles
+        )
+        return status
     }
 
     private func noteUnconfirmed(_ refusals: RelaySockets.Refusals, at now: Instant) {
@@ -217,5 +220,25 @@ final class RelayStatusBoard {
         if rings != told.rings { recorder.note("new-ring", at: now) }
         for problem in problems where !told.problems.contains(problem) { logger.notice("needs attention: \(problem)") }
         told = (members, hasDaemon, rings, problems)
+    }
+}
+
+extension RelayState.Progress {
+    fileprivate init(_ progress: RelayProgress) {
+        switch progress {
+        case .mixed: self = .mixed
+        case .complete: self = .complete
+        case .aside: self = .aside
+        }
+    }
+}
+
+extension RelayState.Completion {
+    fileprivate init(_ phase: RelayCompletion.Phase) {
+        switch phase {
+        case .reopened: self = .reopened
+        case .open: self = .open
+        case .committed: self = .committed
+        }
     }
 }

@@ -1,6 +1,7 @@
 import Bridging
 import ClusterServices
 import EngineKit
+import UpgradeModel
 
 /// What the admin endpoint tells, as JSON: everything an operator may want to see of a bridge, at one moment. The names of its
 /// fields are stable.
@@ -75,6 +76,10 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var needed: UInt32
         public var votes: UInt32
         public var expected: UInt32
+
+        package var margin: QuorumMargin {
+            QuorumMargin(total: UInt64(votes), expected: UInt64(expected), needed: UInt64(needed), isQuorate: isQuorate)
+        }
 
         package init(isQuorate: Bool, needed: UInt32, votes: UInt32, expected: UInt32) {
             (self.isQuorate, self.needed, self.votes, self.expected) = (isQuorate, needed, votes, expected)
@@ -207,6 +212,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     public var events: [StatusEvent]?
     /// How long the token took to come back to each proxy. A bridge of an earlier version does not tell it.
     public var tokenRotation: StatusHistogram?
+    /// The token timeout of the ring, in milliseconds. A bridge of an earlier version does not tell it.
+    public var tokenTimeout: Int64?
 
     package init(
         cluster: String,
@@ -239,7 +246,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         case cluster, processID, started, time, clock, isStopping, isConverged, doubleIdentities, nodes, legacy
         // `StatusCoding` tells why.
         case totem = "corosync"
-        case sockets, clm, recording, problems, nextStep, events, tokenRotation
+        case sockets, clm, recording, problems, nextStep, events, tokenRotation, tokenTimeout
     }
 
     /// How old this picture is, in seconds, at `now` (nanoseconds since 1970) and `clock` (on the monotonic clock): the thread that answers

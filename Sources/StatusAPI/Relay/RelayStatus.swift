@@ -1,3 +1,6 @@
+import EngineKit
+import UpgradeModel
+
 /// What a relay tells `ringbridge status`, as JSON: everything an operator may want to see of it, at one moment. The names of its fields are
 /// stable.
 public struct RelayStatus: Codable, Sendable, Equatable {
@@ -7,12 +10,11 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         public var name: String
         public var address: String
         public var votes: UInt32
-        /// `old`, `upgraded`, or `silent`: down, or not heard yet.
-        public var standing: String
-        /// Whether it is in the ring; nil while the relay does not know: no token passes, or the ring is older than the relay.
+        public var standing: RelayState.Standing
+        /// Whether it is in the ring; nil if that is unknown. The client replaces what the relay has seen with corosync's answer.
         public var isMember: Bool?
 
-        package init(id: UInt32, name: String, address: String, votes: UInt32, standing: String, isMember: Bool? = nil) {
+        package init(id: UInt32, name: String, address: String, votes: UInt32, standing: RelayState.Standing, isMember: Bool? = nil) {
             (self.id, self.name, self.address, self.votes) = (id, name, address, votes)
             (self.standing, self.isMember) = (standing, isMember)
         }
@@ -57,8 +59,7 @@ public struct RelayStatus: Codable, Sendable, Equatable {
     public var started: Double
     /// When this was true, in seconds since 1970.
     public var time: Double
-    /// `mixed` while packets go through the relays, `complete` when every node is upgraded, `aside` when the relays are not needed any more.
-    public var progress: String
+    public var progress: RelayState.Progress
     /// Whether corosync runs beside the relay.
     public var hasDaemon: Bool
     /// Whether the guard watches the relay.
@@ -77,8 +78,8 @@ public struct RelayStatus: Codable, Sendable, Equatable {
     public var tokenRotation: StatusHistogram?
     /// The files with the last packets that were written last, one for each wire. A relay of an earlier version does not tell it.
     public var recordings: [String]?
-    /// `open`, `committed` or `reopened`. This key and the next four are missing from a relay of 3a82cd2.
-    public var completion: String?
+    /// This key and the next six are missing from a relay of 3a82cd2.
+    public var completion: RelayState.Completion?
     /// The nodes whose relay is known not to have `completion` on disk.
     public var unrecorded: [String]?
     /// Whether a token has come from another node within the token timeout; nil without a daemon, and after the bypass.
@@ -87,8 +88,18 @@ public struct RelayStatus: Codable, Sendable, Equatable {
     public var hearsOthers: Bool?
     /// What is worth knowing, but no problem.
     public var notes: [String]?
-    /// What the guard did on this node, while that still matters. The client adds it; the relay does not send it.
+    /// `time` on the host's monotonic clock, which nobody sets.
+    public var clock: Double?
+    /// Those of `problems` that only the relay can notice.
+    public var relayProblems: [String]?
+    /// What the guard did on this node, while that still matters. The client adds this key and the next three.
     public var guardAction: GuardAction?
+    /// What the daemons say.
+    public var observed: ClusterObservation?
+    /// One for each of `problems`.
+    public var problemKinds: [Problem.Kind]?
+    /// `nextStep` for programs.
+    public var next: Assessment.Step?
 
     package init(
         cluster: String,
@@ -96,35 +107,22 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         processID: Int32,
         started: Double,
         time: Double,
-        progress: String,
+        progress: RelayState.Progress,
         hasDaemon: Bool,
         hasGuard: Bool,
         nodes: [Node],
-        packets: Packets,
-        addedLatency: Latency? = nil,
-        problems: [String],
-        nextStep: String,
-        events: [StatusEvent]? = nil,
-        tokenRotation: StatusHistogram? = nil,
-        recordings: [String]? = nil,
-        completion: String? = nil,
-        unrecorded: [String]? = nil,
-        hasToken: Bool? = nil,
-        hearsOthers: Bool? = nil,
-        notes: [String]? = nil,
-        guardAction: GuardAction? = nil
+        packets: Packets
     ) {
-        (self.cluster, self.node, self.processID, self.started) = (cluster, node, processID, started)
-        (self.time, self.progress, self.hasDaemon, self.hasGuard) = (time, progress, hasDaemon, hasGuard)
-        (self.nodes, self.packets, self.addedLatency, self.problems) = (nodes, packets, addedLatency, problems)
-        (self.nextStep, self.events, self.tokenRotation, self.recordings) = (nextStep, events, tokenRotation, recordings)
-        (self.completion, self.unrecorded, self.hasToken, self.hearsOthers) = (completion, unrecorded, hasToken, hearsOthers)
-        (self.notes, self.guardAction) = (notes, guardAction)
+        (self.cluster, self.node, self.processID, self.started, self.time) = (cluster, node, processID, started, time)
+        (self.progress, self.hasDaemon, self.hasGuard, self.nodes, self.packets) = (progress, hasDaemon, hasGuard, nodes, packets)
+        (problems, nextStep) = ([], "")
     }
 
     /// The age in seconds from which on a status tells that the relay hangs; a new one comes every second.
     public static let ageLimit = 5.0
 
-    /// How old it is, in seconds, at `now` (nanoseconds since 1970).
-    public func age(at now: Int64) -> Double { Double(now) / 1e9 - time }
+    /// How old it is, in seconds, at `now` (nanoseconds since 1970) and `clock`.
+    public func age(at now: Int64, clock: Instant) -> Double {
+        self.clock.map { Double(clock.nanoseconds) / 1e9 - $0 } ?? Double(now) / 1e9 - time
+    }
 }

@@ -1,5 +1,6 @@
 import Configuration
 import Reporting
+import UpgradeModel
 
 extension UpgradeReport {
     /// What the files of a bridge say against an upgrade. That they go together was seen to when they were read.
@@ -9,5 +10,6 @@ extension UpgradeReport {
         let told = Set(cautions.map(UpgradeCautions.warning))
         results +=
             cautions + settings.warnings.filter { !told.contains($0) }.map { Finding(.warning, about: "files", at: $0.place, $0.message) }
+        results += UpgradeSchedule(bridge: settings).findings
     }
 }

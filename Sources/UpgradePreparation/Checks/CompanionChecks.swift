@@ -4,17 +4,6 @@ import Reporting
 extension UpgradeCheck {
     /// What runs beside corosync and depends on it.
     static let companionChecks = [
-        UpgradeCheck(subject: "quorum device") { plan in
-            guard let model = plan.new.settings["quorum.device.model"], model.value == "net" else { return [] }
-            return [
-                .warn(
-                    model.place,
-                    "each upgraded node needs its corosync-qdevice, or its side counts a vote less",
-                    remedy:
-                        "install it there, copy /etc/corosync/qdevice from the old system, and start corosync-qdevice after corosync and before Pacemaker"
-                )
-            ]
-        },
         UpgradeCheck(subject: "sbd") { plan in
             guard let place = plan.pacemaker?.whereSBDIs else { return [] }
             return [

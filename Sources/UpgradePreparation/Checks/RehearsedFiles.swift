@@ -22,17 +22,4 @@ extension UpgradePlan {
         let failures = checks.flatMap { $0.run(self) }.filter { $0.severity == .critical }
         return failures.isEmpty ? relayRefusal.map { [$0.finding] } ?? [] : failures
     }
-
-    /// Where a key stands, e.g. `quorum.two_node`: in the old file, or else in the new one.
-    package func place(of key: String) -> ConfigurationPlace? { (old.settings[key] ?? new.settings[key])?.place }
-
-    /// The options of section `quorum` as the old file has them, e.g. `wait_for_all: 1`.
-    package var quorumOptions: [String] {
-        old.settings.entries(of: "quorum").values.filter { $0.key != "provider" }.map { "\($0.key): \($0.value)" }.sorted()
-    }
-
-    /// The votes that a quorum device adds; nil without one. Where the file does not say, it is one.
-    package var deviceVotes: UInt32? {
-        new.settings["quorum.device.model"].map { _ in new.settings["quorum.device.votes"].flatMap { UInt32($0.value) } ?? 1 }
-    }
 }

@@ -24,27 +24,6 @@ extension UpgradeCheck {
             guard let pair = plan.pair, let cib = plan.pacemaker, cib.fences else { return [] }
             return [FencingDelay.result(cib, first: pair.first, last: pair.last)]
         },
-        UpgradeCheck(subject: "two nodes: tie-breaker") { plan in
-            guard let pair = plan.pair, let quorum = plan.tieBreaker else { return [] }
-            let favoured = quorum.isHighest ? max(pair.first.id, pair.last.id) : quorum.id ?? min(pair.first.id, pair.last.id)
-            guard favoured == pair.first.id else { return [.ok("the quorum device favours \(pair.last.label), which stays old longer")] }
-            return [
-                .warn(
-                    quorum.place,
-                    "the quorum device favours \(pair.first.label), which is upgraded first",
-                    remedy: "Upgrade \(pair.last.label) first, or set tie_breaker to the id of \(pair.last.label) (\(pair.last.id))."
-                )
-            ]
-        },
-        UpgradeCheck(subject: "two nodes: order") { plan in
-            guard let pair = plan.pair else { return [] }
-            return [
-                .ok(
-                    "\(pair.first.label), then \(pair.last.label). From the first upgrade on, \(pair.last.label) can no longer restart with its "
-                        + "old system. Plan both moves for one window."
-                )
-            ]
-        },
     ]
 }
 
@@ -55,12 +34,5 @@ extension UpgradePlan {
         guard old.nodes.count == 2 else { return nil }
         let nodes = old.nodes.sorted { $0.id > $1.id }
         return nodes[1].name != nil && nodes[1].name == first ? (nodes[1], nodes[0]) : (nodes[0], nodes[1])
-    }
-
-    /// Whom the quorum device lets go on when the nodes lose each other: a node by its id, the highest, or else the lowest. Nil without a device.
-    fileprivate var tieBreaker: (id: UInt32?, isHighest: Bool, place: ConfigurationPlace)? {
-        guard let model = new.settings["quorum.device.model"], model.value == "net" else { return nil }
-        guard let entry = new.settings["quorum.device.net.tie_breaker"] else { return (nil, false, model.place) }
-        return (UInt32(entry.value), entry.value == "highest", entry.place)
     }
 }

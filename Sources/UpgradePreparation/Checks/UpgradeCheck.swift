@@ -1,4 +1,5 @@
 import Reporting
+import UpgradeModel
 
 /// Something that must be right before the first node is upgraded.
 struct UpgradeCheck: Sendable {
@@ -16,6 +17,6 @@ struct UpgradeCheck: Sendable {
 extension UpgradePlan {
     /// Runs every check.
     public func check() -> UpgradeReport {
-        UpgradeReport(results: UpgradeCheck.all.flatMap { check in check.run(self).map { $0.about(check.subject) } })
+        UpgradeReport(results: UpgradeCheck.all.flatMap { check in check.run(self).map { $0.about(check.subject) } } + schedule.findings)
     }
 }

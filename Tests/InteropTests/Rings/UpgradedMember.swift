@@ -66,7 +66,7 @@ final class UpgradedMember: RingMember {
     func expect(votes: Int) throws { try daemon.expect(votes: votes) }
 
     /// What the relay says of the upgrade, as lines for people.
-    func status() throws -> String { try LaboratorySupport.run([Ringbridge.program, "status", "--socket", socket], mayFail: true) }
+    func status() throws -> String { try host.run([Ringbridge.program, "status", "--socket", socket], mayFail: true) }
 
     /// All that relay and guard have written, and what the relay answers to programs.
     var said: [String] {

@@ -21,6 +21,14 @@ struct Corpus {
         }
         for (number, seed) in TotemNodeTarget().seeds().enumerated() { try write(seed, "totem-node", "\(number)") }
         try write(DLMSeed.bytes, "dlm", "constructed")
+        for (ring, pacemaker) in [
+            ("2.4.6-whole", "2.1.5-failed-action"), ("3.1.7-whole", "3.0.0-healthy"), ("3.1.7-device-voting", "3.0.0-unclean"),
+        ] {
+            let files = ["cmapctl-\(ring)", "quorumtool-\(ring)", "crm_mon-\(pacemaker)"].map {
+                URL(fileURLWithPath: "\(captures)/tools/\($0).txt")
+            }
+            try write(try files.flatMap { try Data(contentsOf: $0) + [0] }, "tools", ring)
+        }
     }
 
     private func write(_ bytes: [UInt8], _ target: String, _ name: String) throws {

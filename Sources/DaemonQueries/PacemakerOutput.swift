@@ -1,0 +1,47 @@
+import Configuration
+import UpgradeModel
+
+extension PacemakerState {
+    /// Reads the XML of crm_mon, in the format of `--output-as=xml` or of the older `--as-xml`.
+    public init(crmMon text: String) throws(UnreadableOutput) {
+        let reader = CrmMonReader()
+        guard (try? XMLElements.read(text, reader)) != nil, reader.hasSummary else { throw UnreadableOutput(of: "crm_mon") }
+        self = reader.state
+    }
+}
+
+private final class CrmMonReader: XMLElementHandler {
+    var state = PacemakerState()
+    var hasSummary = false
+    private var path: [String] = []
+
+    func begin(_ element: String, attributes: [String: String], line: Int) -> Bool {
+        func isSet(_ name: String) -> Bool { attributes[name] == "true" }
+        func text(_ name: String) -> String { attributes[name] ?? "?" }
+        switch (path.last, element) {
+        case ("summary", "current_dc"):
+            hasSummary = true
+            state.dc = isSet("present") ? attributes["name"] : nil
+            state.isMixed = attributes["mixed_version"].map { $0 == "true" }
+        case ("summary", "cluster_options"): state.isInMaintenance = isSet("maintenance-mode")
+        case ("nodes", "node") where path.count == 2:
+            let states: [(Bool, PacemakerState.NodeState)] = [
+                (isSet("unclean"), .unclean), (isSet("pending"), .pending), (!isSet("online"), .offline), (isSet("shutdown"), .shutdown),
+                (isSet("maintenance"), .maintenance), (isSet("standby") || isSet("standby_onfail"), .standby),
+            ]
+            let id = attributes["type"] == "remote" ? nil : UInt32(text("id"))
+            state.nodes.append(PacemakerState.Node(id: id, name: text("name"), state: states.first(where: \.0)?.1 ?? .online))
+        case (_, "resource"):
+            if let action = attributes["pending"] { state.pending.append("\(action) \(text("id"))") }
+            if isSet("blocked"), isSet("failed") { state.failures.append("\(text("id")) is blocked") }
+        case ("failures", "failure"): state.failures.append("\(text("op_key")) on \(text("node"))")
+        case (_, "fence_event") where attributes["status"] ?? attributes["state"] == "pending":
+            state.pending.append("fencing of \(text("target"))")
+        default: break
+        }
+        path.append(element)
+        return true
+    }
+
+    func end() { path.removeLast() }
+}

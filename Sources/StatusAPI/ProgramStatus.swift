@@ -1,0 +1,81 @@
+import LinuxRuntime
+import Reporting
+import UpgradeModel
+
+/// What `ringbridge status` and the monitor report.
+public enum ProgramStatus: Sendable {
+    case bridge(StatusDocument)
+    case relay(RelayStatus)
+    case node(NodeStatus)
+
+    /// The status as lines for people. Its tables fit into `width` columns if they can.
+    public func text(width: Int = .max) -> String {
+        switch self {
+        case .bridge(let status): StatusText.render(status, width: width)
+        case .relay(let status): ClusterText.render(status, width: width)
+        case .node(let status): ClusterText.render(status, width: width)
+        }
+    }
+
+    /// The status as one JSON object, with a final newline.
+    public var json: String {
+        get throws {
+            switch self {
+            case .bridge(let status): try StatusCoding.encode(status)
+            case .relay(let status): try JSON.line(status)
+            case .node(let status): try JSON.line(status)
+            }
+        }
+    }
+
+    /// What all three kinds have.
+    package struct Summary {
+        package var program: String
+        package var cluster: String
+        package var problems: [String]
+        package var nextStep: String
+        /// From the oldest to the newest.
+        package var events: [StatusEvent] = []
+        /// The bridge or relay that answered, and when it started, in seconds since 1970.
+        package var process: (id: Int32, started: Double)?
+    }
+
+    package var summary: Summary {
+        switch self {
+        case .bridge(let status):
+            Summary(
+                program: "bridge",
+                cluster: status.cluster,
+                problems: status.problems,
+                nextStep: status.nextStep,
+                events: status.events ?? [],
+                process: (status.processID, status.started)
+            )
+        case .relay(let status):
+            Summary(
+                program: "relay",
+                cluster: status.cluster,
+                problems: status.problems,
+                nextStep: status.nextStep,
+                events: status.events ?? [],
+                process: (status.processID, status.started)
+            )
+        case .node(let status): Summary(program: "node", cluster: status.cluster, problems: status.problems, nextStep: status.nextStep)
+        }
+    }
+
+    /// What needs attention; empty when the next step is safe.
+    public var problems: [String] { summary.problems }
+
+    /// How old it is at present, in seconds; and whether the program still works, as far as that tells.
+    package var age: (seconds: Double, isFresh: Bool) {
+        let (now, clock) = (WallClock.now(), MonotonicClock.now())
+        let (age, limit) =
+            switch self {
+            case .bridge(let status): (status.age(at: now, clock: clock), StatusDocument.ageLimit)
+            case .relay(let status): (status.age(at: now, clock: clock), RelayStatus.ageLimit)
+            case .node(let status): (Double(now) / 1e9 - status.time, RelayStatus.ageLimit)
+            }
+        return (age, age <= limit)
+    }
+}

@@ -1,0 +1,59 @@
+import Reporting
+import UpgradeModel
+
+extension RelayStatus {
+    /// The relay's own status in `answer`; nil if that comes from another program.
+    package init?(answer: [UInt8]) {
+        guard let status = try? JSON.read(RelayStatus.self, from: answer), status.program == "relay" else { return nil }
+        self = status
+    }
+
+    /// The relay's own status at `socket`, by default that of this host; nil if none answers.
+    package static func ask(_ socket: String?) -> RelayStatus? {
+        (try? StatusEndpoint.ask(socket ?? RelayPaths.statusSocket)).flatMap(RelayStatus.init(answer:))
+    }
+
+    /// What the model needs to know of the relay.
+    package var state: RelayState {
+        var state = RelayState(nodes: nodes.map { .init(id: $0.id, name: $0.name, standing: $0.standing) }, progress: progress)
+        (state.completion, state.unrecorded, state.problems) = (completion, unrecorded ?? [], relayProblems ?? [])
+        (state.hasDaemon, state.hasGuard) = (hasDaemon, hasGuard)
+        return state
+    }
+
+    /// Replaces what the relay has inferred with what the daemons say. `age` is that of the relay's answer, in seconds, and `action` is
+    /// the guard's record, of which the relay knows nothing.
+    package mutating func assess(_ observation: ClusterObservation, age: Double = 0, guardAction action: GuardAction? = nil) {
+        var observation = observation
+        if let other = observation.corosync.value?.node, other != node {
+            observation.corosync = .unknown("the corosync that answers is node \(other), and this is the relay of node \(node)")
+        }
+        if let action, time <= action.time { hasDaemon = false }
+        if observation.corosync.state == .running { hasDaemon = true }
+        // The thread that answers runs on when the relay's loop does not.
+        let hang = "the relay (process \(processID)) has done nothing for \(Int(min(max(age, 0), 1e9))) s: start it again"
+        let known = age > Self.ageLimit ? [Problem(.relay, hang)] : []
+        var assessment = Assessment(observation, relay: state, known: known)
+        if let action, action.needsFencing || !hasDaemon {
+            // The other problems advise starting something, which must wait.
+            assessment = Assessment([Problem(.guard, action.notice)] + (action.needsFencing ? [] : known), remedy: action.remedy)
+            guardAction = action
+        }
+        (observed, nodes) = (observation, Self.nodes(of: observation.corosync.value, besides: nodes, standing: .silent))
+        (problems, problemKinds) = (assessment.problems.map(\.text), assessment.problems.map(\.kind))
+        (next, nextStep) = (assessment.next, assessment.nextStep)
+    }
+
+    /// `known`, and with `standing` the nodes that only corosync knows, all with corosync's votes and membership.
+    static func nodes(of corosync: CorosyncState?, besides known: [Node], standing: RelayState.Standing) -> [Node] {
+        let ids = Set(known.map(\.id))
+        let others = (corosync?.nodes ?? []).filter { !ids.contains($0.id) }
+        let members = Dictionary((corosync?.members ?? []).map { ($0.id, $0.votes) }) { first, _ in first }
+        return (known + others.map { Node(id: $0.id, name: $0.name, address: $0.address, votes: $0.votes, standing: standing) }).map {
+            node in
+            var node = node
+            (node.isMember, node.votes) = (corosync.map { _ in members[node.id] != nil }, members[node.id] ?? node.votes)
+            return node
+        }
+    }
+}

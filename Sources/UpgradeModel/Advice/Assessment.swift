@@ -1,0 +1,125 @@
+/// What is wrong with a cluster, and what may be done next. Without problems, the next step is safe now.
+public struct Assessment: Sendable, Equatable {
+    /// The next step, for programs.
+    public struct Step: Codable, Sendable, Equatable {
+        public enum Action: String, Codable, Sendable {
+            /// Upgrade `node`.
+            case upgrade
+            /// `node` may leave the cluster.
+            case leave
+            case wait
+            case stopRelays = "stop-relays"
+            case rollBack = "roll-back"
+            /// Fix the first problem.
+            case fix
+        }
+
+        public var action: Action
+        public var node: UInt32?
+    }
+
+    /// The most urgent first.
+    public private(set) var problems: [Problem]
+    public private(set) var next = Step(action: .fix)
+    /// The next step, for people.
+    public private(set) var nextStep = ""
+
+    /// Judges what the daemons say, and the relay if the node has one. `known` are problems that were found before asking them.
+    public init(_ observation: ClusterObservation, relay: RelayState? = nil, known: [Problem] = []) {
+        problems = known
+        var names = Dictionary((observation.corosync.value?.nodes ?? []).map { ($0.id, $0.name) }) { first, _ in first }
+        for node in relay?.nodes ?? [] { names[node.id] = node.name }
+        func name(_ id: UInt32) -> String { names[id] ?? "node \(id)" }
+        let own = relay.map(Self.problems) ?? []
+        switch observation.corosync {
+        case .absent where relay?.hasDaemon == true:
+            problems += own + [.unknown("the state of corosync", "its port is open, but corosync-cmapctl cannot reach it")]
+        case .absent: problems += [Self.stopped] + own
+        case .unknown(let reason): problems += own + [.unknown("the state of corosync", reason)]
+        case .running(let corosync):
+            let expected = relay?.progress == .aside ? [] : relay?.nodes.map(\.id) ?? []
+            problems += own + corosync.problems(expecting: expected, name: name) + observation.problems(above: corosync)
+            if problems.isEmpty { advise(corosync, observation.pacemaker.value, relay, name) }
+        }
+        if let first = problems.first { (next, nextStep) = (Step(action: .fix), "fix this first: \(first.text)") }
+    }
+
+    /// What a relay can say without asking the daemons. `missing` are the nodes that it has not seen in the ring.
+    package init(relay: RelayState, missing: [String]) {
+        problems = (relay.hasDaemon ? [] : [Self.stopped]) + Self.problems(of: relay) + (missing.isEmpty ? [] : [.missing(missing)])
+        nextStep = problems.first.map { "fix this first: \($0.text)" } ?? "run `ringbridge status`, which asks corosync and Pacemaker"
+    }
+
+    /// Nothing but `remedy` may be done.
+    package init(_ problems: [Problem], remedy: String) { (self.problems, nextStep) = (problems, remedy) }
+
+    private static let stopped = Problem(.corosyncStopped, "corosync does not run on this node: start it")
+
+    private static func problems(of relay: RelayState) -> [Problem] {
+        let text = "no guard watches this relay: start ringbridge-guard, or a relay that fails leaves this node cut off but running"
+        return relay.problems.map { Problem(.relay, $0) } + (relay.hasGuard || relay.progress == .aside ? [] : [Problem(.guard, text)])
+    }
+
+    private mutating func advise(_ action: Step.Action, node: UInt32? = nil, _ text: String) {
+        (next, nextStep) = (Step(action: action, node: node), text)
+    }
+
+    private mutating func advise(_ corosync: CorosyncState, _ pacemaker: PacemakerState?, _ relay: RelayState?, _ name: (UInt32) -> String)
+    {
+        guard let relay else {
+            guard let node = choose(from: corosync.members.map(\.id), corosync, pacemaker, name) else { return }
+            return advise(.leave, node: node, "\(name(node)) can leave the cluster: the other nodes keep quorum")
+        }
+        let (old, silent) = (relay.nodes.filter { $0.standing == .old }, relay.nodes.filter { $0.standing == .silent })
+        if relay.progress == .aside {
+            let stop = "remove the drop-ins, and stop the guards, then the relays"
+            if !relay.unrecorded.isEmpty {
+                advise(.wait, "wait: the relay of \(Problem.list(relay.unrecorded)) has not recorded the state of the upgrade yet")
+            } else if relay.completion == .reopened {
+                advise(.rollBack, "the upgrade is reopened: roll back a node, or \(stop)")
+            } else {
+                advise(.stopRelays, "the relays are bypassed: \(stop)")
+            }
+        } else if !silent.isEmpty {
+            let text = "the relay of \(Problem.list(silent.map(\.name))) is not heard, although that node is in the ring"
+            problems.append(Problem(.relay, "\(text): wait a few seconds, then run `ringbridge status` there"))
+        } else if old.isEmpty {
+            advise(.wait, "wait: every node is upgraded, and the relays are testing the direct paths")
+        } else if let node = choose(from: old.map(\.id), corosync, pacemaker, name) {
+            var caution = ""
+            if old.count == 1 {
+                caution = ", the last old node"
+                if let pacemaker, pacemaker.isMixed != false {
+                    caution += "; this is the point of no return: once it has left, even for a restart, no older Pacemaker can join"
+                }
+            } else if UpgradeOrder.isHalfWay(upgraded: relay.nodes.count - old.count, of: relay.nodes.count) {
+                caution = "; do not pause here, with exactly half of the nodes upgraded"
+            }
+            advise(.upgrade, node: node, "upgrade \(name(node))\(caution)")
+        }
+    }
+
+    /// The node that leaves next. If there is none, that is a problem.
+    private mutating func choose(
+        from candidates: [UInt32],
+        _ corosync: CorosyncState,
+        _ pacemaker: PacemakerState?,
+        _ name: (UInt32) -> String
+    ) -> UInt32? {
+        let (partition, sorted) = (corosync.partition, candidates.sorted())
+        guard let node = UpgradeOrder.next(of: sorted, canSpare: { corosync.members.count > 1 && partition?.stopping($0).isSafe != false })
+        else {
+            let shortage = sorted.last.flatMap { partition?.shortage(without: $0, called: name($0)) }
+            let text = shortage.map { "\($0.cause); \($0.remedy)" } ?? "this is the only node"
+            problems.append(Problem(.noMargin, "no node can leave without costing the others quorum: \(text)"))
+            return nil
+        }
+        let others = pacemaker?.nodes.filter { $0.id != node && corosync.members.map(\.id).contains($0.id ?? 0) }
+        if let others, !others.contains(where: { $0.state == .online }) {
+            let text = "no node but \(name(node)) can run resources: take \(Problem.list(others.map(\.name))) out of standby"
+            problems.append(Problem(.pacemakerNode, text))
+            return nil
+        }
+        return node
+    }
+}

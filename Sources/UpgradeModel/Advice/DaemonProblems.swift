@@ -1,0 +1,89 @@
+extension CorosyncState {
+    /// What is wrong with the ring. `name` gives a node's name, and `expected` are the nodes that belong to it if corosync has no nodelist.
+    func problems(expecting expected: [UInt32], name: (UInt32) -> String) -> [Problem] {
+        var problems: [Problem] = []
+        // An idle ring holds the token for a fifth of the timeout.
+        if let token, let tokenWait, tokenWait > token / 2 {
+            let text = "corosync has not had the token for \(tokenWait) ms (timeout \(token) ms): a node is about to be lost, or hangs"
+            problems.append(Problem(.noProgress, "\(text); wait for the new membership"))
+        } else if isGathering {
+            problems.append(
+                Problem(.noProgress, "the nodes cannot agree on a membership: check the network and the firewalls between them")
+            )
+        } else if isRetransmitting {
+            let text = "the ring is stalled: this node keeps retransmitting a packet that does not reach a member"
+            problems.append(Problem(.noProgress, "\(text); check the MTU, and that the network passes IP fragments"))
+        }
+        let present = Set(members.map(\.id))
+        let missing = Set(nodes.map(\.id) + expected).subtracting(present).sorted().map(name)
+        let others = unidentified.isEmpty ? [] : ["at least one of \(Problem.list(unidentified))"]
+        if !(missing + others).isEmpty { problems.append(.missing(missing + others)) }
+        if let quorum, !quorum.isQuorate {
+            let cause = quorum.total >= quorum.needed ? "wait_for_all needs all \(quorum.expected)" : "\(quorum.needed) are needed"
+            let text = "this node has no quorum: \(quorum.total) votes are present, and \(cause); bring back the missing votes"
+            problems.append(Problem(.noQuorum, text))
+        }
+        let remedies: [(Device, String, String)] = [
+            (.notRunning, "corosync-qdevice does not run on", "start it, or that node counts fewer votes than the others"),
+            (.notVoting, "the quorum device does not vote on", "check corosync-qnetd with `corosync-qdevice-tool -s`"),
+        ]
+        for (state, text, remedy) in remedies {
+            let names = members.filter { $0.device == state }.map { name($0.id) }
+            if !names.isEmpty { problems.append(Problem(.quorumDevice, "\(text) \(Problem.list(names)): \(remedy)")) }
+        }
+        if let running = pacemakerNodes.map(Set.init), !running.isEmpty, !present.isSubset(of: running) {
+            let names = Problem.list(present.subtracting(running).sorted().map(name))
+            problems.append(Problem(.pacemakerStopped, "Pacemaker does not run on \(names): start it"))
+        }
+        return problems
+    }
+}
+
+extension PacemakerState {
+    /// What is wrong with the resources. `running` are the members of the ring that run Pacemaker: corosync has told of the others.
+    func problems(running: Set<UInt32>) -> [Problem] {
+        guard let dc else { return [Problem(.pacemakerBusy, "Pacemaker has no DC: wait for the election")] }
+        var problems: [Problem] = []
+        let remedies: [(NodeState, String)] = [
+            (.unclean, "wait until it is fenced"), (.pending, "wait until it has joined"), (.offline, "wait until it has joined"),
+            (.shutdown, "wait until Pacemaker has stopped there, then start it"), (.maintenance, "take it out of maintenance"),
+        ]
+        for (state, remedy) in remedies {
+            let names = nodes.filter { $0.state == state && (state == .unclean || $0.id.map(running.contains) == true) }.map(\.name)
+            if !names.isEmpty { problems.append(Problem(.pacemakerNode, "Pacemaker has \(Problem.list(names)) as \(state): \(remedy)")) }
+        }
+        if isInMaintenance {
+            let text = "Pacemaker is in maintenance-mode, and would not move resources off a node: set maintenance-mode=false"
+            problems.append(Problem(.maintenance, text))
+        }
+        if !failures.isEmpty {
+            let text = "Pacemaker reports failures (\(Problem.list(failures))): fix their cause, then run `crm_resource --cleanup`"
+            problems.append(Problem(.pacemakerFailure, text))
+        }
+        if !pending.isEmpty || isIdle == false {
+            let what = pending.isEmpty ? "" : " (\(Problem.list(pending)))"
+            problems.append(Problem(.pacemakerBusy, "Pacemaker has actions pending\(what): wait with `crm_resource --wait`"))
+        } else if isIdle == nil {
+            problems.append(.unknown("whether Pacemaker has actions pending", "its DC \(dc) did not answer"))
+        }
+        return problems
+    }
+}
+
+extension ClusterObservation {
+    /// What is wrong above a corosync that has answered.
+    func problems(above corosync: CorosyncState) -> [Problem] {
+        var problems = pacemaker.value?.problems(running: Set(corosync.pacemakerNodes ?? corosync.members.map(\.id))) ?? []
+        if let reason = pacemaker.reason { problems.append(.unknown("the state of Pacemaker", reason)) }
+        if let reason = sbd.reason { problems.append(.unknown("the state of SBD", reason)) }
+        if sbd == .absent, pacemaker.value?.hasWatchdog == true {
+            let text = "the cluster uses SBD (have-watchdog=true), but sbd does not run on this node"
+            problems.append(Problem(.sbd, "\(text): enable sbd.service, then restart Pacemaker and corosync here"))
+        }
+        if let reason = dlm.reason { problems.append(.unknown("the state of the DLM", reason)) }
+        if let names = dlm.value?.filter(\.isRecovering).map(\.name), !names.isEmpty {
+            problems.append(Problem(.dlm, "the DLM is recovering \(Problem.list(names)): wait, or see `dlm_tool ls` for what it needs"))
+        }
+        return problems
+    }
+}

@@ -1,0 +1,38 @@
+/// Something that makes the next step of an upgrade unsafe.
+public struct Problem: Sendable, Equatable {
+    /// What it is about, for programs. A later version may have more kinds.
+    public enum Kind: String, Codable, Sendable {
+        case `guard`, relay, unknown, maintenance, sbd, dlm
+        case corosyncStopped = "corosync-stopped"
+        case noProgress = "no-progress"
+        case noQuorum = "no-quorum"
+        case nodeMissing = "node-missing"
+        case quorumDevice = "quorum-device"
+        case pacemakerStopped = "pacemaker-stopped"
+        case pacemakerBusy = "pacemaker-busy"
+        case pacemakerNode = "pacemaker-node"
+        case pacemakerFailure = "pacemaker-failure"
+        case noMargin = "no-margin"
+    }
+
+    public var kind: Kind
+    /// What is wrong, and the remedy.
+    public var text: String
+
+    package init(_ kind: Kind, _ text: String) { (self.kind, self.text) = (kind, text) }
+
+    package static func missing(_ names: [String]) -> Problem { Problem(.nodeMissing, "not in the ring: \(list(names))") }
+
+    static func unknown(_ what: String, _ reason: String) -> Problem {
+        Problem(
+            .unknown,
+            "\(what) is unknown (\(reason)): run `ringbridge status` again as root, and read the daemon's log if that persists"
+        )
+    }
+
+    /// The first few of `names`, and how many more there are.
+    static func list(_ names: [String]) -> String {
+        let limit = 16
+        return names.prefix(limit).joined(separator: ", ") + (names.count > limit ? " and \(names.count - limit) more" : "")
+    }
+}

@@ -1,0 +1,45 @@
+/// What a relay knows of the upgrade, and the daemons do not.
+public struct RelayState: Sendable {
+    /// Which corosync a node runs.
+    public enum Standing: String, Codable, Sendable {
+        case old, upgraded
+        /// The node is down, or has not been heard yet.
+        case silent
+        /// No relay runs here that could tell.
+        case unknown
+    }
+
+    public enum Progress: String, Codable, Sendable, CaseIterable {
+        /// Packets pass through the relays.
+        case mixed
+        /// Every node is upgraded, and the direct paths of this one are proven.
+        case complete
+        /// The relays are bypassed.
+        case aside
+    }
+
+    public enum Completion: String, Codable, Sendable {
+        case reopened, open, committed
+    }
+
+    package struct Node: Sendable {
+        package var id: UInt32
+        package var name: String
+        package var standing: Standing
+
+        package init(id: UInt32, name: String, standing: Standing) { (self.id, self.name, self.standing) = (id, name, standing) }
+    }
+
+    package var nodes: [Node]
+    package var progress: Progress
+    package var completion: Completion?
+    /// The nodes whose relay does not have `completion` on disk.
+    package var unrecorded: [String] = []
+    /// Whether corosync's port is open.
+    package var hasDaemon = true
+    package var hasGuard = true
+    /// What the relay has noticed itself, each with its remedy.
+    package var problems: [String] = []
+
+    package init(nodes: [Node], progress: Progress) { (self.nodes, self.progress) = (nodes, progress) }
+}

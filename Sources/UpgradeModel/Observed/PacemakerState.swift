@@ -1,0 +1,32 @@
+/// What Pacemaker says of the cluster.
+public struct PacemakerState: Codable, Sendable, Equatable {
+    public enum NodeState: String, Codable, Sendable, CaseIterable {
+        case online, standby, maintenance, pending, offline, unclean, shutdown
+    }
+
+    public struct Node: Codable, Sendable, Equatable {
+        /// Its id in corosync; nil for a Pacemaker Remote or guest node.
+        public var id: UInt32?
+        public var name: String
+        public var state: NodeState
+
+        package init(id: UInt32?, name: String, state: NodeState) { (self.id, self.name, self.state) = (id, name, state) }
+    }
+
+    /// The Designated Controller; nil during an election.
+    public var dc: String?
+    /// Whether the DC has nothing left to do; nil if it has not answered.
+    public var isIdle: Bool?
+    public var nodes: [Node] = []
+    /// Resource actions and fencing in progress.
+    public var pending: [String] = []
+    /// Failed actions, and blocked resources.
+    public var failures: [String] = []
+    public var isInMaintenance = false
+    /// Whether the nodes have different feature sets; nil before Pacemaker 2.1.5, which does not say.
+    public var isMixed: Bool?
+    /// `have-watchdog`: whether the DC runs SBD. It is asked only on a node where sbd does not run.
+    public var hasWatchdog: Bool?
+
+    package init() {}
+}
