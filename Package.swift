@@ -138,7 +138,10 @@ let package = Package(
         module("UpgradeModel", ["EngineKit", "Reporting"]),
         module(
             "UpgradePreparation",
-            ["Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "ClusterServices", "UpgradeModel"]
+            [
+                "Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "ClusterServices", "UpgradeModel",
+                "TotemSecurity",
+            ]
         ),
         .target(
             name: "Rehearsal",
@@ -308,7 +311,10 @@ let package = Package(
                 "TotemSecurity", "TotemWire", "EngineKit", "WireFormat", "LinuxRuntime", "Reporting",
             ]
         ),
-        tests("UpgradePreparation", ["TestSupport", "UpgradePreparation", "Configuration", "TotemWire", "EngineKit", "Reporting"]),
+        tests(
+            "UpgradePreparation",
+            ["TestSupport", "UpgradePreparation", "Configuration", "TotemWire", "EngineKit", "Reporting", "KnetNode", "TotemNode"]
+        ),
         tests(
             "UpgradeSurvey",
             ["UpgradeSurvey", "UpgradePreparation", "Configuration", "TotemSecurity", "WireFormat", "ClusterTransport", "Reporting"]
@@ -360,6 +366,7 @@ let package = Package(
             [
                 "ringbridge", "TestSupport", "DemoProgram", "BridgeProgram", "NodeProgram", "KnetNode", "Laboratory", "LaboratorySupport",
                 "TotemNode", "TotemSecurity", "TotemWire", "Captures", "WireFormat", "Bridging", "ClusterTransport", "LinuxRuntime",
+                "StatusAPI",
             ]
         ),
         // What released versions wrote, read and were told, against the program of today.

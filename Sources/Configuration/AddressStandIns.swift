@@ -9,8 +9,9 @@ enum AddressStandIns {
     static func table(_ old: CorosyncConf, _ new: CorosyncConf) -> [String: IPAddress] {
         var table: [String: IPAddress] = [:]
         var next = first
+        let byID = Dictionary((new.nodes + old.nodes).map { ($0.id, $0) }) { first, _ in first }
         for node in old.nodes + new.nodes {
-            let other = (new.nodes + old.nodes).first { $0.id == node.id }
+            let other = byID[node.id]
             for (place, name) in node.addresses.enumerated() where IPAddress(name) == nil && table[name] == nil {
                 let counterpart = other.flatMap { $0.addresses.indices.contains(place) ? $0.addresses[place] : nil }
                 if let known = counterpart.flatMap({ IPAddress($0) ?? table[$0] }) {

@@ -18,8 +18,8 @@ extension ClusterConf {
                 remedy: "give --dialect openais-0.80 (RHEL 5), corosync-1 (RHEL 6), totem-2005, or none for the legacy protocol"
             )
         }
-        var reader = CorosyncConfReader(root: try ringSections(of: generation), file: place.file, generation: generation)
-        var conf = try reader.read()
+        var conf = try CorosyncConfReader.read(try ringSections(of: generation), generation)
+        try conf.refuseFaults()
         conf.cmanClusterID = clusterID
         conf.security.clusterName = name
         conf.warnings = warnings + conf.warnings
@@ -88,7 +88,7 @@ extension ClusterConf {
     private func networks(of generation: TotemGeneration) throws(ConfigurationError) -> [CorosyncSection] {
         var first = generation < .corosync1 ? Multicast() : ring.multicast
         first.address = multicast ?? group(of: generation)
-        first.port = configuredPort ?? first.port ?? (generation == .totem2005 ? 6809 : 5405)
+        first.port = configuredPort ?? first.port ?? (generation == .totem2005 ? 6809 : TotemNetwork.defaultPort)
         // Broadcast is older than the other transports.
         let isBroadcast = ring.transport == "udpb" && generation > .totem2005
         guard let alternate = nodes.lazy.compactMap(\.alternate).first else { return [interface(0, first, isBroadcast, place)] }
@@ -107,7 +107,7 @@ extension ClusterConf {
             second.hops = nil
         } else {
             second.address = second.address ?? ring.alternateMulticast.address ?? group(of: generation, network: 1)
-            second.port = second.port ?? ring.alternateMulticast.port ?? 5405
+            second.port = second.port ?? ring.alternateMulticast.port ?? TotemNetwork.defaultPort
             second.hops = second.hops ?? ring.alternateMulticast.hops ?? first.hops
             guard second.address != first.address || abs(Int(second.port ?? 0) - Int(first.port ?? 0)) > 1 else {
                 throw ConfigurationError(

@@ -10,32 +10,42 @@ public struct ConfigurationError: Error, Sendable, Hashable, CustomStringConvert
     public var remedy: String
     /// Whether trying again later may succeed without any change to a file.
     package var canPass = false
-    /// What else is wrong, so that all of it can be mended at once.
+    /// The other faults that were found with it.
     public private(set) var others: [ConfigurationError] = []
 
-    /// `problem` at `place`, to be mended by `remedy`.
+    /// `problem` at `place`, to be fixed by `remedy`.
     public init(_ place: ConfigurationPlace, _ problem: String, remedy: String) {
         self.place = place
         self.problem = problem
         self.remedy = remedy
     }
 
-    /// More than this nobody mends at once.
+    /// How many faults the description lists.
     private static let limit = 10
 
-    /// All of `errors` in one, the first one first; nil when there are none.
-    init?(_ errors: [ConfigurationError]) {
-        let all = errors.flatMap { [ConfigurationError($0.place, $0.problem, remedy: $0.remedy)] + $0.others }
+    /// All of `errors` in one, in their order and each once; nil when there are none.
+    package init?(_ errors: [ConfigurationError]) {
+        var seen: Set<ConfigurationError> = []
+        let all = errors.flatMap(\.all).filter { seen.insert($0).inserted }
         guard let first = all.first else { return nil }
         self = first
-        others = Array(all.dropFirst().prefix(Self.limit - 1))
+        others = Array(all.dropFirst())
+    }
+
+    /// This fault and the others, one by one.
+    package var all: [ConfigurationError] {
+        var first = self
+        first.others = []
+        return [first] + others
     }
 
     /// The same as a failed check.
     package var finding: Finding { .fail(place, problem, remedy: remedy) }
 
     public var description: String {
-        (["\(place): \(problem); \(remedy)".visible] + others.map(\.description)).joined(separator: "\n")
+        let lines = all.prefix(Self.limit).map { "\($0.place): \($0.problem); \($0.remedy)".visible }
+        let rest = others.count + 1 - lines.count
+        return (lines + (rest > 0 ? ["and \(rest) more"] : [])).joined(separator: "\n")
     }
 }
 

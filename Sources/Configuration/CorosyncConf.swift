@@ -2,11 +2,15 @@ import ClusterServices
 import EngineKit
 import Reporting
 import TotemNode
+import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// What corosync.conf, or openais.conf, says that matters on the wire.
+/// A corosync.conf or openais.conf: the values that its daemon runs with, defaults included, and the lines that they come from.
 public struct CorosyncConf: Sendable, Hashable {
+    /// A `key: value` line and its place.
+    package typealias Entry = CorosyncSection.Entry
+
     /// How packets travel.
     public enum Transport: String, Sendable, Hashable {
         /// One copy per node.
@@ -17,23 +21,29 @@ public struct CorosyncConf: Sendable, Hashable {
         case knet
     }
 
-    /// A `node` section of the nodelist.
+    /// A `node` section of the nodelist, or a `member` of an interface.
     public struct Node: Sendable, Hashable {
-        /// Its id.
         public var id: UInt32
+        /// `name`; nil if the file has none.
+        package var givenName: String?
         /// Its name; the address where none is given, as in corosync's own tools.
         public var name: String
-        /// `ring0_addr`, and `ring1_addr` if there is one: addresses or host names.
+        /// `ring0_addr`, `ring1_addr` and so on: addresses or host names.
         public var addresses: [String]
         /// `quorum_votes`.
         public var votes: UInt32 = 1
-        /// Whether the file gives the id; otherwise it is made from the address, as the daemons do.
+        /// Whether the file gives the id; otherwise it is derived from the address, as the daemons do.
         package var hasOwnID = true
-        /// Where it stands.
         public var place: ConfigurationPlace
 
         /// `ring0_addr`.
         public var address: String { addresses.first ?? "" }
+
+        /// What Pacemaker 2 and later call the node; nil if they fall back to `uname -n`.
+        package var pacemakerName: String? { givenName ?? hostName }
+
+        /// `ring0_addr` if it is a host name. Pacemaker 1.1 prefers it to `name`.
+        package var hostName: String? { IPAddress(address) == nil ? address : nil }
     }
 
     /// `totem.cluster_name`.
@@ -43,7 +53,7 @@ public struct CorosyncConf: Sendable, Hashable {
     /// Whose file it is.
     public var generation: TotemGeneration
     /// The networks, one for each `interface`; one with the defaults when there is none.
-    public var networks = [TotemNetwork(port: 5405)]
+    public var networks = [TotemNetwork(port: TotemNetwork.defaultPort)]
     /// `totem.rrp_mode` and the settings around it; node id 0.
     public var redundantRing: RedundantRingConfiguration
     /// What only knet has; nil with another transport.
@@ -53,23 +63,27 @@ public struct CorosyncConf: Sendable, Hashable {
     /// Addresses of host names for which no resolver is asked.
     var standIns: [String: IPAddress] = [:]
     /// `totem.ip_version`.
-    var addressOrder = AddressOrder.ipv4First
+    package internal(set) var addressOrder = AddressOrder.ipv4First
     /// `totem.netmtu`.
-    public var networkMTU = 1500
+    public var networkMTU: Int
     /// `totem.config_version`.
     public var configVersion: UInt64 = 0
     /// Timers as the ring uses them: with the coefficient for the number of nodes, and derived from the token's unless given.
     public var timers: TotemTimers
-    /// The nodelist, in the file's order; files before corosync 2 have none.
-    public var nodes: [Node]
+    /// `totem.token`, before the coefficient is added.
+    package internal(set) var baseToken: Interval
+    /// `totem.token_coefficient`: what each node from the third on adds to the token timeout.
+    package internal(set) var tokenCoefficient = CorosyncConf.defaultTokenCoefficient
+    /// The nodelist, in the file's order; without one, the members of the interfaces.
+    public var nodes: [Node] = []
     /// `quorum.provider` is corosync_votequorum.
-    public var hasVoteQuorum: Bool
+    public var hasVoteQuorum = false
     /// `quorum.expected_votes`; nil where it is the sum of the nodelist's votes.
     public var configuredExpectedVotes: UInt32?
     /// `quorum.votes`: the votes of the node that the file is for; only without a nodelist.
     var ownVotes: UInt32?
     /// How votes are counted.
-    public var quorumOptions: VoteQuorumOptions
+    public var quorumOptions = VoteQuorumOptions()
     /// Whether the daemon gives itself real-time priority (`system.sched_rr`).
     public var usesRealTimePriority = true
     /// `totem.vsftype` of openais 0.80 is `ykd`.
@@ -77,31 +91,89 @@ public struct CorosyncConf: Sendable, Hashable {
     /// The number of the cluster whose cman runs above the ring; nil without cman.
     package var cmanClusterID: UInt16?
     /// What had no effect.
-    public var warnings: [ConfigurationWarning]
-    /// The file.
+    public var warnings: [ConfigurationWarning] = []
+    /// The totem section.
     public var place: ConfigurationPlace
 
-    /// The votes that the whole cluster expects.
-    public var expectedVotes: UInt32 { configuredExpectedVotes ?? nodes.reduce(0) { $0 + $1.votes } }
+    /// The file as it was written.
+    package internal(set) var root: CorosyncSection
+    /// The line that counts for each path, e.g. `totem.token`; without nodes and interfaces.
+    package internal(set) var entries: [String: Entry] = [:]
+    /// The sections of the nodelist, in the order of `nodes` if nothing is `unread`.
+    package internal(set) var nodeSections: [CorosyncSection] = []
+    /// The `interface` sections by ring or link number.
+    package internal(set) var interfaces: [Int: [CorosyncSection]] = [:]
+    /// Every `ringN_addr`, or every `memberaddr` if there is no nodelist.
+    package internal(set) var addressEntries: [Entry] = []
+    /// Faults that left a value unknown: a default stands in for it, or the node is missing from `nodes`.
+    package internal(set) var unread: [ConfigurationError] = []
+    /// Faults of values that are known, but with which the daemon does not start.
+    var conflicts: [ConfigurationError] = []
+    /// Quorum options that the daemon does not accept together.
+    package internal(set) var quorumConflicts: [ConfigurationError] = []
 
     /// Reads the text of a corosync.conf of `generation`; `file` is for messages.
-    public init(
-        text: String,
-        file: String,
-        generation: TotemGeneration = .corosync3
-    ) throws(ConfigurationError) {
-        let root = try CorosyncSection.parse(text, file: file, generation: generation)
-        var reader = CorosyncConfReader(root: root, file: file, generation: generation)
-        self = try reader.read()
+    public init(text: String, file: String, generation: TotemGeneration = .corosync3) throws(ConfigurationError) {
+        try self.init(tolerating: text, file: file, generation: generation)
+        try refuseFaults()
     }
 
     /// Reads the file at `path`.
-    public init(
-        contentsOf path: String,
-        generation: TotemGeneration = .corosync3
-    ) throws(ConfigurationError) {
+    public init(contentsOf path: String, generation: TotemGeneration = .corosync3) throws(ConfigurationError) {
         try self.init(text: try ConfigurationFile.text(of: path), file: path, generation: generation)
     }
+
+    /// Reads as much as possible, and leaves `faults` to the caller. Throws only for broken syntax, which includes text in place of a number.
+    ///
+    /// With `knownIDs`, the ids that the file lacks are taken from there by node name, and no resolver is asked.
+    package init(
+        tolerating text: String,
+        file: String,
+        generation: TotemGeneration,
+        knownIDs: [String: UInt32]? = nil
+    ) throws(ConfigurationError) {
+        self = try CorosyncConfReader.read(try CorosyncSection.parse(text, file: file, generation: generation), generation, knownIDs)
+    }
+
+    /// The defaults of `generation`, without nodes.
+    init(generation: TotemGeneration, transport: Transport, place: ConfigurationPlace) {
+        (self.generation, self.transport, self.place) = (generation, transport, place)
+        root = CorosyncSection(name: "", place: place)
+        networkMTU = transport == .knet ? KnetSettings.largestPacket : 1500
+        let timers = TotemTimers(generation, nodes: 0)
+        (self.timers, baseToken) = (timers, timers.token)
+        redundantRing = RedundantRingConfiguration(nodeID: 0, mode: .none, generation: generation, tokenRetransmit: timers.tokenRetransmit)
+    }
+
+    static let defaultTokenCoefficient = TotemTimers(.corosync2, nodes: 3).token - TotemTimers(.corosync2, nodes: 2).token
+
+    /// Why the file cannot be used; empty unless it was read with `init(tolerating:)`.
+    package var faults: [ConfigurationError] { unread + quorumConflicts + conflicts }
+
+    func refuseFaults() throws(ConfigurationError) {
+        if let error = ConfigurationError(faults) { throw error }
+    }
+
+    /// The line that counts for `path`, e.g. `quorum.device.model`.
+    package subscript(_ path: String) -> Entry? { entries[path] }
+
+    /// The line of `path`, or else the file.
+    package func place(of path: String) -> ConfigurationPlace { entries[path]?.place ?? file }
+
+    /// The file as a whole.
+    package var file: ConfigurationPlace { ConfigurationPlace(file: place.file) }
+
+    /// The quorum section as it was written, by path below `quorum.`, e.g. `device.net.algorithm`.
+    package var quorumSection: [String: Entry] {
+        let prefix = "quorum."
+        let pairs = entries.filter { $0.key.hasPrefix(prefix) }.map { (String($0.key.dropFirst(prefix.count)), $0.value) }
+        return Dictionary(pairs) { first, _ in first }
+    }
+
+    /// The votes that the whole cluster expects.
+    public var expectedVotes: UInt32 { configuredExpectedVotes ?? votesOfNodes }
+
+    var votesOfNodes: UInt32 { UInt32(clamping: nodes.reduce(UInt64(0)) { $0 + UInt64($1.votes) }) }
 
     /// UDP port of the first network.
     public var port: UInt16 { networks[0].port }
@@ -110,30 +182,15 @@ public struct CorosyncConf: Sendable, Hashable {
     /// Hop limit of multicasts on the first network.
     public var hops: Int { networks[0].hops }
 
-    init(
-        clusterName: String?,
-        transport: Transport,
-        generation: TotemGeneration,
-        nodes: [Node],
-        quorum: CorosyncConfReader.Quorum,
-        place: ConfigurationPlace
-    ) {
-        self.clusterName = clusterName
-        self.transport = transport
-        self.generation = generation
-        timers = TotemTimers(token: .milliseconds(1000))
-        redundantRing = RedundantRingConfiguration(
-            nodeID: 0,
-            mode: .none,
-            generation: generation,
-            tokenRetransmit: timers.tokenRetransmit
-        )
-        self.nodes = nodes
-        self.place = place
-        hasVoteQuorum = quorum.hasVoteQuorum
-        configuredExpectedVotes = quorum.expectedVotes
-        ownVotes = quorum.ownVotes
-        quorumOptions = quorum.options
-        warnings = []
-    }
+    /// Whether the resolver is asked for any address.
+    package var hasHostNames: Bool { addressEntries.contains { IPAddress($0.value) == nil } }
+
+    /// Whether the ring runs over IPv6, as far as the file shows it.
+    package var usesIPv6: Bool { addressOrder == .ipv6 || addressEntries.contains { $0.value.contains(":") } }
+
+    /// The cipher and hash of the ring; nil if packets are neither encrypted nor authenticated.
+    package var protection: SecurityScheme? { security.scheme(of: generation, over: transport).flatMap { $0.needsKey ? $0 : nil } }
+
+    /// Where the daemon looks for its key, if it needs one.
+    package var keyPath: String { security.keyPath(of: generation) }
 }

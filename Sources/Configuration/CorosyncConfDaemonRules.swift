@@ -1,11 +1,12 @@
+import Reporting
 import TotemWire
 import WireFormat
 
-/// What the daemons refuse although nothing of it matters on the wire: an operator would find out when a node has left the old cluster and its
-/// corosync does not start. `corosync -t` judges.
+/// What the daemons refuse although none of it matters on the wire. Otherwise an administrator would find out only when corosync does not
+/// start on a node that has already left the cluster. `corosync -t` is the reference.
 extension CorosyncConfReader {
-    /// Values that corosync 3 takes, by path (coroparse.c:581@cs3, main_config_parser_cb).
-    private static let choices: KeyValuePairs<String, Set<String>> = [
+    /// Values that corosync 3 accepts, by path (coroparse.c:581@cs3, main_config_parser_cb).
+    private static let choices: KeyValuePairs<String, [String]> = [
         "totem.ip_version": ["ipv4", "ipv6", "ipv4-6", "ipv6-4"],
         "system.qb_ipc_type": ["native", "shm", "socket"],
         "system.sched_rr": ["yes", "no"],
@@ -13,58 +14,51 @@ extension CorosyncConfReader {
         "system.allow_knet_handle_fallback": ["yes", "no"],
     ]
 
-    func checkAsDaemon(_ totem: CorosyncSection, _ conf: CorosyncConf) throws(ConfigurationError) {
-        var faults: [ConfigurationError] = []
-        if totem.value("version").map({ $0.value != "2" }) ?? (generation >= .corosync2) {
-            let found =
-                totem.value("version").map { "version: \($0.value) is unknown" } ?? "has no version, and corosync does not start without it"
-            faults.append(ConfigurationError(totem.value("version")?.place ?? totem.place, found, remedy: "write version: 2"))
+    mutating func checkAsDaemon() {
+        if let entry = totem.value("version") {
+            if entry.value != "2" { refuse(entry.place, "\(entry.line)\(entry.hint())", "write version: 2") }
+        } else if generation >= .corosync2 {
+            refuse(totem.place, "a totem section that has no version", "add version: 2")
         }
         if generation >= .corosync2, conf.transport == .udp, conf.clusterName == nil,
             !totem.sections.contains(where: { $0.value("mcastaddr") != nil || $0.value("broadcast")?.value == "yes" })
         {
-            faults.append(
-                ConfigurationError(
-                    totem.place,
-                    "has neither mcastaddr nor cluster_name, from which it would follow",
-                    remedy: "write cluster_name; corosync itself refuses it too"
-                )
-            )
+            refuse(totem.place, "multicast and neither mcastaddr nor cluster_name", "add one of them")
         }
-        if generation == .corosync3 { faults += faultsOfCorosync3(totem, conf) }
-        if let error = ConfigurationError(faults) { throw error }
+        guard generation == .corosync3 else { return }
+        for (path, values) in Self.choices {
+            guard let entry = conf[path], !values.contains(entry.value) else { continue }
+            refuse(entry.place, "\(entry.line)\(entry.hint(values))", "use \(values.alternatives)")
+        }
+        if !isOverKnet { checkWithoutKnet() }
     }
 
-    private func faultsOfCorosync3(_ totem: CorosyncSection, _ conf: CorosyncConf) -> [ConfigurationError] {
-        var faults: [ConfigurationError] = []
-        func refuse(_ entry: CorosyncSection.Entry, _ problem: String, _ remedy: String) {
-            faults.append(ConfigurationError(entry.place, problem, remedy: "\(remedy); corosync itself refuses it too"))
+    private mutating func checkWithoutKnet() {
+        for key in ["crypto_cipher", "crypto_hash", "secauth"] {
+            guard let entry = totem.value(key), !["none", "off"].contains(entry.value) else { continue }
+            refuse(entry.place, "\(entry.line) unless the transport is knet", "remove \(key), or use transport: knet")
         }
-        for (path, values) in Self.choices {
-            let names = path.split(separator: ".")
-            guard let entry = root.sections.first(where: { $0.name == names[0] })?.value(String(names[1])), !values.contains(entry.value)
-            else { continue }
-            refuse(entry, "\(entry.key): \(entry.value) is unknown", "write one of \(values.sorted().joined(separator: ", "))")
-        }
-        guard conf.transport != .knet else { return faults }
         for section in totem.sections where section.name == "interface" {
             if conf.transport == .udpu, let entry = section.value("ttl"), entry.value != "1" {
-                refuse(entry, "ttl: \(entry.value) is for multicasts, and udpu has none", "remove it")
+                refuse(entry.place, "\(entry.line) and transport udpu", "remove ttl, which is for multicast")
             }
             if let entry = section.value("knet_link_priority"), entry.value != "1" {
-                refuse(entry, "knet_link_priority is for knet only", "remove it")
+                refuse(entry.place, "\(entry.line) unless the transport is knet", "remove it")
             }
         }
-        // With udp IPv4 is the default, and an address of IPv6 is none to it (totemconfig.c:915@cs3, totem_config_get_ip_version).
-        if let node = conf.nodes.first(where: { IPAddress($0.address).map { !conf.addressOrder.takes($0.family) } ?? false }) {
-            faults.append(
-                ConfigurationError(
-                    node.place,
-                    "ring0_addr \(node.address) does not go with ip_version: \(conf.addressOrder.rawValue)\(totem.value("ip_version") == nil ? ", the default of udp" : "")",
-                    remedy: "write ip_version: \(conf.addressOrder == .ipv4 ? "ipv6" : "ipv4") into totem; corosync itself refuses it too"
-                )
-            )
-        }
-        return faults
+        // With udp the default is IPv4 only (totemconfig.c:915@cs3, totem_config_get_ip_version).
+        let order = conf.addressOrder
+        guard let node = conf.nodes.first(where: { IPAddress($0.address).map { !order.takes($0.family) } ?? false }) else { return }
+        let origin = totem.value("ip_version") == nil ? ", the default for udp" : ""
+        refuse(
+            node.place,
+            "ring0_addr: \(node.address) and ip_version: \(order.rawValue)\(origin)",
+            "set ip_version: \(order == .ipv4 ? "ipv6" : "ipv4") in the totem section"
+        )
+    }
+
+    /// Records that the daemon does not start with `setting`.
+    private mutating func refuse(_ place: ConfigurationPlace, _ setting: String, _ remedy: String) {
+        conflict(place, "corosync does not start with \(setting)", remedy)
     }
 }

@@ -49,10 +49,13 @@ public struct KnetSettings: Sendable, Hashable {
     /// has.
     package func packetLimit(interface: Int) -> Int { min(mtu ?? interface, interface, 65_535) }
 
+    /// The largest node id of knet (totemconfig.c:1451@cs3).
+    package static let largestNodeID = UInt32(UInt16.max)
+
     /// Refuses nodes that a knet host cannot have.
     func check(_ nodes: [UInt32]) throws(ConfigurationError) {
-        guard let id = nodes.first(where: { $0 > UInt16.max }) else { return }
-        throw ConfigurationError(place, "node id \(id) is too large for knet", remedy: "give every node an id below 65536")
+        guard let id = nodes.first(where: { $0 > Self.largestNodeID }) else { return }
+        throw ConfigurationError(place, "node id \(id) is too large for knet", remedy: "use ids up to \(Self.largestNodeID)")
     }
 }
 
@@ -64,77 +67,30 @@ extension CorosyncConfReader {
         "knet_pong_count",
     ]
 
-    /// Whether the ring runs over knet.
-    var isOverKnet: Bool {
-        let totem = root.sections.first { $0.name == "totem" }
-        return generation == .corosync3 && totem?.value("transport")?.value ?? "knet" == "knet"
-    }
-
-    /// Reads what only knet has (corosync.conf.5). Its networks, the links, are there already.
-    func readKnet(_ totem: CorosyncSection, into conf: inout CorosyncConf) throws(ConfigurationError) {
-        let compression = totem.value("knet_compression_model")
-        if let compression, !["none", "zlib", "zstd"].contains(compression.value) {
-            throw ConfigurationError(
-                compression.place,
-                "knet_compression_model: \(compression.value) is not spoken by Ringbridge",
-                remedy: "set it to zlib, zstd or none on every node"
-            )
-        }
-        if totem.value("netmtu") == nil { conf.networkMTU = KnetSettings.largestPacket }
+    /// Reads what only knet has (corosync.conf.5), after the networks, which are its links.
+    mutating func readKnet() {
         var settings = KnetSettings(token: conf.timers.token, links: conf.networks.count, place: totem.place)
-        settings.isCompressed = compression.map { $0.value != "none" } ?? false
-        if let entry = totem.value("link_mode") {
-            guard let mode = KnetLinkMode(rawValue: entry.value) else {
-                throw ConfigurationError(entry.place, "link_mode: \(entry.value) is unknown", remedy: "write passive, active or rr")
-            }
+        if let model = choice("knet_compression_model", in: totem, ["none", "zlib", "zstd"]) { settings.isCompressed = model != "none" }
+        if let name = choice("link_mode", in: totem, ["passive", "active", "rr"]), let mode = KnetLinkMode(rawValue: name) {
             settings.linkMode = mode
         }
-        for section in totem.sections where section.name == "interface" {
-            let number = (section.value("linknumber") ?? section.value("ringnumber")).flatMap { Int($0.value) } ?? 0
-            // Those of links that no node has were warned of when the networks were read.
-            guard settings.links.indices.contains(number) else { continue }
-            try read(section, into: &settings.links[number], token: conf.timers.token)
+        let interval = number("knet_pmtud_interval", in: totem, 1...86_400)
+        for link in settings.links.indices {
+            for section in conf.interfaces[link] ?? [] { read(section, into: &settings.links[link]) }
+            if let interval { settings.links[link].timers.pathMTUInterval = .seconds(interval) }
         }
-        if let entry = totem.value("knet_pmtud_interval") {
-            let interval = Interval.seconds(try number(entry, 1...86_400))
-            for link in settings.links.indices { settings.links[link].timers.pathMTUInterval = interval }
-        }
-        // 0 stands for the search, too.
-        if let entry = totem.value("knet_mtu"), entry.value != "0" { settings.mtu = Int(try number(entry, 576...65_535)) }
+        settings.mtu = number("knet_mtu", in: totem, 576...65_535, zeroIsDefault: true).map { Int($0) }
         conf.knet = settings
     }
 
-    private func read(_ section: CorosyncSection, into link: inout KnetSettings.Link, token: Interval) throws(ConfigurationError) {
-        if let transport = section.value("knet_transport"), transport.value != "udp" {
-            throw ConfigurationError(
-                transport.place,
-                "knet_transport: \(transport.value) is not spoken by Ringbridge",
-                remedy: "write knet_transport: udp"
-            )
+    private mutating func read(_ section: CorosyncSection, into link: inout KnetSettings.Link) {
+        _ = choice("knet_transport", in: section, ["udp"])
+        if let priority = number("knet_link_priority", in: section, 0...255) { link.priority = UInt8(priority) }
+        if let count = number("knet_pong_count", in: section, 1...127) {
+            link.timers = KnetTimers(token: conf.timers.token, pongCount: Int(count))
         }
-        if let entry = section.value("knet_link_priority") { link.priority = UInt8(try number(entry, 0...255)) }
-        if let entry = section.value("knet_pong_count") {
-            link.timers = KnetTimers(token: token, pongCount: Int(try number(entry, 1...127)))
-        }
-        if let entry = section.value("knet_ping_timeout") { link.timers.pingTimeout = try milliseconds(entry) }
-        if let entry = section.value("knet_ping_interval") { link.timers.pingInterval = try milliseconds(entry) }
-        if let entry = section.value("knet_ping_precision") { link.timers.pingPrecision = Int(try number(entry, 1...65_535)) }
-    }
-
-    /// Addresses of a node, by the number of its links.
-    func linkAddresses(_ node: CorosyncSection, of id: UInt32) throws(ConfigurationError) -> [String] {
-        var addresses: [String] = []
-        for number in 0..<KnetConfiguration.linkLimit {
-            guard let entry = node.value("ring\(number)_addr") else { continue }
-            guard number == addresses.count else {
-                throw ConfigurationError(
-                    entry.place,
-                    "node \(id) has ring\(number)_addr and no ring\(addresses.count)_addr",
-                    remedy: "number the links from 0 on, without gaps, the same way for every node"
-                )
-            }
-            addresses.append(entry.value)
-        }
-        return addresses
+        if let time = milliseconds("knet_ping_timeout", in: section) { link.timers.pingTimeout = time }
+        if let time = milliseconds("knet_ping_interval", in: section) { link.timers.pingInterval = time }
+        if let count = number("knet_ping_precision", in: section, 1...65_535) { link.timers.pingPrecision = Int(count) }
     }
 }

@@ -1,130 +1,137 @@
+import KnetNode
 import Reporting
 import TotemWire
 import WireFormat
 
-/// Who is in the cluster, as corosync.conf says it.
+/// The nodelist, or the members that older files list in its place.
 extension CorosyncConfReader {
-    mutating func readNodes(
-        _ totem: CorosyncSection,
-        _ transport: CorosyncConf.Transport?
-    ) throws(ConfigurationError) -> [CorosyncConf.Node] {
-        guard let list = root.sections.first(where: { $0.name == "nodelist" }) else {
-            // Who is in the cluster then stands elsewhere, but for the members of udpu since corosync 1.3.
-            guard generation == .corosync3 else { return try readMembers(totem) }
-            throw ConfigurationError(
-                ConfigurationPlace(file: file),
-                "has no nodelist section",
-                remedy: "list every node with nodeid, name and ring0_addr"
-            )
-        }
-        var nodes: [CorosyncConf.Node] = []
-        for section in list.sections {
-            guard section.name == "node" else {
-                warnings.append(ConfigurationWarning(section.place, "section nodelist.\(section.name) is unknown and has no effect"))
-                continue
+    /// Finds the id of a node that has no `nodeid`.
+    private struct IDRules {
+        /// By node name; nil if the resolver may be asked.
+        var known: [String: UInt32]?
+        var clearsHighBit: Bool
+        /// Whether the id can come from the IPv4 address (totemconfig.c:997@cs3, generate_nodeid).
+        var derives: Bool
+
+        func id(name: String, address: String) -> UInt32? {
+            if let id = known?[name] ?? known?[address] { return id }
+            guard derives, let number = (known == nil ? NameResolver.address(of: address, .ipv4) : IPAddress(address))?.ipv4Number else {
+                return nil
             }
-            nodes.append(try readNode(section, totem, transport, besides: nodes))
+            return clearsHighBit ? number & 0x7FFF_FFFF : number
         }
-        guard !nodes.isEmpty else { throw ConfigurationError(list.place, "lists no node", remedy: "list every node") }
-        return nodes
     }
 
-    private mutating func readNode(
-        _ section: CorosyncSection,
-        _ totem: CorosyncSection,
-        _ transport: CorosyncConf.Transport?,
-        besides nodes: [CorosyncConf.Node]
-    ) throws(ConfigurationError) -> CorosyncConf.Node {
-        // 0 is none to the daemons.
-        let idEntry = section.value("nodeid").flatMap { $0.value == "0" ? nil : $0 }
-        guard let address = section.value("ring0_addr") else {
-            throw ConfigurationError(section.place, "a node has no ring0_addr", remedy: "give its address on the cluster network")
-        }
-        let id: UInt32
-        if let idEntry {
-            id = UInt32(try number(idEntry, 1...Int64(UInt32.max)))
-        } else {
-            id = try derivedID(of: address, totem, transport)
-        }
-        let idPlace = idEntry?.place ?? address.place
-        if nodes.contains(where: { $0.id == id }) {
-            throw ConfigurationError(idPlace, "nodeid \(id) is there twice", remedy: "every node needs its own")
-        }
-        if nodes.contains(where: { $0.address == address.value }) {
-            throw ConfigurationError(address.place, "ring0_addr \(address.value) is there twice", remedy: "every node needs its own")
-        }
-        var node = CorosyncConf.Node(
-            id: id,
-            name: section.value("name")?.value ?? address.value,
-            addresses: isOverKnet ? try linkAddresses(section, of: id) : [address.value],
-            place: section.place
+    private static let addressKeys = (0..<KnetConfiguration.linkLimit).map { "ring\($0)_addr" }
+
+    mutating func readNodes(_ knownIDs: [String: UInt32]?) {
+        let rules = IDRules(
+            known: knownIDs,
+            clearsHighBit: totem.value("clear_node_high_bit")?.value == "yes",
+            // totem.nodeid differs from node to node, so that one file does not show the ids of the others.
+            derives: !isOverKnet && (knownIDs == nil || totem.value("nodeid") == nil)
         )
-        if let (number, address) = node.addresses.enumerated().first(where: { link in
-            link.offset > 0 && nodes.contains { $0.addresses.contains(link.element) }
-        }) {
-            throw ConfigurationError(section.place, "ring\(number)_addr \(address) is there twice", remedy: "every node needs its own")
+        let list = root.section("nodelist")
+        conf.nodeSections = list?.sections.filter { $0.name == "node" } ?? []
+        if let list { warnOfSections(in: list, path: "nodelist.", besides: ["node"]) }
+        guard !conf.nodeSections.isEmpty else {
+            let remedy = "add a node section with nodeid, name and ring0_addr for every node"
+            guard generation < .corosync3 else { return unread(list?.place ?? conf.file, "has no nodes in a nodelist", remedy) }
+            if let list { conflict(list.place, "the nodelist is empty", remedy) }
+            return readMembers(rules)
         }
-        node.hasOwnID = idEntry != nil
-        for entry in section.entries {
-            switch entry.key {
-            case "quorum_votes": node.votes = UInt32(try number(entry, 0...65_535))
-            case "ring1_addr" where generation != .corosync3: node.addresses.append(entry.value)
-            case let key where key.hasPrefix("ring") && key.hasSuffix("_addr") && key != "ring0_addr":
-                // The links of knet have been read.
-                guard !isOverKnet else { continue }
-                throw ConfigurationError(
-                    entry.place,
-                    "\(key) is a second ring, and \(generation.name) has \(generation == .corosync3 ? "one with udp and udpu" : "two at most")",
-                    remedy: "remove \(key) from every node; corosync itself refuses it too"
-                )
-            case "nodeid", "name", "ring0_addr": break
-            default: warnings.append(ConfigurationWarning(entry.place, "\(entry.key) of a node has no effect here"))
+        var ids: [UInt32: ConfigurationPlace] = [:]
+        var firstAddresses: [String: ConfigurationPlace] = [:]
+        var allAddresses: [String: ConfigurationPlace] = [:]
+        for section in conf.nodeSections {
+            let addresses = readAddresses(section)
+            guard let first = addresses.first, let node = readNode(section, addresses, rules) else { continue }
+            if let other = ids.updateValue(node.place, forKey: node.id) {
+                duplicate("nodeid \(node.id)", at: node.hasOwnID ? section.value("nodeid")?.place ?? first.place : first.place, other)
+            }
+            if let other = firstAddresses.updateValue(node.place, forKey: first.value) { duplicate(first.line, at: first.place, other) }
+            for entry in addresses.dropFirst() where isOverKnet {
+                if let other = allAddresses[entry.value] { duplicate(entry.line, at: entry.place, other) }
+            }
+            for entry in addresses { allAddresses[entry.value] = node.place }
+            conf.nodes.append(node)
+        }
+    }
+
+    private mutating func duplicate(_ what: String, at place: ConfigurationPlace, _ other: ConfigurationPlace) {
+        unread(place, "\(what) is used twice, also by the node in line \(other.line ?? 0)", "give each node its own")
+    }
+
+    /// By ring or link number; empty without `ring0_addr`.
+    private mutating func readAddresses(_ section: CorosyncSection) -> [Entry] {
+        let keys = Self.addressKeys.prefix(isOverKnet ? Self.addressKeys.count : generation == .corosync3 ? 1 : 2)
+        for entry in section.entries where !keys.contains(entry.key) && !["nodeid", "name", "quorum_votes"].contains(entry.key) {
+            if !entry.key.hasPrefix("ring") || !entry.key.hasSuffix("_addr") {
+                warn(entry.place, "nodelist.node.\(entry.key) is unknown to Ringbridge and has no effect")
+            } else if !isOverKnet {
+                let limit = generation == .corosync3 ? "only one with udp and udpu" : "two at most"
+                unread(entry.place, "\(entry.key) is a further ring, but \(generation.name) has \(limit)", "remove it from every node")
             }
         }
+        let addresses = keys.compactMap { section.value($0) }
+        conf.addressEntries += addresses
+        guard addresses.first?.key == keys[0] else {
+            unread(section.place, "this node has no ring0_addr", "add its address on the cluster network")
+            return []
+        }
+        guard let (entry, key) = zip(addresses, keys).first(where: { $0.key != $1 }) else { return addresses }
+        unread(entry.place, "this node has \(entry.key) but no \(key)", "number the links from 0 without gaps, the same way for every node")
+        return addresses
+    }
+
+    private mutating func readNode(_ section: CorosyncSection, _ addresses: [Entry], _ rules: IDRules) -> CorosyncConf.Node? {
+        let (address, name) = (addresses[0].value, section.value("name")?.value)
+        let votes = number("quorum_votes", in: section, 0...65_535)
+        // To the daemons, 0 is no id.
+        let hasOwnID = section.value("nodeid").map { $0.value != "0" } ?? false
+        let found =
+            hasOwnID
+            ? number("nodeid", in: section, 1...Int64(UInt32.max)).map { UInt32($0) } : missingID(name ?? address, addresses[0], rules)
+        guard let id = found else { return nil }
+        var node = CorosyncConf.Node(
+            id: id,
+            givenName: name,
+            name: name ?? address,
+            addresses: addresses.map(\.value),
+            place: section.place
+        )
+        node.hasOwnID = hasOwnID
+        if let votes { node.votes = UInt32(votes) }
         return node
     }
 
-    /// The id that the daemons make from an address of IPv4 (totemconfig.c:997@cs3, generate_nodeid).
-    private func derivedID(
-        of address: CorosyncSection.Entry,
-        _ totem: CorosyncSection,
-        _ transport: CorosyncConf.Transport?
-    ) throws(ConfigurationError) -> UInt32 {
-        guard transport != .knet, let number = NameResolver.address(of: address.value, .ipv4)?.ipv4Number else {
-            throw ConfigurationError(
-                address.place,
-                "the node at \(address.value) has no nodeid",
-                remedy: "give every node its own: 1, 2, ..."
-            )
-        }
-        return totem.value("clear_node_high_bit")?.value == "yes" ? number & 0x7FFF_FFFF : number
+    private mutating func missingID(_ name: String, _ address: Entry, _ rules: IDRules) -> UInt32? {
+        if let id = rules.id(name: name, address: address.value) { return id }
+        let other = rules.known == nil ? "" : ", or pass Pacemaker's cib.xml with --cib"
+        unread(
+            address.place,
+            "the node at \(address.value) has no nodeid, and none can be derived from its address",
+            "add the nodeid that `corosync-quorumtool -l` shows for it\(other)"
+        )
+        return nil
     }
 
-    /// The `member` sections of each `interface`: the nodes in the order of the first one.
-    private func readMembers(_ totem: CorosyncSection) throws(ConfigurationError) -> [CorosyncConf.Node] {
-        var lists: [[CorosyncSection.Entry]] = []
-        for interface in totem.sections where interface.name == "interface" {
-            let members = interface.sections.filter { $0.name == "member" }.compactMap { $0.value("memberaddr") }
-            if !members.isEmpty { lists.append(members) }
-        }
-        guard let first = lists.first, generation > .openais080 else { return [] }
+    /// The `member` sections of each `interface`, which udpu has since corosync 1.3: the nodes in the order of the first one.
+    private mutating func readMembers(_ rules: IDRules) {
+        let lists: [[Entry]] = totem.sections.filter { $0.name == "interface" }
+            .map { $0.sections.filter { $0.name == "member" }.compactMap { $0.value("memberaddr") } }.filter { !$0.isEmpty }
+        guard let first = lists.first, generation > .openais080 else { return }
+        conf.addressEntries = lists.flatMap { $0 }
         if let other = lists.first(where: { $0.count != first.count }) {
-            throw ConfigurationError(
-                other[0].place,
-                "an interface has \(other.count) members, and the first one \(first.count)",
-                remedy: "list every node in each interface, in the same order"
-            )
+            let problem = "this interface has \(other.count) members, but the first one has \(first.count)"
+            return unread(other[0].place, problem, "list every node in each interface, in the same order")
         }
-        var nodes: [CorosyncConf.Node] = []
+        var ids: [UInt32: ConfigurationPlace] = [:]
         for (index, member) in first.enumerated() {
-            let id = try derivedID(of: member, totem, .udpu)
-            guard !nodes.contains(where: { $0.id == id }) else {
-                throw ConfigurationError(member.place, "memberaddr \(member.value) is there twice", remedy: "remove one")
-            }
-            var node = CorosyncConf.Node(id: id, name: member.value, addresses: lists.map { $0[index].value }, place: member.place)
-            node.hasOwnID = false
-            nodes.append(node)
+            guard let id = missingID(member.value, member, rules) else { continue }
+            if let other = ids.updateValue(member.place, forKey: id) { duplicate(member.line, at: member.place, other) }
+            let addresses = lists.map { $0[index].value }
+            conf.nodes.append(CorosyncConf.Node(id: id, name: member.value, addresses: addresses, hasOwnID: false, place: member.place))
         }
-        return nodes
     }
 }

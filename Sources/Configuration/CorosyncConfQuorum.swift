@@ -3,118 +3,89 @@ import EngineKit
 import Reporting
 import TotemWire
 
-/// What corosync.conf says of votes (votequorum.5).
+/// The quorum section (votequorum.5).
 extension CorosyncConfReader {
-    /// The quorum section.
-    struct Quorum {
-        var hasVoteQuorum = false
-        var expectedVotes: UInt32?
-        var ownVotes: UInt32?
-        var options = VoteQuorumOptions()
-    }
+    /// The daemons keep quorum, half of the expected votes plus one, in 8 bits (votequorum.c:197@cs3). With one more vote it wraps to 0,
+    /// and every node is quorate alone.
+    private static let mostVotes: UInt32 = 509
 
-    /// The daemons keep quorum, half of the expected votes and one, in 8 bits (votequorum.c:197@cs3).
-    private static let voteLimit: UInt64 = 510
+    private static let quorumKeys: Set<String> = ["provider", "expected_votes", "votes", "two_node"]
+    private static let quorumKeysSinceCorosync2 = quorumKeys.union([
+        "wait_for_all", "last_man_standing", "last_man_standing_window", "allow_downscale", "expected_votes_tracking", "auto_tie_breaker",
+        "auto_tie_breaker_node",
+    ])
 
-    mutating func readQuorum(nodes: [CorosyncConf.Node]) throws(ConfigurationError) -> Quorum {
-        var quorum = Quorum()
-        guard let section = root.sections.first(where: { $0.name == "quorum" }) else { return quorum }
-        for entry in section.entries {
-            switch entry.key {
-            case "provider":
-                guard entry.value == "corosync_votequorum" else {
-                    throw ConfigurationError(
-                        entry.place,
-                        "provider: \(entry.value) is unknown",
-                        remedy: "write provider: corosync_votequorum"
-                    )
-                }
-                quorum.hasVoteQuorum = true
-            case "expected_votes": quorum.expectedVotes = UInt32(try number(entry, 1...65_535))
-            case "votes":
-                quorum.ownVotes = UInt32(try number(entry, 0...65_535))
-                if !nodes.isEmpty { warn(entry.place, "quorum.votes has no effect beside a nodelist, where quorum_votes counts") }
-            case "two_node": quorum.options.twoNode = try flag(entry)
-            default: try readOption(entry, of: section, into: &quorum.options)
-            }
+    mutating func readQuorum() {
+        guard let section = root.section("quorum") else { return }
+        warnOfKeys(in: section, path: "quorum.", besides: generation < .corosync2 ? Self.quorumKeys : Self.quorumKeysSinceCorosync2)
+        conf.hasVoteQuorum = choice("provider", in: section, ["corosync_votequorum"]) != nil
+        conf.configuredExpectedVotes = number("expected_votes", in: section, 1...65_535).map { UInt32($0) }
+        conf.ownVotes = number("votes", in: section, 0...65_535).map { UInt32($0) }
+        if let entry = section.value("votes"), !conf.nodes.isEmpty {
+            warn(entry.place, "quorum.votes has no effect with a nodelist; quorum_votes of each node counts")
         }
-        if quorum.options.allowDownscale || quorum.options.tracksExpectedVotes, quorum.expectedVotes != nil, !nodes.isEmpty {
+        var options = readOptions(section)
+        if options.allowDownscale || options.tracksExpectedVotes, conf.configuredExpectedVotes != nil, !conf.nodes.isEmpty {
             // It gives way to the votes that were ever seen, and without any to the nodelist (docs/protocol/votequorum.md#quorum).
-            quorum.expectedVotes = nil
+            conf.configuredExpectedVotes = nil
             warn(section.place, "quorum.expected_votes has no effect with expected_votes_tracking, which allow_downscale implies")
         }
-        try checkExpectedVotes(quorum.expectedVotes ?? nodes.reduce(0) { $0 + $1.votes }, place: section.place)
-        try checkDevice(of: section, quorum.options)
-        let expected = max(UInt64(quorum.expectedVotes ?? 0), nodes.reduce(0) { $0 + UInt64($1.votes) })
-        guard generation < .corosync2 || expected < Self.voteLimit else {
-            throw ConfigurationError(
+        let expected = max(conf.expectedVotes, conf.votesOfNodes)
+        if generation >= .corosync2, expected > Self.mostVotes {
+            conflict(
                 section.value("expected_votes")?.place ?? section.place,
-                "\(expected) votes are expected, and corosync counts up to a quorum of 255: with more it begins again at 0",
-                remedy: "give the nodes fewer votes, \(Self.voteLimit - 1) together at most"
+                "the cluster expects \(expected) votes, but corosync's quorum overflows above 255",
+                "lower expected_votes and the sum of quorum_votes to \(Self.mostVotes) or less"
             )
         }
-        warnings += try quorum.options.settle(votes: nodes.reduce(0) { $0 + $1.votes }, place: section.place)
-        return quorum
-    }
-
-    /// Reads what there is since corosync 2.
-    private mutating func readOption(
-        _ entry: CorosyncSection.Entry,
-        of section: CorosyncSection,
-        into options: inout VoteQuorumOptions
-    ) throws(ConfigurationError) {
-        guard generation >= .corosync2 else { return warnIfUnknown(entry, in: "quorum") }
-        switch entry.key {
-        case "wait_for_all": options.waitForAll = try flag(entry)
-        case "last_man_standing": options.lastManStanding = try flag(entry)
-        case "last_man_standing_window": options.lastManStandingWindow = try milliseconds(entry)
-        case "allow_downscale": options.allowDownscale = try flag(entry)
-        case "expected_votes_tracking": options.tracksExpectedVotes = try flag(entry)
-        case "auto_tie_breaker":
-            guard try flag(entry) else { return }
-            guard let node = section.value("auto_tie_breaker_node") else {
-                options.tieBreaker = .lowest
-                return
-            }
-            options.tieBreaker = try VoteQuorumOptions.TieBreaker(node.value, key: node.key, place: node.place)
-        case "auto_tie_breaker_node":
-            guard section.value("auto_tie_breaker")?.value != "1" else { return }
-            warn(entry.place, "\(entry.key) has no effect without auto_tie_breaker: 1")
-        default: warnIfUnknown(entry, in: "quorum")
+        checkDevice(of: section, options)
+        do throws(ConfigurationError) {
+            let warnings = try options.settle(votes: conf.votesOfNodes, place: section.place)
+            conf.warnings += warnings
+        } catch {
+            conf.quorumConflicts.append(error)
         }
+        conf.quorumOptions = options
     }
 
-    /// corosync keeps the number of votes that it needs in 8 bits (votequorum.c:197@cs3): with 510 votes, half of them and one are 0, and every
-    /// node is quorate alone.
-    private func checkExpectedVotes(_ votes: UInt32, place: ConfigurationPlace) throws(ConfigurationError) {
-        guard votes / 2 + 1 > UInt32(UInt8.max), generation >= .corosync2 else { return }
-        throw ConfigurationError(
-            place,
-            "\(votes) votes are expected, and corosync cannot count a quorum above 255",
-            remedy: "give the nodes fewer votes: 509 in all are the most"
-        )
+    private mutating func readOptions(_ section: CorosyncSection) -> VoteQuorumOptions {
+        var options = VoteQuorumOptions()
+        options.twoNode = flag("two_node", in: section) == true
+        guard generation >= .corosync2 else { return options }
+        options.waitForAll = flag("wait_for_all", in: section)
+        options.lastManStanding = flag("last_man_standing", in: section) == true
+        options.allowDownscale = flag("allow_downscale", in: section) == true
+        options.tracksExpectedVotes = flag("expected_votes_tracking", in: section) == true
+        if let window = milliseconds("last_man_standing_window", in: section) { options.lastManStandingWindow = window }
+        let node = section.value("auto_tie_breaker_node")
+        guard flag("auto_tie_breaker", in: section) == true else {
+            if let node { warn(node.place, "\(node.key) has no effect without auto_tie_breaker: 1") }
+            return options
+        }
+        options.tieBreaker = .lowest
+        do throws(ConfigurationError) {
+            if let node { options.tieBreaker = try VoteQuorumOptions.TieBreaker(node.value, key: node.key, place: node.place) }
+        } catch {
+            conf.conflicts.append(error)
+        }
+        return options
     }
+
+    private mutating func flag(_ key: String, in section: CorosyncSection) -> Bool? { number(key, in: section, 0...1).map { $0 == 1 } }
 
     /// The daemons do not start with a quorum device and one of these (docs/protocol/votequorum.md#quorum).
-    private mutating func checkDevice(of section: CorosyncSection, _ options: VoteQuorumOptions) throws(ConfigurationError) {
+    private mutating func checkDevice(of section: CorosyncSection, _ options: VoteQuorumOptions) {
+        let others = [
+            ("two_node", options.twoNode), ("last_man_standing", options.lastManStanding), ("auto_tie_breaker", options.tieBreaker != nil),
+            ("allow_downscale", options.allowDownscale),
+        ]
         for inner in section.sections {
-            let others = [
-                ("two_node", options.twoNode), ("last_man_standing", options.lastManStanding),
-                ("auto_tie_breaker", options.tieBreaker != nil), ("allow_downscale", options.allowDownscale),
-            ]
-            if inner.name == "device", inner.value("model") != nil, let other = others.first(where: { $0.1 }) {
-                throw ConfigurationError(
-                    inner.place,
-                    "a quorum device does not go together with \(other.0)",
-                    remedy: "remove one of them; corosync itself refuses it too"
-                )
+            if inner.name == "device", inner.value("model") != nil, let (other, _) = others.first(where: { $0.1 }) {
+                let problem = "corosync does not start with both a quorum device and \(other)"
+                conf.quorumConflicts.append(ConfigurationError(inner.place, problem, remedy: "remove one of them"))
             }
-            warn(inner.place, "section quorum.\(inner.name) has no effect: no quorum device is counted")
+            warn(inner.place, "section quorum.\(inner.name) has no effect on ring members that Ringbridge runs: they have no quorum device")
         }
-    }
-
-    private mutating func warn(_ place: ConfigurationPlace, _ message: String) {
-        warnings.append(ConfigurationWarning(place, message))
     }
 }
 
@@ -127,15 +98,17 @@ extension VoteQuorumOptions {
         if twoNode {
             waitForAll = waitForAll ?? true
             twoNode = false
-            warnings.append(ConfigurationWarning(place, "two_node has no effect beside auto_tie_breaker, but that it sets wait_for_all"))
+            warnings.append(
+                ConfigurationWarning(place, "two_node has no effect with auto_tie_breaker, except that it enables wait_for_all")
+            )
         }
-        // More than half of them, without the node that decides, could start anew beside the rest.
+        // More than half of them, without the node that decides, could form a second quorate partition.
         guard votes % 2 == 1, waitForAll != true else { return warnings }
         guard !lastManStanding else {
             throw ConfigurationError(
                 place,
                 "auto_tie_breaker and last_man_standing need wait_for_all when the number of votes is odd",
-                remedy: "set wait_for_all; corosync itself refuses it too"
+                remedy: "enable wait_for_all; corosync does not start without it"
             )
         }
         tieBreaker = nil
@@ -154,7 +127,11 @@ extension VoteQuorumOptions.TieBreaker {
         case "highest": self = .highest
         case _ where !nodes.isEmpty && nodes.count == words.count: self = .nodes(nodes)
         default:
-            throw ConfigurationError(place, "\(key): \(text) names no node", remedy: "write lowest, highest or node ids, e.g. 1 3")
+            throw ConfigurationError(
+                place,
+                "\(key): \(text) is not a valid tie-breaker",
+                remedy: "use lowest, highest, or node ids separated by spaces"
+            )
         }
     }
 }

@@ -5,7 +5,7 @@ import TotemWire
 ///
 /// Until corosync 2 the daemons skip lines that they do not understand, and what stands beside a closing brace (coroparse.c:280@ne).
 /// corosync 3 does not start with them.
-package struct CorosyncSection: Sendable {
+package struct CorosyncSection: Sendable, Hashable {
     /// A `key: value` line.
     package struct Entry: Sendable, Hashable {
         package var key: String
@@ -32,13 +32,33 @@ package struct CorosyncSection: Sendable {
     /// What is skipped of it.
     package var strayLines: [StrayLine] = []
 
+    /// The entry for `key` that counts: the last one.
+    package func value(_ key: String) -> Entry? { entries.last { $0.key == key } }
+
+    /// The first section called `name`.
+    package func section(_ name: String) -> CorosyncSection? { sections.first { $0.name == name } }
+
+    /// The entry that counts for each path below this section, apart from those of nodes and interfaces, which repeat.
+    var entriesByPath: [String: Entry] {
+        var result: [String: Entry] = [:]
+        func add(_ section: CorosyncSection, path: String) {
+            guard path != "nodelist.node.", path != "totem.interface." else { return }
+            for entry in section.entries { result[path + entry.key] = entry }
+            for inner in section.sections { add(inner, path: "\(path)\(inner.name).") }
+        }
+        add(self, path: "")
+        return result
+    }
+
     /// The same with one section for each name: to the daemons since corosync 2 those with one name are one, of equal keys the last one
     /// counts, and the nodes of a second nodelist go over those of the first, one by one (coroparse.c:581@cs3, main_config_parser_cb).
     var merged: CorosyncSection {
         var result = self
         result.sections = []
+        var indices: [String: Int] = [:]
         for section in sections {
-            guard let index = result.sections.firstIndex(where: { $0.name == section.name }) else {
+            guard let index = indices[section.name] else {
+                indices[section.name] = result.sections.count
                 result.sections.append(section)
                 continue
             }
@@ -68,8 +88,23 @@ package struct CorosyncSection: Sendable {
         file: String,
         generation: TotemGeneration = .corosync3
     ) throws(ConfigurationError) -> CorosyncSection {
+        if !text.utf8.contains(UInt8(ascii: "\n")), text.utf8.dropLast().contains(UInt8(ascii: "\r")) {
+            throw ConfigurationError(
+                ConfigurationPlace(file: file),
+                "ends its lines with carriage returns alone, so corosync reads it as one line",
+                remedy: "save it with Unix line endings"
+            )
+        }
         var lines = Lines(rest: Self.lines(of: text)[...], file: file, skips: generation < .corosync3)
         return try parse(name: "", pathSize: 0, from: &lines)
+    }
+
+    /// Whether `text` is meant to be a corosync.conf, even a malformed one. None of these lines is valid in Ringbridge's YAML files.
+    static func isCorosyncConf(_ text: String) -> Bool {
+        text.split(whereSeparator: \.isNewline).contains { line in
+            let words = line.lowercased().filter { !$0.isWhitespace && $0 != "\u{FEFF}" }
+            return words == "totem" || ["totem{", "nodelist{", "quorum{", "logging{", "ring0_addr:"].contains { words.hasPrefix($0) }
+        }
     }
 
     /// The lines of a file as the daemons count them: only a line feed ends one. Without the carriage returns that other systems leave.
@@ -104,7 +139,7 @@ package struct CorosyncSection: Sendable {
         from lines: inout Lines
     ) throws(ConfigurationError) -> CorosyncSection {
         guard pathSize < pathLimit else {
-            throw ConfigurationError(lines.place, "sections are nested too deeply", remedy: "close those that are left open")
+            throw ConfigurationError(lines.place, "sections are nested too deeply", remedy: "add the missing closing braces")
         }
         var section = CorosyncSection(name: name, place: lines.place)
         while let line = lines.next() {
@@ -118,14 +153,22 @@ package struct CorosyncSection: Sendable {
                 )
             } else if line == "}" || lines.skips && line.contains("}") {
                 guard !name.isEmpty else {
-                    throw ConfigurationError(lines.place, "a closing brace too many", remedy: "remove it")
+                    throw ConfigurationError(
+                        lines.place,
+                        "one closing brace too many",
+                        remedy: "remove it, or add the missing `name {` above it"
+                    )
                 }
                 section.end = lines.number
                 return section
             } else if lines.skips {
                 section.strayLines.append(StrayLine(text: line, place: lines.place))
             } else {
-                throw ConfigurationError(lines.place, "`\(line)` is no section, `key: value` or closing brace", remedy: "mend the line")
+                throw ConfigurationError(
+                    lines.place,
+                    "`\(line)` is not valid in corosync.conf",
+                    remedy: "write `name {`, `key: value`, `}` or a `# comment`, each on its own line"
+                )
             }
         }
         guard name.isEmpty else {
@@ -147,14 +190,14 @@ package struct CorosyncSection: Sendable {
         guard !name.isEmpty, !name.hasPrefix("key:"), trimmed(line[line.index(after: brace)...]).isEmpty else {
             throw ConfigurationError(
                 place,
-                "a section must open as `name {` alone on its line",
-                remedy: "move the rest to the next line"
+                "a section of corosync.conf must open with `name {`, alone on its line",
+                remedy: "put the name and the brace on one line, and anything else on the next"
             )
         }
         guard !name.hasPrefix("\u{FEFF}") else {
             throw ConfigurationError(
                 place,
-                "begins with a byte order mark, which corosync takes for a letter of \(name.dropFirst())",
+                "begins with a byte order mark, which corosync reads as part of the section name \(name.dropFirst())",
                 remedy: "save the file as UTF-8 without one"
             )
         }

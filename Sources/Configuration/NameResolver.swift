@@ -4,7 +4,7 @@ import TotemWire
 import WireFormat
 
 /// Which addresses of a host name count, by the words of `totem.ip_version`.
-enum AddressOrder: String, Sendable, Hashable {
+package enum AddressOrder: String, Sendable, Hashable {
     case ipv4
     case ipv6
     /// IPv4 if there is one.
@@ -67,10 +67,11 @@ extension CorosyncConf {
         var result: [IPAddress] = []
         for (ring, text) in node.addresses.enumerated() {
             guard let resolved = standIns[text] ?? NameResolver.address(of: text, addressOrder) else {
+                let wanted = [.ipv4, .ipv6].contains(addressOrder) ? " with ip_version \(addressOrder.rawValue)" : ""
                 var error = ConfigurationError(
                     node.place,
-                    "ring\(ring)_addr \(text) is unknown to the resolver",
-                    remedy: "add the name to /etc/hosts, or write the address in numbers"
+                    "ring\(ring)_addr \(text) is unknown to the resolver\(wanted)",
+                    remedy: "add the name to /etc/hosts, or replace it with the IP address"
                 )
                 error.canPass = true
                 throw error
@@ -90,6 +91,9 @@ extension CorosyncConf {
         }
     }
 
+    /// The addresses of `node` as far as they are known without the resolver.
+    func knownAddresses(of node: Node) -> [IPAddress?] { node.addresses.map { IPAddress($0) ?? standIns[$0] } }
+
     /// The address of `node` on the first ring.
     func resolvedAddress(of node: Node) throws(ConfigurationError) -> IPAddress { try resolvedAddresses(of: node)[0] }
 }
@@ -104,7 +108,7 @@ enum LoopbackNames {
         throw ConfigurationError(
             node.place,
             "\(node.name) is \(node.address) to the resolver, a loopback address, which no other node reaches",
-            remedy: "mend /etc/hosts, or write the address in numbers"
+            remedy: "fix /etc/hosts, or replace the name with the IP address"
         )
     }
 }

@@ -145,7 +145,7 @@ public struct NodeConfiguration: Sendable {
             } else {
                 self = try Self.legacyMember(of: conf, name: name)
             }
-        } else if Self.looksLikeCorosyncConf(content) {
+        } else if CorosyncSection.isCorosyncConf(text) {
             var conf = try CorosyncConf(text: text, file: path, generation: dialect?.generation ?? .corosync3)
             if let dialect { conf.security.envelope = dialect.envelope }
             self = try Self.processor(of: conf, name: name)
@@ -182,13 +182,6 @@ public struct NodeConfiguration: Sendable {
         self.expectedVotes = expectedVotes
         self.local = local
         self.place = place
-    }
-
-    private static func looksLikeCorosyncConf(_ text: Substring) -> Bool {
-        text.split(whereSeparator: \.isNewline).contains { line in
-            let words = line.split { $0 == " " || $0 == "\t" }
-            return words.first == "totem" && words.dropFirst().first == "{" || line.hasPrefix("totem{")
-        }
     }
 
     private static func legacyMember(of conf: ClusterConf, name: String?) throws(ConfigurationError) -> NodeConfiguration {

@@ -30,7 +30,7 @@ package struct RelayInputs: Codable, Sendable, Equatable {
 
         mutating func remember(_ security: RingSecurity?, of conf: CorosyncConf) {
             guard let security, security.key.isFromFile else { return }
-            key = Key(path: conf.security.keyFile ?? SecuritySettings.defaultKeyFile(of: conf.generation), bytes: security.key.bytes)
+            key = Key(path: conf.keyPath, bytes: security.key.bytes)
         }
 
         fileprivate var isCurrent: Bool {

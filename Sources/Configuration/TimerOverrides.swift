@@ -37,9 +37,9 @@ enum TimerOverrides {
 
     /// The timers of a Totem processor of `generation` among `nodes`; a changed token changes what is derived from it.
     static func timers(_ section: YAMLSection?, of generation: TotemGeneration, nodes: Int) throws(ConfigurationError) -> TotemTimers {
-        let token = try section?.interval("token")?.milliseconds
         // A token that is given here is meant as it is, however many nodes there are.
-        var timers = CorosyncConfReader.timers(generation, token: token, coefficient: token == nil ? 650 : 0, nodes: nodes)
+        let token = try section?.interval("token") ?? TotemTimers(generation, nodes: nodes).token
+        var timers = CorosyncConfReader.timers(generation, token: token)
         guard let section else { return timers }
         try section.allowOnly(["token", "consensus", "join", "merge", "hold", "tokenRetransmit"])
         timers.consensus = try section.interval("consensus") ?? timers.consensus

@@ -140,19 +140,12 @@ struct TotemMemberReader {
             throw ConfigurationError(root.place(of: "transport"), "\(generation.name) has no udpu", remedy: "write udp or broadcast")
         }
         let (options, warnings) = try readQuorumOptions(generation, peers)
-        let quorum = CorosyncConfReader.Quorum(hasVoteQuorum: generation >= .corosync1, options: options)
-        var conf = CorosyncConf(
-            clusterName: try root.requiredText("cluster"),
-            transport: transport,
-            generation: generation,
-            nodes: [],
-            quorum: quorum,
-            place: root.place
-        )
+        var conf = CorosyncConf(generation: generation, transport: transport, place: root.place)
+        (conf.hasVoteQuorum, conf.quorumOptions) = (generation >= .corosync1, options)
         conf.timers = try TimerOverrides.timers(try root.section("timers"), of: generation, nodes: peers.count)
-        conf.networkMTU = try root.number("networkMTU", 576...65_535) ?? (transport == .knet ? KnetSettings.largestPacket : 1500)
+        conf.networkMTU = try root.number("networkMTU", 576...65_535) ?? conf.networkMTU
         conf.configVersion = try root.number("configVersion", 0...UInt64.max) ?? 0
-        let port: UInt16 = try root.number("port", 1...65_500) ?? 5405
+        let port: UInt16 = try root.number("port", 1...65_500) ?? TotemNetwork.defaultPort
         let hops = try root.number("hops", 0...255) ?? 1
         conf.networks = try networks(
             peers,

@@ -14,6 +14,9 @@ public struct TotemNetwork: Sendable, Hashable {
     /// Hop limit of multicasts (`ttl`).
     public var hops = 1
 
+    /// `mcastport` in every generation.
+    static let defaultPort: UInt16 = 5405
+
     /// `broadcast: yes`.
     static let broadcast = IPAddress(ipv4: 0xFFFF_FFFF)
 }
@@ -67,10 +70,13 @@ struct SecuritySettings: Sendable, Hashable {
         }
     }
 
-    /// Where a daemon of `generation` looks for its key when nothing else is said.
-    static func defaultKeyFile(of generation: TotemGeneration) -> String {
-        generation <= .openais080 ? "/etc/ais/authkey" : "/etc/corosync/authkey"
+    /// Where a daemon of `generation` looks for its key.
+    func keyPath(of generation: TotemGeneration) -> String {
+        keyFile ?? (generation <= .openais080 ? "/etc/ais/authkey" : "/etc/corosync/authkey")
     }
+
+    private static let keyRemedy =
+        "copy the key from a node that has it, with mode 0400; if the cluster has none yet, create one with `corosync-keygen`"
 
     /// Reads the key and puts both together. `place` is where the settings stand.
     func security(
@@ -89,12 +95,11 @@ struct SecuritySettings: Sendable, Hashable {
             return try Self.checked(RingSecurity(scheme: scheme, key: SecurityKey(clusterName: clusterName)), place: place)
         }
         if let knownKey { return try Self.checked(RingSecurity(scheme: scheme, key: knownKey), place: place) }
-        let path = keyFile ?? Self.defaultKeyFile(of: generation)
         let loaded: SecurityKeyFile.Loaded
         do throws(SecurityKeyFile.Failure) {
-            loaded = try SecurityKeyFile.loadForUse(path: path)
+            loaded = try SecurityKeyFile.loadForUse(path: keyPath(of: generation))
         } catch {
-            throw ConfigurationError(place, "the key file \(error)", remedy: "mend the key file, or name another one")
+            throw ConfigurationError(place, "the key file \(error)", remedy: Self.keyRemedy)
         }
         warnings += loaded.warnings.map { ConfigurationWarning(place, "the key file \($0)") }
         return try Self.checked(RingSecurity(scheme: scheme, key: loaded.key), place: place)
@@ -109,17 +114,17 @@ struct SecuritySettings: Sendable, Hashable {
             case .unsupported(let scheme):
                 throw ConfigurationError(
                     place,
-                    "\(scheme) is not spoken",
+                    "\(scheme) is not supported by Ringbridge",
                     remedy: "use aes256, aes192, aes128 or none, and a cipher only with a hash"
                 )
             case .unusableKey(let name, let count):
                 throw ConfigurationError(
                     place,
-                    "the key \(name) has \(count) bytes",
-                    remedy: "the daemons want 128; make one with corosync-keygen"
+                    "the key \(name) has \(count) bytes, but corosync needs at least 128",
+                    remedy: keyRemedy
                 )
             case .cryptography(let reason):
-                throw ConfigurationError(place, "packets cannot be sealed: \(reason)", remedy: "use another cipher")
+                throw ConfigurationError(place, "packets cannot be encrypted: \(reason)", remedy: "use another cipher")
             }
         }
         return security

@@ -13,6 +13,7 @@ struct YAMLSection {
 
     /// Reads the text of a file whose outermost node is a mapping.
     init(text: String, file: String) throws(ConfigurationError) {
+        try Self.refuseWhatIsNotMeantAsYAML(text, file: file)
         let root: YAMLNode?
         do throws(YAMLProblem) {
             root = try YAMLNode.document(text)
@@ -24,6 +25,27 @@ struct YAMLSection {
             throw ConfigurationError(place, "is not a mapping of keys to values", remedy: "see docs/configuration.md for the keys")
         }
         self.init(node: root, file: file, path: "", place: place)
+    }
+
+    /// Names the real cause where the YAML parser would report something obscure.
+    private static func refuseWhatIsNotMeantAsYAML(_ text: String, file: String) throws(ConfigurationError) {
+        if CorosyncSection.isCorosyncConf(text) {
+            throw ConfigurationError(
+                ConfigurationPlace(file: file),
+                "is a corosync.conf, but the bridge needs its own bridge.yaml",
+                remedy: "pass a bridge.yaml that names this file as totem.corosyncConf; for an upgrade with the relay, use --old and --new"
+            )
+        }
+        for (index, line) in CorosyncSection.lines(of: text).enumerated() {
+            let code = line.prefix { $0 != "#" }
+            guard code.prefix(while: \.isWhitespace).contains("\u{A0}") || code.contains(":\u{A0}") else { continue }
+            let place = ConfigurationPlace(file: file, line: index + 1)
+            throw ConfigurationError(
+                place,
+                "has a non-breaking space, which YAML treats as a letter",
+                remedy: "replace it with a plain space"
+            )
+        }
     }
 
     private init(node: YAMLNode, file: String, path: String, place: ConfigurationPlace) {
@@ -78,8 +100,8 @@ struct YAMLSection {
         guard let number = T(text), range.contains(number) else {
             throw ConfigurationError(
                 place(of: key),
-                "\(qualified(key)): \(text) is no number from \(range.lowerBound) to \(range.upperBound)",
-                remedy: "mend it"
+                "\(qualified(key)): \(text) is not a valid number",
+                remedy: "write a whole number from \(range.lowerBound) to \(range.upperBound)"
             )
         }
         return number
@@ -88,10 +110,11 @@ struct YAMLSection {
     /// `true` or `false` of `key`; nil when it is not there.
     func flag(_ key: String) throws(ConfigurationError) -> Bool? {
         guard let text = try text(key) else { return nil }
-        switch text {
+        switch text.lowercased() {
         case "true", "yes", "on": return true
         case "false", "no", "off": return false
-        default: throw ConfigurationError(place(of: key), "\(qualified(key)): \(text) is neither true nor false", remedy: "mend it")
+        default:
+            throw ConfigurationError(place(of: key), "\(qualified(key)): \(text) is neither true nor false", remedy: "write true or false")
         }
     }
 

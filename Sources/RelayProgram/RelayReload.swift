@@ -31,7 +31,8 @@ struct RelayReload: Equatable {
                 if problem == nil { (saved, settings, restarts) = (edited, new, true) }
                 return
             }
-            // With `token_coefficient`, every added or removed node makes the timeouts differ. The nodelist must be followed anyway.
+            // If the files differ in `token_coefficient`, every added or removed node makes the timeouts differ.
+            // The nodelist must be followed anyway.
             if let obstacle = Self.obstacle(from: setup, to: new, ring) {
                 problem = obstacle
             } else {

@@ -4,14 +4,12 @@ import Reporting
 
 /// Writes a file whole or not at all.
 public enum NewFile {
-    /// Writes `text` to `path`; a file that is there already only when `replaces` says so. A file that is made from the
-    /// one at `source` is readable by others only if that one is.
+    /// Writes `text` to `path`, over an existing file only with `replaces`. A file that is made from the one at `source` is readable by
+    /// others only if that one is.
     public static func write(_ text: String, to path: String, replaces: Bool, madeFrom source: String? = nil) throws(ConfigurationError) {
-        let place = ConfigurationPlace(file: path)
-        guard replaces || access(path, F_OK) != 0 else {
-            throw ConfigurationError(place, "is there already", remedy: "name another file, or replace it with --force")
-        }
-        // Beside it first, so that a full disk leaves the old file as it was.
+        try refuse(path, ifItIsOneOf: source.map { [$0] } ?? [])
+        try check(path, replaces: replaces)
+        // A temporary file first, so that a full disk leaves the old file as it was.
         let temporary = "\(path).\(getpid())"
         let permissions: mode_t = source.map { mode(like: $0) } ?? 0o644
         do {
@@ -20,7 +18,54 @@ public enum NewFile {
         } catch {
             let reason = String(cString: strerror(errno))
             unlink(temporary)
-            throw ConfigurationError(place, "cannot be written: \(reason)", remedy: "check the folder and its free space")
+            let place = ConfigurationPlace(file: path)
+            throw ConfigurationError(
+                place,
+                "cannot be written: \(reason)",
+                remedy: "check the directory, its permissions and its free space"
+            )
+        }
+    }
+
+    /// Refuses what `write` would not replace.
+    package static func check(_ path: String, replaces: Bool) throws(ConfigurationError) {
+        let place = ConfigurationPlace(file: path)
+        var status = stat()
+        guard lstat(path, &status) == 0 else { return }
+        guard stat(path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
+            throw ConfigurationError(place, "is not a regular file", remedy: "choose another name")
+        }
+        guard replaces else {
+            throw ConfigurationError(place, "already exists", remedy: "choose another name, or overwrite it with --force")
+        }
+    }
+
+    /// Refuses `path` if it is the same file as one of `others`, by any name or link, or would be once both are created.
+    package static func refuse(_ path: String, ifItIsOneOf others: [String]) throws(ConfigurationError) {
+        guard let file = Identity(path), let other = others.first(where: { Identity($0) == file }) else { return }
+        throw ConfigurationError(
+            ConfigurationPlace(file: path),
+            "is the same file as \(other), which this command also uses and never overwrites",
+            remedy: "write to another file"
+        )
+    }
+
+    /// A regular file, or a name in a directory if there is no such file yet.
+    private struct Identity: Equatable {
+        var device: dev_t
+        var inode: ino_t
+        var name: Substring = ""
+
+        init?(_ path: String) {
+            var status = stat()
+            if stat(path, &status) == 0 {
+                guard status.st_mode & S_IFMT == S_IFREG else { return nil }
+            } else {
+                let start = path.lastIndex(of: "/").map { path.index(after: $0) } ?? path.startIndex
+                guard stat("\(path[..<start]).", &status) == 0 else { return nil }
+                name = path[start...]
+            }
+            (device, inode) = (status.st_dev, status.st_ino)
         }
     }
 

@@ -6,19 +6,18 @@ import UpgradeModel
 extension UpgradePlan {
     /// The order of the nodes, and the quorum at each step.
     package var schedule: UpgradeSchedule {
-        let members = members
-        let votes = Dictionary(members.map { ($0.id, $0.votes) }) { first, _ in first }
-        let sides = [("old nodes", old.settings), ("upgraded nodes", new.settings)].compactMap { name, file -> UpgradeSchedule.Side? in
+        let votes = Dictionary(nodes.map { ($0.id, $0.votes) }) { first, _ in first }
+        let sides = [("old nodes", old), ("upgraded nodes", new)].compactMap { name, file -> UpgradeSchedule.Side? in
             guard file["quorum.provider"] != nil else { return nil }
-            let section = Dictionary(uniqueKeysWithValues: file.entries(of: "quorum").map { (String($0.dropFirst(7)), $1.value) })
+            let section = file.quorumSection.mapValues(\.value)
             return UpgradeSchedule.Side(name, QuorumRules(votes: votes, section: section)) { key in
-                key.flatMap { file["quorum.\($0)"] }?.place ?? file.place
+                key.flatMap { file["quorum.\($0)"] }?.place ?? file.file
             }
         }
         var schedule = UpgradeSchedule(
             kind: .relay,
-            cluster: (new.settings["totem.cluster_name"] ?? old.settings["totem.cluster_name"])?.value,
-            nodes: members.map { .init(id: $0.id, name: $0.name, oldAddress: $0.address, newAddress: $0.address) },
+            cluster: new.clusterName ?? old.clusterName,
+            nodes: nodes.map { .init(id: $0.id, name: $0.name, oldAddress: $0.address, newAddress: $0.address) },
             sides: sides,
             first: first
         )

@@ -29,7 +29,7 @@ public enum NetworkSurvey {
             findings.holders = (findings.holders ?? [:]).merging(holders) { $0.union($1) }
         }
         // Relays speak over the networks of the old nodes, daemons over the links of the new ones.
-        findings.largestSize = settings.networkMTU + PacketSizes.growth + settings.oldSecurity.scheme.largestOverhead
+        findings.largestSize = settings.networkMTU + RelaySettings.packetGrowth + settings.oldSecurity.scheme.largestOverhead
         for (number, address) in own.addresses.enumerated() {
             let relays = findings.others.map { Endpoint($0.addresses[number], settings.relayPort) }
             findings.ports.merge(try PortSurvey.ask(relays, from: address)) { first, _ in first }

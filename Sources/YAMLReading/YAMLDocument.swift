@@ -98,7 +98,17 @@ private struct YAMLEvents: ~Copyable {
             } else {
                 (state.context == nil ? state.problem_mark : state.context_mark).line
             }
-        return YAMLProblem(reason: "is not YAML: \(reason)", remedy: "mend it", line: line + 1)
+        // Tabs cannot indent, and libyaml does not always say that it has met one.
+        let found = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).dropFirst(state.problem_mark.line).first
+        if state.error == YAML_SCANNER_ERROR, found?.first(where: { $0 != UInt8(ascii: " ") }) == UInt8(ascii: "\t") {
+            let line = state.problem_mark.line + 1
+            return YAMLProblem(reason: "is indented with a tab, which YAML does not allow", remedy: "indent with spaces", line: line)
+        }
+        return YAMLProblem(
+            reason: "is not YAML: \(reason)",
+            remedy: "check the indentation, quotes and brackets from here on",
+            line: line + 1
+        )
     }
 
     /// The node that begins with `event`.
@@ -111,7 +121,11 @@ private struct YAMLEvents: ~Copyable {
         switch event.type {
         case YAML_ALIAS_EVENT:
             guard let name = event.anchor, let (node, levels) = anchors[name] else {
-                throw YAMLProblem(reason: "the alias \(event.anchor ?? "") stands for nothing", remedy: "mend it", line: event.line)
+                throw YAMLProblem(
+                    reason: "the alias \(event.anchor ?? "") has no anchor",
+                    remedy: "define the anchor above it",
+                    line: event.line
+                )
             }
             // Aliases of what has aliases would otherwise build a tree of any depth, and whoever walks it needs a stack.
             try enter(depth + levels, event)
@@ -128,7 +142,7 @@ private struct YAMLEvents: ~Copyable {
     /// Refuses what is too deep.
     private mutating func enter(_ depth: Int, _ event: Event) throws(YAMLProblem) {
         guard depth <= YAMLNode.depthLimit else {
-            throw YAMLProblem(reason: "has more than \(YAMLNode.depthLimit) levels inside one another", remedy: "mend it", line: event.line)
+            throw YAMLProblem(reason: "has more than \(YAMLNode.depthLimit) levels of nesting", remedy: "flatten it", line: event.line)
         }
         deepest = max(deepest, depth)
     }

@@ -8,10 +8,10 @@ import UpgradePreparation
 struct ConvertCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "convert",
-        abstract: "Make the corosync.conf for corosync 3 from that of a cluster with corosync 2.",
+        abstract: "Convert the corosync.conf of a corosync 2 cluster for corosync 3.",
         discussion: """
-            For clusters whose nodes are upgraded one by one. Writes the new file to the standard output, and what changed, why, and what is \
-            left to do to the standard error. Run it once, and copy the result to every node. See docs/preparing.md.
+            For a rolling upgrade. Writes the new file to standard output, and what changed, why, and what is left to do to standard \
+            error. It never overwrites its input. Run it once, and copy the result to every node. See docs/preparing.md.
             """
     )
 
@@ -21,7 +21,7 @@ struct ConvertCommand: ParsableCommand {
     @Option(help: ArgumentHelp("Write the new file here instead of to the standard output.", valueName: "file"), completion: .file())
     var output: String?
 
-    @Flag(help: "Replace the files of --output and --old-copy if they are there already.")
+    @Flag(help: "Overwrite existing --output and --old-copy files.")
     var force = false
 
     @Flag(help: "Keep transport udpu instead of changing to knet.")
@@ -45,33 +45,24 @@ struct ConvertCommand: ParsableCommand {
     @OptionGroup var pacemaker: PacemakerOptions
 
     func run() throws {
-        let cib = try pacemaker.read()
-        var (text, file) = (try ConfigurationFile.text(of: old), old)
-        if let members, let oldCopy {
-            text = try CompletedConfiguration(text, file: old, running: try RunningMembers(contentsOf: members), cib: cib).text
-            // First, because what is said of the conversion names its lines.
-            try NewFile.write(text, to: oldCopy, replaces: force, madeFrom: old)
-            file = oldCopy
-        }
-        let conversion = try CorosyncConversion(text, file: file, to: udpu ? .udpu : .knet, cib: cib)
-        if let output {
-            try NewFile.write(conversion.text, to: output, replaces: force, madeFrom: old)
-        } else {
-            try Self.print(conversion.text)
-        }
-        for kind in ConversionNote.Kind.allCases {
-            let notes = conversion.notes.filter { $0.kind == kind }
-            guard !notes.isEmpty else { continue }
-            StandardError.write(([kind.heading] + notes.map { "  \($0)" }).joined(separator: "\n") + "\n")
-        }
+        let files = ConversionFiles(
+            old: old,
+            members: members,
+            cib: pacemaker.cib ?? PacemakerCIB.standardPath,
+            oldCopy: oldCopy,
+            output: output
+        )
+        let conversion = try files.convert(to: udpu ? .udpu : .knet, cib: try pacemaker.read(), replaces: force)
+        if output == nil { try Self.print(conversion.text) }
+        StandardError.write(conversion.report)
     }
 
     func validate() throws {
         guard !force || output != nil || oldCopy != nil else {
-            throw ValidationError("--force replaces the file of --output, which is missing")
+            throw ValidationError("--force needs --output or --old-copy")
         }
         guard (members == nil) == (oldCopy == nil) else {
-            throw ValidationError("--members and --old-copy go together: the relay reads the old file with the nodelist that it lacks")
+            throw ValidationError("--members and --old-copy must be given together: the relay needs a copy of the old file with a nodelist")
         }
     }
 

@@ -159,7 +159,7 @@ import WireFormat
         ("ring0_addr: 10.0.0.9", "ring0_addr: 10.0.0.7", 22, "twice"),
         ("two_node: 1", "two_node: yes", 27, "two_node"),
         ("corosync_votequorum", "ykd", 26, "ykd"),
-        ("quorum {", "quorum", 25, "no section"),
+        ("quorum {", "quorum", 25, "not valid in corosync.conf"),
         ("# comment", "}", 1, "too many"),
         ("    two_node: 1\n}", "    two_node: 1", 25, "not closed"),
         ("node {\n        nodeid: 9", "node { # x\n        nodeid: 9", 20, "alone on its line"),

@@ -127,9 +127,8 @@ import WireFormat
         let error = #expect(throws: ConfigurationError.self) { try ClusterConf(text: text, file: "c") }
         #expect(error?.others.count == 1 && error?.description.split(separator: "\n").count == 2)
         let encrypted = Self.refusal("transport: iba\ncrypto_cipher: aes256\ncrypto_hash: sha256")
-        #expect(encrypted?.place.line == 4)
-        #expect(encrypted?.problem == "transport: iba, crypto_cipher: aes256, crypto_hash: sha256 are not spoken by Ringbridge")
-        #expect(encrypted?.remedy.hasPrefix("write transport: udpu (or udp), crypto_cipher: none, crypto_hash: none ") == true)
+        #expect(encrypted?.all.map(\.place.line) == [4, 5, 6])
+        #expect(encrypted?.problem == "transport: iba (RDMA) is not supported by Ringbridge")
         let several = Self.refusal("transport: udpu\ntoken: fast", Self.nodes(2) + "quorum {\nprovider: ykd\n}\n")
         #expect(several?.others.count == 1)
     }

@@ -127,9 +127,9 @@ import WireFormat
         #expect(knet.links.map(\.timers.pingTimeout) == [.milliseconds(825), .milliseconds(300), .milliseconds(825)])
         #expect(knet.links.allSatisfy { $0.timers.pathMTUInterval == .seconds(5) })
         let missing = #expect(throws: ConfigurationError.self) { try Self.totem(links.replacing("ring1_addr: fd78::2", with: "")) }
-        #expect(missing?.problem == "node 2 has ring2_addr and no ring1_addr")
+        #expect(missing?.problem == "this node has ring2_addr but no ring1_addr")
         let repeated = #expect(throws: ConfigurationError.self) { try Self.totem(links.replacing("fd78::2", with: "fd78::1")) }
-        #expect(repeated?.problem == "ring1_addr fd78::1 is there twice")
+        #expect(repeated?.problem.hasPrefix("ring1_addr: fd78::1 is used twice") == true)
     }
 
     @Test func readsSeveralLinksWithoutDaemonsFiles() throws {

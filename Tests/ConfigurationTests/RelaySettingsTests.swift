@@ -49,6 +49,6 @@ import Testing
 
     @Test func tokensMustBeEqual() {
         let error = #expect(throws: ConfigurationError.self) { try Self.settings(old: Self.text("secauth: off")) }
-        #expect(error?.description.contains("the token times out after 3 s, but after 1 s on old nodes") == true)
+        #expect(error?.description.contains("token timeout is 3000 ms, but 1000 ms on the old nodes") == true)
     }
 }

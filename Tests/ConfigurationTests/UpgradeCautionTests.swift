@@ -26,8 +26,8 @@ import Testing
 
     /// corosync keeps quorum in 8 bits.
     @Test func votesThatCorosyncCannotCountAreRefused() throws {
-        #expect(Self.refusal("expected_votes: 510")?.problem.hasPrefix("510 votes are expected") == true)
-        #expect(Self.refusal("", votes: 509)?.problem.hasPrefix("510 votes are expected") == true)
+        #expect(Self.refusal("expected_votes: 510")?.problem.hasPrefix("the cluster expects 510 votes") == true)
+        #expect(Self.refusal("", votes: 509)?.problem.hasPrefix("the cluster expects 510 votes") == true)
         let most = BridgeSettingsTests.corosyncConf + "\n" + Self.quorum.replacing("OPTION", with: "expected_votes: 509")
         #expect(try BridgeSettingsTests.read(corosyncConf: most).corosyncConf.expectedVotes == 509)
     }

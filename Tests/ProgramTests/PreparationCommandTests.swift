@@ -55,7 +55,7 @@ import Testing
         let refused = try run(["convert", "old.conf", "--cib", "cib.xml", "--output", "new.conf"])
         #expect(
             refused.status == 2
-                && refused.errors == "ringbridge: new.conf: is there already; name another file, or replace it with --force\n"
+                && refused.errors == "ringbridge: new.conf: already exists; choose another name, or overwrite it with --force\n"
         )
         #expect(try String(contentsOfFile: "\(folder.path)/new.conf", encoding: .utf8) == "mine")
         #expect(try run(["convert", "old.conf", "--cib", "cib.xml", "--output", "new.conf", "--force"]).status == 0)

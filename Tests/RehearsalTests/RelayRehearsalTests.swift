@@ -78,7 +78,7 @@ import UpgradeModel
         file.nodes[2] = file.nodes[2].replacing("nodeid: 3", with: "nodeid: 2")
         let report = try file.rehearsal(newFrom: RingFile()).run(seeds: [1], command: "") { _, _ in }
         let finding = try #require(Self.critical(report).first)
-        #expect(finding.cause.contains("node id 2 is there twice"))
+        #expect(finding.cause.contains("nodeid 2 is used twice"))
         #expect(report.outcomes.isEmpty && report.result.hasPrefix("Do not begin"))
     }
 

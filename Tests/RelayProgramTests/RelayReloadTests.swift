@@ -61,7 +61,7 @@ import Testing
     @Test func aNodeIsFollowedAlthoughItMakesTheTimeoutsDiffer() throws {
         let (running, edited) = (try setup(nodes: [1, 2], oldCoefficient: 650), try setup(oldCoefficient: 650))
         let beside = reload(to: edited, from: running, ring: .running(members: [1, 2]))
-        #expect(beside.restarts && beside.settings.nodes.count == 3 && beside.problem?.contains("the token times out") == true)
+        #expect(beside.restarts && beside.settings.nodes.count == 3 && beside.problem?.contains("token timeout") == true)
         #expect(RelayReload(nil, of: edited, ring: .withoutToken).problem == beside.problem)
         // Without a daemon the relay would not start again.
         #expect(!reload(to: edited, from: running, ring: nil).restarts)

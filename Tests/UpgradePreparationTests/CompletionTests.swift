@@ -70,12 +70,12 @@ import TotemWire
     @Test func writesTheNodelistOfTheRunningRing() throws {
         let text = try completed(Self.two + Self.votes)
         #expect(text.hasPrefix(Self.old + "\n"))
-        let nodes = try CorosyncSettings(text: text, file: "copy.conf", generation: .corosync2).nodes.map(\.values)
-        #expect(nodes.map { $0["nodeid"]?.value } == ["1", "2", "10"])
-        #expect(nodes.map { $0["name"]?.value } == ["alpha", "beta", "gamma"])
-        #expect(nodes.map { $0["ring0_addr"]?.value } == ["10.83.0.1", "10.83.0.2", "10.83.0.10"])
-        #expect(nodes.map { $0["ring1_addr"]?.value } == ["10.84.0.1", "10.84.0.2", "10.84.0.10"])
-        #expect(nodes.map { $0["quorum_votes"]?.value } == [nil, "3", nil])
+        let nodes = try CorosyncConf(tolerating: text, file: "copy.conf", generation: .corosync2).nodeSections
+        #expect(nodes.map { $0.value("nodeid")?.value } == ["1", "2", "10"])
+        #expect(nodes.map { $0.value("name")?.value } == ["alpha", "beta", "gamma"])
+        #expect(nodes.map { $0.value("ring0_addr")?.value } == ["10.83.0.1", "10.83.0.2", "10.83.0.10"])
+        #expect(nodes.map { $0.value("ring1_addr")?.value } == ["10.84.0.1", "10.84.0.2", "10.84.0.10"])
+        #expect(nodes.map { $0.value("quorum_votes")?.value } == [nil, "3", nil])
     }
 
     /// The relay takes the copy together with the new file, and both have the token time of the running ring: 1000 ms for any number of nodes.
@@ -101,8 +101,8 @@ import TotemWire
     ]
 
     @Test(arguments: refusals) func guessesNothing(_ refusal: (members: String, old: String, place: String, part: String)) throws {
-        let error = #expect(throws: (any Error).self) { try completed(refusal.members, old: refusal.old) }
-        let reasons = (error as? UnusableConfigurations)?.reasons ?? (error as? ConfigurationError).map { [$0] } ?? []
+        let error = #expect(throws: ConfigurationError.self) { try completed(refusal.members, old: refusal.old) }
+        let reasons = error?.all ?? []
         #expect(reasons.count == 1 && reasons.first?.description.contains(refusal.part) == true, "\(reasons)")
         #expect(reasons.first.map { "\($0.place)" } == refusal.place)
     }

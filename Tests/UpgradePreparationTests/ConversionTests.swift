@@ -1,22 +1,24 @@
 import Configuration
+import EngineKit
 import Foundation
 import Reporting
 import Testing
+import TotemNode
 import TotemWire
 
 @testable import UpgradePreparation
 
 @Suite struct ConversionTests {
     /// What corosync 3 makes of the converted file.
-    private func converted(_ text: String, to transport: CorosyncConversion.Transport = .knet) throws -> CorosyncSettings {
+    private func converted(_ text: String, to transport: CorosyncConversion.Transport = .knet) throws -> CorosyncConf {
         let conversion = try CorosyncConversion(text, file: "old.conf", to: transport)
-        return try CorosyncSettings(text: conversion.text, file: "new.conf", generation: .corosync3)
+        return try CorosyncConf(tolerating: conversion.text, file: "new.conf", generation: .corosync3)
     }
 
-    private func notes(_ text: String, _ kind: ConversionNote.Kind, to transport: CorosyncConversion.Transport = .knet) throws
-        -> [ConversionNote]
+    private func notes(_ text: String, _ kind: CorosyncConversion.Topic, to transport: CorosyncConversion.Transport = .knet) throws
+        -> [Finding]
     {
-        try CorosyncConversion(text, file: "old.conf", to: transport).notes.filter { $0.kind == kind }
+        try CorosyncConversion(text, file: "old.conf", to: transport).notes.filter { $0.subject == kind.rawValue }
     }
 
     @Test func keepsNodesQuorumAndComments() throws {
@@ -34,19 +36,24 @@ import TotemWire
         #expect(conversion.text.hasSuffix(String(text[text.range(of: "nodelist")!.lowerBound...])))
     }
 
-    /// The time in force stays, whichever defaults made it (docs/protocol/totem-ring.md#timers).
+    /// The effective timeout stays the same, whichever defaults made it, and also when a node is added to both files.
     @Test(arguments: [
-        ("", 2, 1000, nil), ("", 4, 2300, "0"), ("token: 5000", 2, 5000, nil), ("token: 5000", 3, 5650, "0"),
-        ("token: 5000\ntoken_coefficient: 100", 5, 5300, "0"), ("token: 5000\ntoken_coefficient: 0", 3, 5000, "0"),
-        ("token: 0", 2, 1000, nil),
+        ("", 2, 1000), ("", 4, 2300), ("token: 5000", 2, 5000), ("token: 5000", 3, 5650), ("token: 5000\ntoken_coefficient: 100", 5, 5300),
+        ("token: 5000\ntoken_coefficient: 0", 3, 5000), ("token: 0", 2, 1000), ("token: 5000\ntoken: 0", 2, 1000),
     ])
-    func writesTheTokenTimeInForce(_ lines: String, _ nodes: Int, _ token: Int, _ coefficient: String?) throws {
+    func keepsTheTokenTimeout(_ lines: String, _ nodes: Int, _ token: Int64) throws {
         let old = OldConfiguration.text(totem: "transport: udpu\nconfig_version: 7\n\(lines)", nodes: OldConfiguration.nodes(nodes))
-        let new = try converted(old)
-        #expect(new["totem.token"]?.value == "\(token)" && new["totem.token_coefficient"]?.value == coefficient)
-        let before = try RingSettings(try CorosyncSettings(text: old, file: "old.conf", generation: .corosync2))
-        let after = try RingSettings(new)
-        #expect(after.token == before.token && after.consensus == before.consensus && after.configVersion == 7)
+        let new = try CorosyncConversion(old, file: "old.conf").text
+        #expect(try CorosyncConf(text: new, file: "new.conf").timers.token == .milliseconds(token))
+        for node in ["", "node {\nnodeid: 99\nring0_addr: 127.0.0.99\n}\n"] {
+            let before = try CorosyncConf(
+                text: old.replacing("nodelist {\n", with: "nodelist {\n\(node)"),
+                file: "old",
+                generation: .corosync2
+            )
+            let after = try CorosyncConf(text: new.replacing("nodelist {\n", with: "nodelist {\n\(node)"), file: "new")
+            #expect(after.timers == before.timers && after.configVersion == 7)
+        }
     }
 
     @Test func keepsConsensusWhereItWasGiven() throws {
@@ -60,9 +67,9 @@ import TotemWire
         _ new: UInt16
     ) throws {
         let text = OldConfiguration.text(totem: "transport: udpu\ninterface {\nringnumber: 0\nbindnetaddr: 127.0.0.0\nmcastport: \(old)\n}")
-        let port = try RingSettings(try converted(text)).port
+        let port = try converted(text).port
         #expect(port == new && ![old - 1, old].contains(Int(port)) && ![old - 1, old].contains(Int(port) + 1))
-        #expect(try converted(text).interfaces[0]?.values["bindnetaddr"] == nil)
+        #expect(try converted(text).interfaces[0]?.contains { $0.value("bindnetaddr") != nil } == false)
     }
 
     @Test func encryptsKnetWithTheKeyThatIsThere() throws {
@@ -75,7 +82,7 @@ import TotemWire
             #expect(
                 new["totem.crypto_cipher"]?.value == "aes256" && new["totem.crypto_hash"]?.value == "sha256" && new["totem.secauth"] == nil
             )
-            #expect(try notes(text, .toDo).contains { $0.text.contains("corosync-keygen") } != hasKey, "\(lines)")
+            #expect(try notes(text, .toDo).contains { $0.summary.contains("corosync-keygen") } != hasKey, "\(lines)")
         }
         let chosen = try converted(OldConfiguration.text(totem: "transport: udpu\ncrypto_cipher: aes128\ncrypto_hash: sha1"))
         #expect(chosen["totem.crypto_cipher"]?.value == "aes128" && chosen["totem.crypto_hash"]?.value == "sha256")
@@ -86,7 +93,7 @@ import TotemWire
         let new = try converted(text, to: .udpu)
         #expect(new["totem.transport"]?.value == "udpu" && new["totem.secauth"] == nil && new["totem.crypto_cipher"] == nil)
         #expect(new["totem.netmtu"]?.value == "1260")
-        #expect(try notes(text, .toDo, to: .udpu).contains { $0.text.contains("without encryption") })
+        #expect(try notes(text, .toDo, to: .udpu).contains { $0.summary.contains("without encryption") })
     }
 
     /// dlm_controld chooses SCTP or TCP by this key in cmap, even with one ring, and nodes that choose differently cannot share locks.
@@ -142,7 +149,7 @@ import TotemWire
             ipc_type: shm
             }
             """
-        #expect(try notes(text, .leftOut).compactMap(\.place.line).sorted() == [1, 2, 7, 8, 16])
+        #expect(try notes(text, .removed).compactMap(\.place?.line).sorted() == [1, 2, 7, 8, 16])
         #expect(try converted(text)["system.qb_ipc_type"]?.value == "shm")
     }
 
@@ -157,24 +164,27 @@ import TotemWire
 
     static let refusals: [(text: String, line: Int?, part: String)] = [
         (OldConfiguration.text(totem: "transport: udp", nodes: []), nil, "--members"),
-        (OldConfiguration.text(totem: "transport: UDPU"), 5, "multicast"),
-        (OldConfiguration.text(totem: "transport: udpu # unicast"), 5, "multicast"),
-        (OldConfiguration.text(totem: "Transport: udpu"), 5, "Transport: udpu: that is multicast"),
-        ("Totem {\n}", 1, "lower case"),
-        (OldConfiguration.text(totem: "transport: knet"), 5, "corosync 3's own"),
-        (OldConfiguration.text(totem: "transport: udpu\nrrp_mode: passive\ninterface {\nringnumber: 1\n}"), 8, "ring1_addr"),
-        (OldConfiguration.text(totem: "transport: udpu\ninterface {\nringnumber: 1\n}"), 7, "ring1_addr"),
+        (OldConfiguration.text(totem: "transport: UDPU"), 5, "(values are case-sensitive), so running nodes use multicast"),
         (
-            OldConfiguration.text(nodes: ["nodeid: 1\nring0_addr: a\nring1_addr: b", "nodeid: 2\nring0_addr: c"]), 13, "ring1_addr"
+            OldConfiguration.text(totem: "transport: udpu # unicast"), 5,
+            "(a comment needs a line of its own), so running nodes use multicast"
+        ),
+        (OldConfiguration.text(totem: "Transport: udpu"), 5, "Transport: udpu (keys are case-sensitive)"),
+        ("Totem {\n}", 1, "lower case"),
+        (OldConfiguration.text(totem: "transport: knet"), 5, "only in corosync 3"),
+        (OldConfiguration.text(totem: "transport: udpu\nrrp_mode: passive\ninterface {\nringnumber: 1\n}"), 13, "ring1_addr"),
+        (OldConfiguration.text(totem: "transport: udpu\ninterface {\nringnumber: 1\n}"), 12, "ring1_addr"),
+        (
+            OldConfiguration.text(nodes: ["nodeid: 1\nring0_addr: a\nring1_addr: b", "nodeid: 2\nring0_addr: c"]), 15, "ring1_addr"
         ),
         (OldConfiguration.text(nodes: ["nodeid: 1\nring0_addr: 10.0.0.1\nring1_addr: 10.1.0.1"]), 10, "no name"),
-        (OldConfiguration.text(nodes: ["ring0_addr: fd00::1"]), 10, "no nodeid"),
+        (OldConfiguration.text(nodes: ["ring0_addr: fd00::1"]), 11, "no nodeid"),
         (OldConfiguration.text(nodes: ["ring0_addr: 127.0.0.1"]), 10, "2130706433"),
-        (OldConfiguration.text(nodes: ["ring0_addr: alpha"]), 10, "no nodeid"),
+        (OldConfiguration.text(nodes: ["ring0_addr: alpha"]), 11, "no nodeid"),
         (OldConfiguration.text(nodes: ["nodeid: 65536\nring0_addr: alpha"]), 10, "65535"),
         (OldConfiguration.text(nodes: ["nodeid: 1"]), 10, "ring0_addr"),
-        (OldConfiguration.text(nodes: ["nodeid: 1\nring0_addr: a", "nodeid: 1\nring0_addr: b"]), 14, "twice"),
-        (OldConfiguration.text(nodes: []), nil, "no members"),
+        (OldConfiguration.text(nodes: ["nodeid: 1\nring0_addr: a", "nodeid: 1\nring0_addr: b"]), 15, "twice"),
+        (OldConfiguration.text(nodes: []), nil, "no nodelist"),
         (OldConfiguration.text(totem: "transport: udpu\ntoken: soon"), 6, "soon"),
         ("\u{FEFF}totem {\n}", 1, "byte order mark"),
         ("node {\n}", nil, "no totem"),
@@ -183,18 +193,18 @@ import TotemWire
     ]
 
     @Test(arguments: refusals) func saysWhatCannotBeUpgraded(_ refusal: (text: String, line: Int?, part: String)) throws {
-        let error = #expect(throws: (any Error).self) { try CorosyncConversion(refusal.text, file: "old.conf") }
-        let reasons = (error as? UnusableConfigurations)?.reasons ?? (error as? ConfigurationError).map { [$0] } ?? []
+        let error = #expect(throws: ConfigurationError.self) { try CorosyncConversion(refusal.text, file: "old.conf") }
+        let reasons = error?.all ?? []
         #expect(reasons.count == 1, "\(reasons)")
         #expect(reasons.first?.place.line == refusal.line && reasons.first?.description.contains(refusal.part) == true, "\(reasons)")
     }
 
     @Test func tellsAllReasonsAtOnce() throws {
         let nodes = ["ring0_addr: 10.0.0.1", "ring0_addr: fd00::2", "ring0_addr: 10.0.0.3 # new"]
-        let error = #expect(throws: UnusableConfigurations.self) {
+        let error = #expect(throws: ConfigurationError.self) {
             try CorosyncConversion(OldConfiguration.text(totem: "transport: iba", nodes: nodes), file: "old.conf")
         }
-        // The transport, the comment, the missing id, and the large one.
-        #expect(error?.reasons.map(\.place.line) == [5, 16, 12, 9], "\(error.map(String.init(describing:)) ?? "")")
+        // The transport, two missing ids, the comment, and the large id.
+        #expect(error?.all.map(\.place.line) == [5, 13, 16, 16, 9], "\(error.map(String.init(describing:)) ?? "")")
     }
 }

@@ -17,7 +17,7 @@ import TotemWire
 
     @Test(arguments: files) func convertRefusesItWithoutQuotingIt(_ text: String) throws {
         for transport in [CorosyncConversion.Transport.knet, .udpu] {
-            let error = #expect(throws: (any Error).self) { try CorosyncConversion(text, file: "old.conf", to: transport) }
+            let error = #expect(throws: ConfigurationError.self) { try CorosyncConversion(text, file: "old.conf", to: transport) }
             let message = String(describing: error)
             #expect(message.contains("old.conf:") && !message.contains("opensesame"), "\(message)")
         }

@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 import Testing
 import TotemWire
 
@@ -21,10 +22,10 @@ import TotemWire
             to: transport,
             cib: cib ? try PacemakerCIB(text: Self.cib, file: "cib.xml") : nil
         )
-        let new = try CorosyncSettings(text: conversion.text, file: "new.conf", generation: .corosync3)
+        let new = try CorosyncConf(tolerating: conversion.text, file: "new.conf", generation: .corosync3)
         return (
-            new.nodes.map { $0.values["name"]?.value }, new.nodes.map { $0.values["nodeid"]?.value },
-            conversion.notes.filter { $0.kind == .toDo }.map(\.text).joined(separator: "\n")
+            new.nodes.map(\.givenName), new.nodeSections.map { $0.value("nodeid")?.value },
+            conversion.notes.filter { $0.severity == .warning }.map(\.summary).joined(separator: "\n")
         )
     }
 
@@ -62,10 +63,10 @@ import TotemWire
             }
             """
         let conversion = try CorosyncConversion(text, file: "old.conf", to: .udpu)
-        let new = try CorosyncSettings(text: conversion.text, file: "new.conf", generation: .corosync3)
-        #expect(new.nodes.map { $0.values["ring0_addr"]?.value } == ["10.0.0.1", "192.168.0.2"])
+        let new = try CorosyncConf(tolerating: conversion.text, file: "new.conf", generation: .corosync3)
+        #expect(new.nodes.map(\.address) == ["10.0.0.1", "192.168.0.2"])
         // 10.0.0.1, and 192.168.0.2 without its highest bit, as numbers.
-        #expect(new.nodes.map { $0.values["nodeid"]?.value } == ["167772161", "1084751874"])
-        #expect(new.listedMembers.isEmpty)
+        #expect(new.nodeSections.map { $0.value("nodeid")?.value } == ["167772161", "1084751874"])
+        #expect(!conversion.text.contains("member"))
     }
 }

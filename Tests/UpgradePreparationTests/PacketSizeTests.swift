@@ -15,8 +15,7 @@ import TotemWire
         }
         let text = OldConfiguration.text(totem: "transport: udpu\n\(totem)", nodes: nodes)
         let new = try CorosyncConversion(text, file: "old.conf", to: transport).text
-        let ring = try RingSettings(try CorosyncSettings(text: new, file: "new.conf", generation: .corosync3))
-        return try #require(ring.networkMTU)
+        return try CorosyncConf(text: new, file: "new.conf").networkMTU
     }
 
     /// corosync 2 has room for 1270 bytes without encryption and 1202 with the default (docs/protocol/totem.md#packet-sizes). corosync 3

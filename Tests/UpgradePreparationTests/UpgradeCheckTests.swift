@@ -72,11 +72,11 @@ import Testing
     /// What is wrong in the new file, by the check that says so.
     static let faults: [(old: String, new: String, subject: String)] = [
         ("name: node2", "name: node2.example.com", "nodes"), ("nodeid: 3", "nodeid: 4", "nodes"), ("127.0.0.2", "127.0.0.9", "nodes"),
-        ("nodeid: 3", "nodeid: 3\nquorum_votes: 2", "nodes"), ("token: 1650", "token: 1000", "token"),
-        ("token_coefficient: 0", "token_coefficient: 650", "token"), ("config_version: 4", "config_version: 3", "config_version"),
+        ("nodeid: 3", "nodeid: 3\nquorum_votes: 2", "nodes"), ("token: 1000", "token: 1650", "token"),
+        ("token: 1000", "token: 1000\ntoken_coefficient: 0", "token"), ("config_version: 4", "config_version: 3", "config_version"),
         ("netmtu: 1260", "netmtu: 9800", "netmtu"), ("netmtu: 1260", "", "netmtu"), ("mcastport: 5406", "mcastport: 5404", "ports"),
         ("transport: knet", "transport: udp", "new ring"), ("nodeid: 3", "nodeid: 70000", "new ring"),
-        ("linknumber: 0", "linknumber: 1", "ports"), ("token: 1650", "token: 1650\nconsensus: 5000", "consensus"),
+        ("linknumber: 0", "linknumber: 1", "ports"), ("token: 1000", "token: 1000\nconsensus: 5000", "consensus"),
         ("authkey", "nokey", "keys"),
     ]
 
@@ -119,7 +119,7 @@ import Testing
         #expect(try verdicts("rrp_mode", new: passive) == ["fail", "warn", "fail"])
         #expect(try verdicts("rrp_mode", old: passive, new: adding("rrp_mode: active")) == ["none", "none", "none"])
         #expect(try verdicts("rrp_mode", old: adding("rrp_mode: none")) == ["none", "none", "none"])
-        #expect(try plan(old: passive).text.contains("write rrp_mode: passive into"))
+        #expect(try plan(old: passive).text.contains("set rrp_mode: passive in"))
     }
 
     @Test(arguments: ["cluster_name: other", ""]) func wantsOneClusterName(_ line: String) throws {
@@ -253,7 +253,7 @@ import Testing
     }
 
     @Test func saysTheSameAsJSON() throws {
-        let report = try plan(new: { $0.replacing("token: 1650", with: "token: 30") })
+        let report = try plan(new: { $0.replacing("token: 1000", with: "token: 30") })
         let document = try JSONSerialization.jsonObject(with: Data(try report.json().utf8)) as? [String: Any]
         let checks = document?["checks"] as? [[String: Any]]
         #expect(document?["ready"] as? Bool == false && checks?.count == report.results.count)

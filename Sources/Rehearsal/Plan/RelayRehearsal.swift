@@ -17,15 +17,7 @@ extension UpgradeRehearsal {
     /// Throws when corosync itself does not take one of the files.
     public init(old: String, new: String, pacemaker: PacemakerCIB?, first: String? = nil) throws(ConfigurationError) {
         let files = try UpgradePlan(old: old, new: new, pacemaker: pacemaker, first: first, isRehearsal: true)
-        let read: (settings: RelaySettings, confs: [CorosyncConf])?
-        do throws(ConfigurationError) {
-            let settings = try RelaySettings(old: old, new: new, isRehearsal: true)
-            read = (settings, [try CorosyncConf(contentsOf: old, generation: .corosync2), try CorosyncConf(contentsOf: new)])
-        } catch {
-            // It is among the failures of the files.
-            read = nil
-        }
-        let (plan, confs) = (files.schedule, read?.confs ?? [])
+        let plan = files.schedule
         guard plan.nodes.count != 1 else {
             throw ConfigurationError(
                 ConfigurationPlace(file: old),
@@ -37,14 +29,14 @@ extension UpgradeRehearsal {
         premises = files.ringFailures.map { RehearsalFinding($0, headline: "the two files do not fit together") }
         instructions = plan.nodes.map { MoveInstructions.besideRelay($0.name, address: $0.oldAddress, count: plan.nodes.count) }
         timing = RingTiming(
-            token: confs.map(\.timers.token).min() ?? .zero,
+            token: files.old.timers.token,
             waitsForAll: plan.sides.contains { $0.whole.rules.waitsForAll }
         )
-        guard let settings = read?.settings else {
+        guard let settings = files.relay else {
             cluster = nil
             return
         }
-        let ring = RingFiles(old: confs[0], new: confs[1], settings)
+        let ring = RingFiles(old: files.old, new: files.new, settings)
         cluster = { moved, seed in RehearsedRing(ring, upgraded: moved, seed: seed) }
     }
 }

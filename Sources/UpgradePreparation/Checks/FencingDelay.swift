@@ -4,15 +4,15 @@ import Reporting
 /// Which of two nodes wins when both fence each other: the one whose killer waits longer (`pcmk_delay_base`).
 enum FencingDelay {
     /// Looks whether the node that is upgraded last, and has the old system longer, would win.
-    static func result(_ cib: PacemakerCIB, first: RingNode, last: RingNode) -> Finding {
-        guard let firstName = first.name, let lastName = last.name,
+    static func result(_ cib: PacemakerCIB, first: CorosyncConf.Node, last: CorosyncConf.Node) -> Finding {
+        guard let firstName = first.givenName, let lastName = last.givenName,
             let killer = cib.device(against: lastName), let other = cib.device(against: firstName)
         else {
             return .warn(
                 cib.place,
                 "which device fences which node is not written there (pcmk_host_list)",
                 remedy:
-                    "see that the device that fences \(last.label) has pcmk_delay_base=5s, and the other one none: the old node must win."
+                    "see that the device that fences \(last.name) has pcmk_delay_base=5s, and the other one none: the old node must win."
             )
         }
         guard killer.id != other.id || cib.hasDelaysOfNodes else {

@@ -16,25 +16,17 @@ enum QuorumComparison {
     ]
 
     static func results(_ plan: UpgradePlan) -> [Finding] {
-        let (old, new) = (plan.old.settings.entries(of: "quorum"), plan.new.settings.entries(of: "quorum"))
-        var results: [Finding] = []
-        for path in Set(old.keys).union(new.keys).sorted() {
-            let option = String(path.dropFirst("quorum.".count))
-            guard value(of: option, in: old) != value(of: option, in: new) else { continue }
-            let place = (new[path] ?? old[path])?.place
-            let finding = "\(path): \(new[path]?.value ?? "nothing") instead of \(old[path]?.value ?? "nothing")"
-            if decisive.contains(option) {
-                results.append(.fail(place, finding, remedy: "make it equal: old and upgraded nodes would disagree about who may go on"))
-            } else {
-                results.append(.warn(place, finding, remedy: "make it equal, unless you know that old and new nodes may count differently"))
-            }
+        let (old, new) = (plan.old.quorumSection, plan.new.quorumSection)
+        let results = Set(old.keys).union(new.keys).sorted().filter { value(of: $0, in: old) != value(of: $0, in: new) }.map { option in
+            decisive.contains(option)
+                ? plan.difference(in: "quorum.\(option)", .critical, "old and upgraded nodes would disagree about quorum")
+                : plan.difference(in: "quorum.\(option)", .warning, "old and upgraded nodes may count votes differently")
         }
-        return results.isEmpty ? [.ok("the same options")] : results
+        return results.isEmpty ? [.ok("the same options in both files")] : results
     }
 
     /// The effective value. `two_node` implies `wait_for_all`.
-    private static func value(of option: String, in entries: [String: CorosyncSettings.Entry]) -> String? {
-        if let entry = entries["quorum.\(option)"] { return entry.value }
-        return option == "wait_for_all" ? value(of: "two_node", in: entries) : defaults[option]
+    private static func value(of option: String, in section: [String: CorosyncConf.Entry]) -> String? {
+        section[option]?.value ?? (option == "wait_for_all" ? value(of: "two_node", in: section) : defaults[option])
     }
 }

@@ -1,74 +1,123 @@
 import Configuration
+import EngineKit
 import Reporting
+import TotemNode
 
 extension UpgradeCheck {
-    /// What the two files must have in common, so that their nodes can be one ring.
+    /// What the two files must have in common, so that their nodes can be one ring: each of the relay's own rules, and what goes beyond it.
     static let ringChecks = [
-        UpgradeCheck(subject: "old ring") { plan in
-            let reasons = RelayLimits.reasons(against: plan.old.settings) + plan.old.reasons
-            return reasons.isEmpty ? [.ok("can be upgraded node by node")] : reasons.map(\.finding)
-        },
-        UpgradeCheck(subject: "new ring") { plan in
-            let reasons = RelayLimits.reasons(against: plan.new.settings) + plan.new.reasons
-            return reasons.isEmpty ? [.ok("over \(plan.new.settings.transport)")] : reasons.map(\.finding)
-        },
-        UpgradeCheck(subject: "nodes", run: NodeComparison.results),
-        UpgradeCheck(subject: "token") { plan in
-            compare(
-                plan,
-                "token",
-                \.token,
-                unit: " ms",
-                remedy: "write token: \(plan.old.ring.token) and token_coefficient: 0 into the new file"
-            )
-        },
-        UpgradeCheck(subject: "consensus") { plan in
-            // Where the new file does not give it, it follows the token, of which all is said.
-            guard plan.old.ring.token == plan.new.ring.token || plan.new.settings["totem.consensus"] != nil else { return [] }
-            return compare(
-                plan,
-                "consensus",
-                \.consensus,
-                unit: " ms",
-                remedy: "write consensus: \(plan.old.ring.consensus) into the new file"
-            )
-        },
-        UpgradeCheck(subject: "config_version") { plan in
-            compare(
-                plan,
-                "config_version",
-                { Int(clamping: $0.configVersion) },
-                remedy: "write config_version: \(plan.old.ring.configVersion) into the new file: a node that joins with a lower one exits"
-            )
-        },
-        UpgradeCheck(subject: "netmtu", run: packetSize),
+        UpgradeCheck(.oldRing, also: { $0.old.obstacles + uncertainIDs($0) }) { _ in [.ok("supports a rolling upgrade")] },
+        UpgradeCheck(.newRing, also: { $0.new.obstacles + knetObstacles($0.new) }) { [.ok("uses \($0.new.transport.rawValue)")] },
+        UpgradeCheck(.nodes, passing: nodes),
+        UpgradeCheck(.token) { [.ok("\($0.old.timers.token.milliseconds) ms in both files")] },
+        UpgradeCheck(subject: "consensus", run: consensus),
+        UpgradeCheck(.configVersion) { [.ok("\($0.old.configVersion) in both files")] },
+        UpgradeCheck(.netmtu, passing: packetSize),
+        UpgradeCheck(.ports, passing: ports),
+        UpgradeCheck(.keys, passing: keys),
+        UpgradeCheck(.relay) { $0.relay == nil ? [] : [.ok("starts with these files")] },
     ]
 
-    private static func packetSize(_ plan: UpgradePlan) -> [Finding] {
-        let place = plan.new.settings["totem.netmtu"]?.place ?? plan.new.settings.place
-        let size = plan.new.ring.networkMTU ?? PacketSizes.standard(of: plan.new.settings.transport)
-        let limit = PacketSizes.unfragmented(beside: plan.old.settings, plan.old.ring)
-        guard size > limit else { return [.ok("with \(size), no packet is larger than those of the old nodes")] }
-        let remedy = "write netmtu: \(limit) into the new file until all nodes are upgraded"
-        guard size > PacketSizes.largest else {
-            let finding = "with \(size), packets can need IP fragments, and a network that drops fragments stalls the ring"
-            return [.warn(place, finding, remedy: remedy)]
+    /// Fails with the relay's objections about `subject` and with those of `also`. If there are none, and the subject could be examined,
+    /// the results are those of `passing`.
+    private init(
+        _ subject: RelayFiles.Subject,
+        also: @escaping @Sendable (UpgradePlan) -> [ConfigurationError] = { _ in [] },
+        passing: @escaping @Sendable (UpgradePlan) -> [Finding]
+    ) {
+        self.init(subject: subject.rawValue) { plan in
+            if let error = ConfigurationError((plan.files.objections[subject] ?? []) + also(plan)) { return error.all.map(\.finding) }
+            return plan.files.areComparable || subject == .oldRing || subject == .newRing ? passing(plan) : []
         }
-        let finding = "\(size) bytes: once such a packet is lost, an old node never gets it, and the ring stalls"
-        return [.fail(place, finding, remedy: remedy)]
     }
 
-    /// Compares a number of both rings.
-    private static func compare(
-        _ plan: UpgradePlan,
-        _ key: String,
-        _ number: (RingSettings) -> Int,
-        unit: String = "",
-        remedy: String
-    ) -> [Finding] {
-        let (old, new) = (number(plan.old.ring), number(plan.new.ring))
-        guard old != new else { return [.ok("\(old)\(unit) on both sides")] }
-        let place = plan.new.settings["totem.\(key)"]?.place ?? plan.new.settings.place
-        return [.fail(place, "\(new)\(unit) in force instead of \(old)\(unit)", remedy: remedy)]
+    /// With `totem.nodeid`, a node's id need not be the one that the relay derives from its address.
+    private static func uncertainIDs(_ plan: UpgradePlan) -> [ConfigurationError] {
+        guard plan.old["totem.nodeid"] != nil else { return [] }
+        let confirmed = plan.pacemaker?.namesByID ?? [:]
+        return plan.nodes.filter { !$0.hasOwnID && confirmed[$0.id] == nil }.map {
+            ConfigurationError(
+                $0.place,
+                "the node at \($0.address) has no nodeid in the nodelist, and totem.nodeid differs from node to node",
+                remedy: "add the nodeid that `corosync-quorumtool -l` shows for it"
+            )
+        }
+    }
+
+    private static func knetObstacles(_ new: CorosyncConf) -> [ConfigurationError] {
+        guard new.transport == .knet else { return [] }
+        return new.idsTooLargeForKnet + (new.networks.count > 1 ? new.nodes.filter { $0.givenName == nil }.map(\.missingNameForLinks) : [])
+    }
+
+    /// Differences that the relay accepts, but that can change a node's identity.
+    private static func nodes(_ plan: UpgradePlan) -> [Finding] {
+        let upgraded = Dictionary(plan.new.nodes.map { ($0.id, $0) }) { first, _ in first }
+        var results: [Finding] = []
+        for old in plan.nodes {
+            guard let new = upgraded[old.id] else { continue }
+            if let name = old.givenName, new.pacemakerName == nil {
+                let remedy = "add name: \(name); under another name it is a new node to Pacemaker"
+                results.append(.fail(new.place, "node \(new.id) has no name, but Pacemaker knows it as \(name)", remedy: remedy))
+            } else if plan.pacemaker == nil, let name = old.pacemakerName, name != new.pacemakerName {
+                let summary =
+                    "node \(new.id) is named \(new.name), but \(name) in the old file, and there is no CIB to show which name Pacemaker uses"
+                results.append(
+                    .warn(new.place, summary, remedy: "pass cib.xml with --cib; under another name it is a new node to Pacemaker")
+                )
+            }
+            if old.address != new.address, old.hostName != nil || new.hostName != nil {
+                let summary =
+                    "node \(new.id) has ring0_addr: \(new.address), but \(old.address) in the old file; they may resolve differently on other nodes"
+                results.append(.warn(new.place, summary, remedy: "set ring0_addr: \(old.address) in the new file"))
+            }
+        }
+        return results.isEmpty && !plan.nodes.isEmpty
+            ? [.ok("\(plan.nodes.count) in both files, with matching ids, names, addresses and votes")] : results
+    }
+
+    private static func consensus(_ plan: UpgradePlan) -> [Finding] {
+        // Unless it is set, it follows the token timeout, whose difference is reported already.
+        guard plan.files.areComparable, plan.old.timers.token == plan.new.timers.token || plan.new["totem.consensus"] != nil else {
+            return []
+        }
+        let (old, new) = (plan.old.timers.consensus.milliseconds, plan.new.timers.consensus.milliseconds)
+        guard old != new else { return [.ok("\(old) ms in both files")] }
+        let summary = "the effective consensus timeout is \(new) ms, but \(old) ms on the old nodes"
+        return [.fail(plan.new.place(of: "totem.consensus"), summary, remedy: "set consensus: \(old) in the new file")]
+    }
+
+    private static func packetSize(_ plan: UpgradePlan) -> [Finding] {
+        let (size, limit) = (plan.new.networkMTU, plan.old.unfragmentedMTU)
+        guard size > limit else { return [.ok("\(size): no packet is larger than those of the old nodes")] }
+        let summary = "with netmtu \(size), packets can need IP fragments, and a network that drops fragments stalls the ring"
+        return [
+            .warn(plan.new.place(of: "totem.netmtu"), summary, remedy: "set netmtu: \(limit) in the new file until all nodes are upgraded")
+        ]
+    }
+
+    private static func ports(_ plan: UpgradePlan) -> [Finding] {
+        let (new, relay) = (plan.new.networksInUse, plan.new.relayPort)
+        let summary =
+            "\(ClusterPorts.list(plan.old.networks)) for old nodes, \(ClusterPorts.list(new)) for upgraded nodes, \(relay) for the relay"
+        guard !(new.map(\.port) + [relay]).allSatisfy(ClusterPorts.open.contains) else { return [.ok(summary)] }
+        let usual = "firewalls usually open only \(ClusterPorts.open.lowerBound) to \(ClusterPorts.open.upperBound) for corosync"
+        return [
+            .note(
+                plan.new.placeOfPort,
+                "\(summary), but \(usual)",
+                remedy: "open these UDP ports between all nodes, and test them with --network"
+            )
+        ]
+    }
+}
+
+extension CorosyncConf.Node {
+    /// With several links corosync 3 requires a name for every node (totemconfig.c:492@cs3).
+    var missingNameForLinks: ConfigurationError {
+        ConfigurationError(
+            place,
+            "node \(id) (\(address)) has no name, which corosync 3 requires with more than one link",
+            remedy: "add the name that `crm_node -l` shows for it, or convert with --cib and Pacemaker's cib.xml"
+        )
     }
 }

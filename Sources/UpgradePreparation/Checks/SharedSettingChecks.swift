@@ -13,60 +13,64 @@ extension UpgradeCheck {
     ]
 
     private static func clusterName(_ plan: UpgradePlan) -> [Finding] {
-        let (old, new) = (plan.old.settings["totem.cluster_name"], plan.new.settings["totem.cluster_name"])
-        guard old?.value != new?.value else { return [] }
-        let place = new?.place ?? plan.new.settings.place
-        let finding =
-            "\(new?.value ?? "nothing") instead of \(old?.value ?? "nothing"): GFS2, OCFS2, lvmlockd and the quorum device "
-            + "would take upgraded nodes for another cluster"
-        let remedy = restoring("cluster_name", old)
-        let matters = plan.mayUseDLM || plan.old.settings["quorum.device.model"] != nil
-        return [matters ? .fail(place, finding, remedy: remedy) : .warn(place, finding, remedy: remedy)]
+        guard plan.old.clusterName != plan.new.clusterName else { return [] }
+        let matters = plan.mayUseDLM || plan.old["quorum.device.model"] != nil
+        let consequence = "GFS2, OCFS2, lvmlockd and the quorum device would treat upgraded nodes as another cluster"
+        return [plan.difference(in: "totem.cluster_name", matters ? .critical : .warning, consequence)]
     }
 
     private static func lockProtocol(_ plan: UpgradePlan) -> [Finding] {
-        func transport(_ entry: CorosyncSettings.Entry?) -> String { (entry?.value ?? "none") == "none" ? "TCP" : "SCTP" }
-        let (old, new) = (plan.old.settings["totem.rrp_mode"], plan.new.settings["totem.rrp_mode"])
-        guard transport(old) != transport(new) else { return [] }
-        let place = new?.place ?? plan.new.settings.place
-        let finding = "the DLM would use \(transport(new)) on upgraded nodes and \(transport(old)) on old ones, and hang on all of them"
-        let remedy = restoring("rrp_mode", old)
-        guard !plan.mayUseDLM else { return [.fail(place, finding, remedy: remedy)] }
-        return [.warn(place, "\(finding); the CIB has no DLM, but dlm.service can start one", remedy: remedy)]
+        func transport(_ conf: CorosyncConf) -> String { (conf["totem.rrp_mode"]?.value ?? "none") == "none" ? "TCP" : "SCTP" }
+        let (old, new) = (transport(plan.old), transport(plan.new))
+        guard old != new else { return [] }
+        let consequence = "the DLM would use \(new) on upgraded nodes and \(old) on old nodes, and hang on all of them"
+        guard !plan.mayUseDLM else { return [plan.difference(in: "totem.rrp_mode", .critical, consequence)] }
+        return [plan.difference(in: "totem.rrp_mode", .warning, "\(consequence) (the CIB has no DLM, but dlm.service can start one)")]
     }
 
     private static func links(_ plan: UpgradePlan) -> [Finding] {
-        func addresses(_ settings: CorosyncSettings) -> Set<String> {
-            Set(settings.nodes.flatMap { $0.secondAddresses }.map { $0.value })
+        func addresses(_ conf: CorosyncConf) -> Set<String> { Set(conf.nodes.flatMap { $0.addresses.dropFirst() }) }
+        guard plan.mayUseDLM, plan.files.areComparable, addresses(plan.old) != addresses(plan.new) else { return [] }
+        let summary =
+            "the files differ in ring1_addr or further links, so the DLM would know each node by different addresses on old and upgraded nodes"
+        guard plan.pacemaker == nil else {
+            return [
+                .fail(
+                    plan.new.file,
+                    summary,
+                    remedy: "keep the old file's ring1_addr, which needs knet, and add links only after the upgrade"
+                )
+            ]
         }
-        guard plan.mayUseDLM, addresses(plan.old.settings) != addresses(plan.new.settings) else { return [] }
-        let place = plan.new.settings.place
-        let finding = "the files differ beyond ring0_addr, so the DLM would know each node by different addresses on old and upgraded nodes"
-        let remedy = "if you use the DLM, keep the old file's ring1_addr, which needs knet, and add no link before the upgrade is over"
-        return [plan.pacemaker == nil ? .warn(place, finding, remedy: remedy) : .fail(place, finding, remedy: remedy)]
-    }
-
-    private static func addressFamily(_ plan: UpgradePlan) -> [Finding] {
-        guard plan.new.settings.hasHostNames else { return [] }
-        let old = plan.old.settings.usesIPv6 ? "ipv6" : "ipv4"
-        let entry = plan.new.settings["totem.ip_version"]
-        guard !(entry?.value ?? "ipv6-4").hasPrefix(old) else { return [] }
         return [
             .warn(
-                entry?.place ?? plan.new.settings.place,
-                "upgraded nodes would resolve a host name that has both IPv4 and IPv6 addresses differently from corosync 2",
-                remedy: "write ip_version: \(old) into the new file"
+                plan.new.file,
+                summary,
+                remedy: "pass cib.xml with --cib to show that the cluster has no DLM, or keep the old file's ring1_addr"
             )
         ]
     }
 
-    /// How to make `key` of the new file what it is in the old one.
-    private static func restoring(_ key: String, _ old: CorosyncSettings.Entry?) -> String {
-        old.map { "write \(key): \($0.value) into the totem section of the new file" } ?? "remove \(key) from the new file"
+    private static func addressFamily(_ plan: UpgradePlan) -> [Finding] {
+        let old = plan.old.usesIPv6 || plan.old.addressOrder == .ipv6First ? "ipv6" : "ipv4"
+        let new = plan.new.addressOrder.rawValue
+        guard plan.new.hasHostNames, !new.hasPrefix(old) else { return [] }
+        let summary = "upgraded nodes would resolve host names with ip_version \(new), but the old nodes use \(old)"
+        return [.warn(plan.new.place(of: "totem.ip_version"), summary, remedy: "set ip_version: \(old) in the new file")]
     }
 }
 
 extension UpgradePlan {
     /// Whether the cluster has the DLM, or there is no CIB that says otherwise.
     fileprivate var mayUseDLM: Bool { pacemaker == nil || pacemaker?.whereDLMIs != nil }
+
+    /// Reports that the two files differ at `path`, and what follows from that.
+    func difference(in path: String, _ severity: Finding.Severity, _ consequence: String) -> Finding {
+        Finding(
+            severity,
+            at: new.place(of: path),
+            "\(path) is \(new[path]?.value ?? "not set"), but \(old[path]?.value ?? "not set") in the old file: \(consequence)",
+            remedy: old[path].map { "set \($0.line) in the new file" } ?? "remove it from the new file"
+        )
+    }
 }

@@ -1,5 +1,7 @@
 import Configuration
+import EngineKit
 import Reporting
+import TotemNode
 
 extension UpgradeCheck {
     /// With two nodes each of them can be alone, and then it may fence the other one.
@@ -16,7 +18,7 @@ extension UpgradeCheck {
                     nil,
                     "whether the guard runs shows only on the upgraded node. Without it, a dead relay makes both nodes fence each other.",
                     remedy: "install corosync's drop-in from /usr/share/ringbridge there: it starts the guard, which replaces a dead relay "
-                        + "before the token timeout (\(plan.old.ring.token) ms)"
+                        + "before the token timeout (\(plan.old.timers.token.milliseconds) ms)"
                 )
             ]
         },
@@ -30,9 +32,9 @@ extension UpgradeCheck {
 extension UpgradePlan {
     /// The nodes in the order of their upgrade, where there are two. The higher id goes first, unless the operator says otherwise: quorum
     /// devices favour the lower one.
-    var pair: (first: RingNode, last: RingNode)? {
+    var pair: (first: CorosyncConf.Node, last: CorosyncConf.Node)? {
         guard old.nodes.count == 2 else { return nil }
-        let nodes = old.nodes.sorted { $0.id > $1.id }
-        return nodes[1].name != nil && nodes[1].name == first ? (nodes[1], nodes[0]) : (nodes[0], nodes[1])
+        let nodes = nodes.sorted { $0.id > $1.id }
+        return first != nil && nodes[1].pacemakerName == first ? (nodes[1], nodes[0]) : (nodes[0], nodes[1])
     }
 }

@@ -1,3 +1,4 @@
+import Configuration
 import Reporting
 import UpgradeModel
 
@@ -10,13 +11,19 @@ struct UpgradeCheck: Sendable {
 
     /// Every check, in the order of telling.
     static let all: [UpgradeCheck] = Array(
-        [ringChecks, sharedSettingChecks, hostChecks, relayChecks, pacemakerChecks, companionChecks, twoNodeChecks].joined()
+        [[platformCheck], ringChecks, sharedSettingChecks, pacemakerChecks, companionChecks, twoNodeChecks].joined()
     )
 }
 
 extension UpgradePlan {
     /// Runs every check.
     public func check() -> UpgradeReport {
-        UpgradeReport(results: UpgradeCheck.all.flatMap { check in check.run(self).map { $0.about(check.subject) } } + schedule.findings)
+        let quorum = schedule.findings
+        // The schedule and the relay both object to quorum options that corosync refuses. Once is enough.
+        let isReported = quorum.contains { $0.subject == "quorum" && $0.severity == .critical }
+        let repeated = Set(isReported ? (old.quorumConflicts + new.quorumConflicts).map(\.finding) : [])
+        return UpgradeReport(results: results(of: UpgradeCheck.all).filter { !repeated.contains($0.about("")) } + quorum)
     }
+
+    func results(of checks: [UpgradeCheck]) -> [Finding] { checks.flatMap { check in check.run(self).map { $0.about(check.subject) } } }
 }

@@ -8,25 +8,21 @@ public struct CompletedConfiguration: Sendable {
     public let text: String
 
     /// Completes `text`, the corosync.conf of the old nodes, with `running`, and with names from `cib`, Pacemaker's own list. Nothing is
-    /// guessed: throws `UnusableConfigurations` when somebody is missing, `ConfigurationError` when there is nothing to complete.
-    public init(_ text: String, file: String, running: RunningMembers, cib: PacemakerCIB?) throws {
-        let settings = try CorosyncSettings(text: text, file: file, generation: .corosync2)
-        if let node = settings.nodes.first {
-            throw ConfigurationError(
-                node.sections.first?.place ?? settings.place,
-                "the file has a nodelist",
-                remedy: "leave out --members and --old-copy"
-            )
+    /// guessed: throws if a node is missing, or if there is nothing to complete.
+    public init(_ text: String, file: String, running: RunningMembers, cib: PacemakerCIB?) throws(ConfigurationError) {
+        let old = try CorosyncConf(tolerating: text, file: file, generation: .corosync2, knownIDs: [:])
+        if let node = old.nodeSections.first {
+            throw ConfigurationError(node.place, "the file already has a nodelist", remedy: "convert it without --members and --old-copy")
         }
-        let reasons = settings.inlineKeyRefusals + Self.reasons(against: running, settings, cib)
-        guard reasons.isEmpty else { throw UnusableConfigurations(reasons: reasons) }
-        var lines = ["", "# What the running ring says of its nodes."]
-        // A nodelist adds to the time for the token; members that are found by multicast do not.
-        if settings.memberCount == 0 { lines += ["totem {", "    token_coefficient: 0", "}"] }
+        if let error = ConfigurationError(old.inlineKeys + Self.reasons(against: running, old, cib)) { throw error }
+        var lines = ["", "# The nodes of the running ring."]
+        // A nodelist adds to the token timeout; members that are found by multicast do not.
+        if old.addressEntries.isEmpty { lines += ["totem {", "    token_coefficient: 0", "}"] }
+        let names = cib?.namesByID ?? [:]
         lines.append("nodelist {")
         for member in running.members {
             var values = ["nodeid: \(member.id)"]
-            if let name = cib?.nodes.first(where: { $0.id == member.id })?.name { values.append("name: \(name)") }
+            if let name = names[member.id] { values.append("name: \(name)") }
             values += member.addresses.enumerated().map { "ring\($0)_addr: \($1)" }
             if let votes = member.votes, votes != 1 { values.append("quorum_votes: \(votes)") }
             lines += ["    node {"] + values.map { "        \($0)" } + ["    }"]
@@ -36,31 +32,32 @@ public struct CompletedConfiguration: Sendable {
     }
 
     /// Who is missing, or not known well enough.
-    private static func reasons(against running: RunningMembers, _ settings: CorosyncSettings, _ cib: PacemakerCIB?) -> [ConfigurationError]
-    {
+    private static func reasons(against running: RunningMembers, _ old: CorosyncConf, _ cib: PacemakerCIB?) -> [ConfigurationError] {
         var reasons = running.members.filter { !$0.isJoined }.map { member in
             ConfigurationError(
                 member.place,
                 "node \(member.id) (\(member.addresses[0])) has left the ring",
-                remedy: "start it, and write the file anew; if it is gone for good, take its lines out"
+                remedy: "start it and save the output of `corosync-cmapctl` again; if it has been removed for good, delete its lines"
             )
         }
-        for node in cib?.nodes ?? [] where !running.members.contains(where: { $0.id == node.id }) {
+        let ids = Set(running.members.map(\.id))
+        for node in cib?.nodes ?? [] where !ids.contains(node.id) {
             reasons.append(
                 ConfigurationError(
                     node.place,
                     "Pacemaker knows node \(node.id) (\(node.name)), which is not in the ring",
-                    remedy: "start it, and write the file of --members anew; if it is gone for good, run `crm_node --remove \(node.name)`"
+                    remedy:
+                        "start it and save the output of `corosync-cmapctl` again; if it has been removed for good, run `crm_node --remove \(node.name)`"
                 )
             )
         }
         // Without a nodelist each node has its votes in its own file.
-        if let entry = settings["quorum.votes"], running.members.contains(where: { $0.votes == nil }) {
+        if let entry = old["quorum.votes"], running.members.contains(where: { $0.votes == nil }) {
             reasons.append(
                 ConfigurationError(
                     entry.place,
-                    "votes: \(entry.value) are those of one node",
-                    remedy: "add what `corosync-quorumtool -l` prints to the file of --members"
+                    "votes: \(entry.value) applies to this node only, and the votes of the other nodes are unknown",
+                    remedy: "append the output of `corosync-quorumtool -l` to the --members file"
                 )
             )
         }

@@ -55,8 +55,8 @@ public struct RunningMembers: Sendable, Hashable {
         guard !members.isEmpty else {
             throw ConfigurationError(
                 ConfigurationPlace(file: file),
-                "names no member of a ring",
-                remedy: "write into it what `corosync-cmapctl` prints on a node where corosync runs"
+                "lists no ring members (\(Self.prefix)*)",
+                remedy: "save the output of `corosync-cmapctl` from a running node in it"
             )
         }
     }
@@ -76,7 +76,7 @@ public struct RunningMembers: Sendable, Hashable {
                 word.hasPrefix("ip(") && word.hasSuffix(")") ? IPAddress(String(word.dropFirst(3).dropLast())) : nil
             }
             guard !addresses.isEmpty else {
-                throw ConfigurationError(place, "node \(id) has no address", remedy: "copy what `corosync-cmapctl` prints as it is")
+                throw ConfigurationError(place, "node \(id) has no address", remedy: "save the output of `corosync-cmapctl` unchanged")
             }
             found[id, default: Member(id: id, place: place)].addresses = addresses
         case "status": found[id, default: Member(id: id, place: place)].isJoined = parts[1] == "joined"

@@ -34,7 +34,8 @@ struct ConfigurationLines {
     }
 
     /// Removes a line, and with it the comment above it when it speaks of nothing else.
-    mutating func remove(_ line: Int) {
+    mutating func remove(_ place: ConfigurationPlace) {
+        guard let line = place.line else { return }
         changed[line] = []
         guard line == original.count || original[line].allSatisfy(Self.isBlank) else { return }
         var above = line - 1

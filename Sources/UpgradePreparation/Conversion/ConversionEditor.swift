@@ -3,43 +3,52 @@ import Reporting
 
 /// Changes a corosync.conf key by key, and notes what it did.
 struct ConversionEditor {
-    let settings: CorosyncSettings
+    let old: CorosyncConf
+    let transport: CorosyncConversion.Transport
     var lines: ConfigurationLines
-    private(set) var notes: [ConversionNote] = []
+    private(set) var notes: [Finding] = []
     /// What is new in section totem.
     private var additions: [String] = []
 
-    init(_ settings: CorosyncSettings, text: String) {
-        self.settings = settings
-        lines = ConfigurationLines(text)
+    init(_ old: CorosyncConf, text: String, to transport: CorosyncConversion.Transport) {
+        (self.old, self.transport, lines) = (old, transport, ConfigurationLines(text))
     }
 
-    mutating func note(_ kind: ConversionNote.Kind, _ place: ConfigurationPlace, _ text: String) {
-        notes.append(ConversionNote(kind: kind, place: place, text: text))
+    /// Whether two rings become two links.
+    var hasTwoLinks: Bool { transport == .knet && old.networks.count > 1 }
+
+    mutating func note(_ topic: CorosyncConversion.Topic, _ place: ConfigurationPlace, _ text: String) {
+        notes.append(Finding(topic == .toDo ? .warning : .notice, about: topic.rawValue, at: place, text))
     }
 
     /// Notes something of the whole file.
-    mutating func note(_ kind: ConversionNote.Kind, _ text: String) { note(kind, settings.place, text) }
+    mutating func note(_ topic: CorosyncConversion.Topic, _ text: String) { note(topic, old.file, text) }
 
-    /// Gives `key` of section totem a value, in the line where it stands already. `comment` is for those who read the new file.
+    /// Gives `key` of section totem a value, in its existing line if it has one. `comment` is for those who read the new file.
     mutating func set(_ key: String, _ value: String, comment: String? = nil, because reason: String) {
-        let comments = comment.map { ["# \($0)"] } ?? []
+        let replacement = (comment.map { ["# \($0)"] } ?? []) + ["\(key): \(value)"]
         let found = entries(key)
         guard let last = found.last, let line = last.place.line else {
-            additions += comments + ["\(key): \(value)"]
-            return note(.changed, "\(key): \(value) is new: \(reason)")
+            additions += replacement
+            return note(.changed, "added \(key): \(value), because \(reason)")
         }
         guard last.value != value else { return }
-        remove(found.dropLast())
-        lines.replace(line, with: comments + ["\(key): \(value)"])
-        note(.changed, last.place, "\(key): \(last.value) becomes \(value): \(reason)")
+        for entry in found.dropLast() { lines.remove(entry.place) }
+        lines.replace(line, with: replacement)
+        note(.changed, last.place, "\(key) is now \(value) instead of \(last.value), because \(reason)")
     }
 
-    /// Takes `key` out of section totem. `kind` says whether something else took its place.
-    mutating func leaveOut(_ key: String, as kind: ConversionNote.Kind = .leftOut, because reason: String) {
+    /// Takes `key` out of section totem.
+    mutating func remove(_ key: String, because reason: String) {
         let found = entries(key)
-        remove(found[...])
-        if let last = found.last { note(kind, last.place, "\(key): \(last.value): \(reason)") }
+        for entry in found.dropLast() { lines.remove(entry.place) }
+        if let last = found.last { remove(last.line, at: last.place, because: reason) }
+    }
+
+    /// Takes out the line at `place`, which the note calls `what`.
+    mutating func remove(_ what: String, at place: ConfigurationPlace, because reason: String) {
+        lines.remove(place)
+        note(.removed, place, "\(what), because \(reason)")
     }
 
     /// Adds lines to section totem.
@@ -48,15 +57,11 @@ struct ConversionEditor {
     /// The text with all changes.
     func finished() -> String {
         var lines = lines
-        if let totem = settings.root.sections.first(where: { $0.name == "totem" }) { lines.add(additions, to: totem) }
+        if let totem = old.root.section("totem") { lines.add(additions, to: totem) }
         return lines.text
     }
 
-    private func entries(_ key: String) -> [CorosyncSettings.Entry] {
-        settings.root.sections.filter { $0.name == "totem" }.flatMap(\.entries).filter { $0.key == key }
-    }
-
-    private mutating func remove(_ entries: ArraySlice<CorosyncSettings.Entry>) {
-        for entry in entries { entry.place.line.map { lines.remove($0) } }
+    private func entries(_ key: String) -> [CorosyncConf.Entry] {
+        old.root.sections.filter { $0.name == "totem" }.flatMap(\.entries).filter { $0.key == key }
     }
 }

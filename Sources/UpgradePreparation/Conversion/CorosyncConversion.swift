@@ -1,4 +1,5 @@
 import Configuration
+import Reporting
 import TotemWire
 
 /// A corosync.conf for corosync 3, made from that of a running cluster of corosync 2, so that both can be in one ring while a relay joins them.
@@ -11,42 +12,66 @@ public struct CorosyncConversion: Sendable {
         case udpu
     }
 
-    /// The new file.
-    public let text: String
-    /// What changed, what is left out, and what is left to do.
-    public let notes: [ConversionNote]
-
-    /// Converts `text`, the corosync.conf of the old nodes. Names and ids that it lacks come from `cib`. Throws `UnusableConfigurations` with
-    /// every reason why the ring cannot be upgraded, or `ConfigurationError` when corosync itself does not take the file.
-    public init(_ text: String, file: String, to transport: Transport = .knet, cib: PacemakerCIB? = nil) throws {
-        let settings = try CorosyncSettings(text: text, file: file, generation: .corosync2)
-        var reasons = RelayLimits.reasons(against: settings)
-        var nodes = try settings.ringNodes(cib: cib, reasons: &reasons)
-        if transport == .knet, let reason = RingNode.reasonAgainstKnet(nodes) { reasons.append(reason) }
-        guard reasons.isEmpty else { throw UnusableConfigurations(reasons: reasons) }
-        let ring = try RingSettings(settings)
-        if transport == .knet, ring.ports.count > 1 { try Self.nameAll(&nodes) }
-        var editor = ConversionEditor(settings, text: text)
-        editor.removeStrayLines(of: settings.root)
-        editor.convertTotem(ring, to: transport, port: ClusterPorts.free(beside: ring.ports), nodes: nodes)
-        editor.convertNodes(nodes, to: transport)
-        try editor.removeObsolete()
-        editor.noteLogFile()
-        editor.note(.toDo, "copy the new file to each node when it is upgraded, and the old one under another name: the relay reads both")
-        self.text = editor.finished()
-        notes = editor.notes
+    /// The subjects of `notes`, which are also the headings of `report`.
+    enum Topic: String, CaseIterable {
+        case changed = "Changed"
+        case removed = "Removed"
+        case toDo = "To do"
     }
 
-    /// With several links corosync 3 wants a name of every node (totemconfig.c:492@cs3).
-    private static func nameAll(_ nodes: inout [RingNode]) throws(UnusableConfigurations) {
-        for index in nodes.indices { nodes[index].name = nodes[index].pacemakerName }
-        let reasons = nodes.filter { $0.name == nil }.map {
-            ConfigurationError(
-                $0.place,
-                "node \($0.id) has no name, and corosync 3 wants one of every node with two links",
-                remedy: "write name: with what `uname -n` says there, or name Pacemaker's cib.xml with --cib"
-            )
+    /// The new file.
+    public let text: String
+    /// What changed, what was removed, and what is left to do. Places are in the old file.
+    public let notes: [Finding]
+    /// The key file that the old file names, or the default one.
+    let keyPath: String
+
+    /// Converts `text`, the corosync.conf of the old nodes. Names and ids that it lacks come from `cib`, and are never guessed: with another
+    /// name or id a node would be a new one to Pacemaker. Throws every reason why the ring cannot be upgraded.
+    public init(_ text: String, file: String, to transport: Transport = .knet, cib: PacemakerCIB? = nil) throws(ConfigurationError) {
+        let old = try CorosyncConf(tolerating: text, file: file, generation: .corosync2, knownIDs: cib?.idsByName ?? [:])
+        var editor = ConversionEditor(old, text: text, to: transport)
+        let nodes = editor.upgradedNodes(cib: cib)
+        var obstacles = old.obstacles
+        if transport == .knet {
+            obstacles += old.idsTooLargeForKnet
+            if editor.hasTwoLinks, old.missingAddresses == nil {
+                obstacles += nodes.filter { $0.givenName == nil }.map(\.missingNameForLinks)
+            }
         }
-        if !reasons.isEmpty { throw UnusableConfigurations(reasons: reasons) }
+        if let error = ConfigurationError(obstacles) { throw error }
+        editor.removeStrayLines(of: old.root)
+        editor.convertTotem()
+        editor.convertNodes(nodes, hasCIB: cib != nil)
+        try editor.removeObsolete()
+        editor.noteLogFile()
+        if let suspicion = Proxmox.suspicion(of: old) { editor.note(.toDo, "\(suspicion.summary); \(suspicion.remedy ?? "")") }
+        editor.note(.toDo, "copy the new file to each node when it is upgraded, and the old one under another name: the relay reads both")
+        self.text = editor.finished()
+        editor.noteObjections(to: try CorosyncConf(tolerating: self.text, file: "the converted file", generation: .corosync3))
+        (notes, keyPath) = (editor.notes, old.keyPath)
+    }
+
+    /// The notes for a terminal, by topic.
+    public var report: String {
+        Topic.allCases.map { topic in
+            let lines = notes.filter { $0.subject == topic.rawValue }.map { note in
+                "  \(note.place?.line.map { "line \($0): " } ?? "")\(note.summary.visible)\n"
+            }
+            return lines.isEmpty ? "" : "\(topic.rawValue):\n\(lines.joined())"
+        }.joined()
+    }
+}
+
+extension ConversionEditor {
+    /// What conversion cannot fix, such as a quorum section that corosync refuses, must not first show when the relay is to start.
+    fileprivate mutating func noteObjections(to new: CorosyncConf) {
+        let objections = RelayFiles(old: old, new: new).objections
+        var seen: Set<String> = []
+        for error in RelayFiles.Subject.allCases.flatMap({ objections[$0] ?? [] }) where seen.insert(error.problem).inserted {
+            let isInOld = error.place.file == old.file.file
+            let text = "fix this\(isInOld ? "" : " in the new file"), or the relay will not start: \(error.problem); \(error.remedy)"
+            note(.toDo, isInOld ? error.place : old.file, text)
+        }
     }
 }

@@ -1,118 +1,114 @@
 import Configuration
+import EngineKit
 import Reporting
+import TotemNode
+import TotemSecurity
 
-/// The section totem, from corosync 2 over udpu to corosync 3.
+/// The section totem, from corosync 2 to corosync 3.
 extension ConversionEditor {
     /// Keys that corosync 3 does not read, or has no use for, and why it can do without. `rrp_mode` must stay: corosync 3 ignores it,
     /// but dlm_controld reads it from cmap to choose between SCTP and TCP, and all nodes have to choose the same.
     private static let obsolete: [(keys: [String], reason: String)] = [
-        (["nodeid"], "ids stand in the nodelist"),
-        (["clear_node_high_bit"], "every node has its id in the nodelist"),
-        (["threads"], "there are no threads for encryption"),
-        (["vsftype"], "there is no virtual synchrony filter"),
-        (["crypto_type"], "crypto_cipher says it"),
-        (
-            [
-                "rrp_token_expired_timeout", "rrp_problem_count_timeout", "rrp_problem_count_threshold",
-                "rrp_problem_count_mcast_threshold", "rrp_autorecovery_check_timeout",
-            ],
-            "there are no redundant rings"
-        ),
+        (["nodeid", "clear_node_high_bit"], "the nodelist has every node's id"),
+        (["threads", "vsftype"], "corosync 3 does not use it"),
+        (["crypto_type"], "crypto_cipher replaces it"),
+        (CorosyncConf.redundantRingKeys, "corosync 3 does not use it; knet monitors its links with its own heartbeats"),
     ]
 
-    mutating func convertTotem(_ ring: RingSettings, to transport: CorosyncConversion.Transport, port: UInt16, nodes: [RingNode]) {
+    mutating func convertTotem() {
         switch transport {
-        case .knet:
-            set("transport", "knet", because: "it is what corosync 3 has by itself, and changing it later needs a stop of the cluster")
-        case .udpu: set("transport", "udpu", because: "there is no multicast between the relay and corosync 3")
+        case .knet: set("transport", "knet", because: "it is corosync 3's default, and a later change would be another migration")
+        case .udpu: set("transport", "udpu", because: "the relay does not support multicast on upgraded nodes")
         }
-        convertProtection(for: transport)
+        convertProtection()
         for (keys, reason) in Self.obsolete {
-            for key in keys { leaveOut(key, because: reason) }
+            for key in keys { remove(key, because: reason) }
         }
-        convertToken(ring, nodes: nodes.count)
-        convertMTU(ring)
-        if settings["totem.ip_version"] == nil, settings.hasHostNames, !settings.usesIPv6 {
-            set("ip_version", "ipv4", because: "corosync 3 would ask for the IPv6 addresses of host names first")
-        }
-        for section in settings.interfaces.filter({ $0.key > 0 }).values.flatMap(\.sections) { lines.remove(section) }
-        convertInterface(port: port)
-        if ring.ports.count > 1, transport == .knet {
-            addToTotem(["interface {", "    linknumber: 1", "    mcastport: \(port)", "}"])
-            note(.changed, "the second ring becomes the second link of knet, which takes it when the first one fails")
-        }
-        note(
-            .toDo,
-            "UDP ports \(port) (corosync 3) and \(ClusterPorts.relay(above: port)) (relay) must be open between all nodes, beside \(Set(ring.ports).sorted().map { "\($0)" }.joined(separator: " and ")); "
-                + "`firewall-cmd \(ClusterPorts.firewalldOption)` opens the usual range"
-        )
-    }
-
-    /// The time in force stays. Where the number of nodes adds to it, the whole time is written down.
-    private mutating func convertToken(_ ring: RingSettings, nodes: Int) {
-        let isWhole = settings["totem.token_coefficient"]?.value == "0" || nodes <= 2
-        set("token", "\(ring.token)", because: "the time in force on old nodes, in ms; corosync 2 and 3 have different defaults")
-        if !isWhole { set("token_coefficient", "0", because: "token has the whole time already") }
-    }
-
-    private mutating func convertMTU(_ ring: RingSettings) {
-        let size = PacketSizes.unfragmented(beside: settings, ring)
+        // Both versions add the same `token_coefficient` for each node, so the files still agree when the nodelist changes.
+        set("token", "\(old.baseToken.milliseconds)", because: "that is corosync 2's default, and corosync 3 has another")
         set(
             "netmtu",
-            "\(size)",
+            "\(old.unfragmentedMTU)",
             comment: "While a node has corosync 2: larger packets would need IP fragments.",
-            because: "packets grow on their way to corosync 2, and must not need IP fragments; take it out when all nodes are upgraded"
+            because: "packets grow on their way to corosync 2 and must not need IP fragments; remove it when all nodes are upgraded"
         )
+        convertAddressFamily()
+        convertInterfaces()
     }
 
-    private mutating func convertProtection(for transport: CorosyncConversion.Transport) {
-        let isProtected = settings.isProtected
-        let path = settings.keyPath
+    /// corosync 2 uses IPv4 unless `ip_version` is `ipv6` (totemconfig.c:483@ne).
+    private mutating func convertAddressFamily() {
+        let entry = old["totem.ip_version"]
+        if let entry, entry.value != old.addressOrder.rawValue {
+            set("ip_version", "ipv4", because: "corosync 2 uses IPv4 for a value that it does not know, and corosync 3 would not start")
+        } else if entry == nil, old.hasHostNames, !old.usesIPv6 {
+            set("ip_version", "ipv4", because: "corosync 2 resolves host names to IPv4, and corosync 3 would try IPv6 first")
+        } else if let entry, old.addressOrder == .ipv6First, old.hasHostNames {
+            note(
+                .toDo,
+                entry.place,
+                "corosync 2 treats \(entry.line) as ipv4: if the old nodes run corosync 2, set ip_version: ipv4 in both files"
+            )
+        }
+    }
+
+    private mutating func convertProtection() {
+        let copyKey = "copy the key \(old.keyPath) from an old node to each upgraded node, with mode 0400"
         guard transport == .knet else {
-            for key in ["secauth", "crypto_cipher", "crypto_hash", "keyfile"] {
-                leaveOut(key, because: "corosync 3 encrypts knet only")
-            }
-            if isProtected {
-                note(.toDo, "mind that upgraded nodes talk without encryption and authentication: only knet has them")
-                note(.toDo, "copy the key \(path) of the old nodes to each upgraded one, readable by root only: the relay needs it")
-            }
-            return
+            for key in ["secauth", "crypto_cipher", "crypto_hash", "keyfile"] { remove(key, because: "corosync 3 encrypts only with knet") }
+            guard old.protection != nil else { return }
+            note(.toDo, "secure the cluster network: with --udpu, upgraded nodes communicate without encryption or authentication")
+            return note(.toDo, "\(copyKey): the relay needs it to talk to the old nodes")
         }
-        leaveOut("secauth", as: .changed, because: "crypto_cipher and crypto_hash take its place")
-        let cipher = settings["totem.crypto_cipher"]?.value ?? ""
-        let hash = settings["totem.crypto_hash"]?.value ?? ""
-        let reason = "knet is encrypted and authenticated"
-        set("crypto_cipher", ["aes128", "aes192", "aes256"].contains(cipher) ? cipher : "aes256", because: reason)
-        set("crypto_hash", ["sha256", "sha384", "sha512"].contains(hash) ? hash : "sha256", because: reason)
-        note(
-            .toDo,
-            isProtected
-                ? "copy the key \(path) of the old nodes to each upgraded one, readable by root only: it stays the same"
-                : "unless there is one, make a key once with `corosync-keygen -k \(path)`, and copy it to all nodes, readable by root only"
-        )
+        remove("secauth", because: "crypto_cipher and crypto_hash replace it")
+        var (cipher, hash) = (SecurityCipher.aes256, SecurityHash.sha256)
+        if let kept = old.protection?.cipher, [.aes128, .aes192].contains(kept) { cipher = kept }
+        if let kept = old.protection?.hash, kept.digestSize > hash.digestSize { hash = kept }
+        set("crypto_cipher", "\(cipher.name)", because: "upgraded nodes encrypt their packets with AES")
+        set("crypto_hash", "\(hash.name)", because: "upgraded nodes authenticate their packets with SHA-256 or better")
+        let makeKey =
+            "unless the cluster has a key, create one with `corosync-keygen -k \(old.keyPath)`, and copy it to all nodes, with mode 0400"
+        note(.toDo, old.protection == nil ? makeKey : copyKey)
     }
 
-    /// One link, on a port of its own.
-    private mutating func convertInterface(port: UInt16) {
-        let reason = "old nodes keep their port while nodes of both kinds are there"
-        guard let interface = settings.interfaces[0]?.sections.last else {
-            addToTotem(["interface {", "    linknumber: 0", "    mcastport: \(port)", "}"])
-            return note(.changed, "mcastport: \(port) is new: \(reason)")
-        }
-        for other in settings.interfaces[0]?.sections.dropLast() ?? [] {
-            lines.remove(other)
-            note(.leftOut, other.place, "interface: the one in line \(interface.place.line ?? 0) says the rest")
-        }
-        for entry in interface.entries {
-            guard ["ringnumber", "bindnetaddr", "mcastaddr", "mcastport", "broadcast", "ttl"].contains(entry.key) else { continue }
-            entry.place.line.map { lines.remove($0) }
-            if !["ringnumber", "mcastport"].contains(entry.key) {
-                let reason = entry.key == "bindnetaddr" ? "the nodelist has the addresses" : "there is no multicast"
-                note(.leftOut, entry.place, "\(entry.key): \(entry.value): \(reason)")
+    /// One link for each ring, all on one port that the old nodes do not use.
+    private mutating func convertInterfaces() {
+        let port = old.freePort
+        let kept = old.interfaces[0]?.last
+        for (ring, sections) in old.interfaces.sorted(by: { $0.key < $1.key }) {
+            for section in ring == 0 ? sections.dropLast() : sections[...] {
+                lines.remove(section)
+                let reason = ring == 0 ? "a later one is for the same ring" : hasTwoLinks ? "link 1 replaces it" : "udpu has only one ring"
+                note(.removed, section.place, "the interface section of ring \(ring), because \(reason)")
             }
         }
-        for section in interface.sections where section.name == "member" { lines.remove(section) }
-        lines.add(["linknumber: 0", "mcastport: \(port)"], to: interface)
-        note(.changed, interface.place, "mcastport: \(port): \(reason)")
+        if let kept {
+            for entry in kept.entries where CorosyncConf.interfaceKeys.contains(entry.key) {
+                switch entry.key {
+                case "ringnumber", "linknumber", "mcastport": lines.remove(entry.place)
+                case "bindnetaddr": remove(entry.line, at: entry.place, because: "the nodelist has the addresses")
+                default: remove(entry.line, at: entry.place, because: "upgraded nodes do not use multicast")
+                }
+            }
+            for section in kept.sections where section.name == "member" { lines.remove(section) }
+            lines.add(["linknumber: 0", "mcastport: \(port)"], to: kept)
+        } else {
+            addToTotem(["interface {", "    linknumber: 0", "    mcastport: \(port)", "}"])
+        }
+        let oldPorts = ClusterPorts.list(old.networks)
+        note(.changed, kept?.place ?? old.file, "mcastport is now \(port), because the old nodes keep using \(oldPorts) during the upgrade")
+        if hasTwoLinks { addSecondLink(port: port) }
+        let range = ClusterPorts.open.contains(port + 1) ? "; `firewall-cmd \(ClusterPorts.firewalldOption)` opens the usual range" : ""
+        note(.toDo, "open UDP ports \(port) (corosync 3) and \(port + 1) (relay) between all nodes, in addition to \(oldPorts)\(range)")
+    }
+
+    private mutating func addSecondLink(port: UInt16) {
+        let isActive = old.redundantRing.mode == .active
+        // corosync 2 ignores a `link_mode` in the old file, so it must not take effect now.
+        if isActive || old["totem.link_mode"] != nil {
+            set("link_mode", isActive ? "active" : "passive", because: "it is knet's equivalent of rrp_mode")
+        }
+        addToTotem(["interface {", "    linknumber: 1", "    mcastport: \(port)", "}"])
+        note(.changed, "ring 1 becomes link 1 of knet, which \(isActive ? "sends over both links" : "switches to it when link 0 fails")")
     }
 }
