@@ -33,7 +33,8 @@ let commit = Context.gitInformation.map { "\($0.currentCommit.prefix(12))\($0.ha
 /// Modules that `scripts/fuzz` feeds and `make bench` measures, and that others are not offered: what a product has must go on working.
 let internals: [Product] =
     Context.environment["RINGBRIDGE_INTERNALS"] == nil
-    ? [] : [.library(name: "RingbridgeInternals", targets: ["KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel"])]
+    ? []
+    : [.library(name: "RingbridgeInternals", targets: ["KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight"])]
 
 let package = Package(
     name: "ringbridge",
@@ -135,19 +136,20 @@ let package = Package(
                 "WireFormat", "LinuxRuntime", "Reporting",
             ]
         ),
+        module("PacemakerPreflight", ["Configuration", "EngineKit", "LinuxRuntime", "Reporting"]),
         module("UpgradeModel", ["EngineKit", "Reporting"]),
         module(
             "UpgradePreparation",
             [
                 "Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "ClusterServices", "UpgradeModel",
-                "TotemSecurity",
+                "PacemakerPreflight", "TotemSecurity",
             ]
         ),
         .target(
             name: "Rehearsal",
             dependencies: [
                 "UpgradePreparation", "Configuration", "Simulation", "Sides", "Bridging", "CmanNode", "ClusterServices", "RingRelay",
-                "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "UpgradeModel",
+                "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "UpgradeModel", "PacemakerPreflight",
             ],
             resources: [.embedInCode("Report/rehearsal.css")],
             swiftSettings: settings
@@ -227,7 +229,7 @@ let package = Package(
             dependencies: [
                 "CBuild", "CLinuxNet", "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram", "Configuration",
                 "Fixtures", "Analysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "UpgradePreparation", "UpgradeSurvey",
-                "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI",
+                "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI", "PacemakerPreflight",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: settings
@@ -311,9 +313,13 @@ let package = Package(
                 "TotemSecurity", "TotemWire", "EngineKit", "WireFormat", "LinuxRuntime", "Reporting",
             ]
         ),
+        tests("PacemakerPreflight", ["PacemakerPreflight", "Configuration", "EngineKit", "LinuxRuntime", "Reporting", "TestSupport"]),
         tests(
             "UpgradePreparation",
-            ["TestSupport", "UpgradePreparation", "Configuration", "TotemWire", "EngineKit", "Reporting", "KnetNode", "TotemNode"]
+            [
+                "TestSupport", "UpgradePreparation", "Configuration", "TotemWire", "EngineKit", "Reporting", "KnetNode", "TotemNode",
+                "PacemakerPreflight",
+            ]
         ),
         tests(
             "UpgradeSurvey",

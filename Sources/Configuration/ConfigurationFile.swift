@@ -11,9 +11,14 @@ package enum ConfigurationFile {
     /// The daemons look at bytes, and most of what is no ASCII stands in comments: what is not UTF-8 is taken for Latin-1. XML has to say so,
     /// or cman does not take it either. A byte-order mark of UTF-8 stays, because corosync does not take that.
     package static func text(of path: String) throws(ConfigurationError) -> String {
-        let bytes = try bytes(of: path)
+        try text(of: path, limit: limit, ifLarger: "check that it is a configuration file")
+    }
+
+    /// The same for a file of up to `limit` bytes.
+    package static func text(of path: String, limit: Int, ifLarger remedy: String) throws(ConfigurationError) -> String {
+        let bytes = try bytes(of: path, limit: limit, ifLarger: remedy)
         let place = ConfigurationPlace(file: path)
-        guard !bytes.starts(with: [0xFF, 0xFE]), !bytes.starts(with: [0xFE, 0xFF]), !bytes.contains(0) else {
+        guard !bytes.starts(with: [0xFF, 0xFE]), !bytes.starts(with: [0xFE, 0xFF]), memchr(bytes, 0, bytes.count) == nil else {
             throw ConfigurationError(place, "is not UTF-8 text", remedy: "save it as UTF-8")
         }
         let isXML = bytes.first { ![0x20, 0x09, 0x0A, 0x0D].contains($0) } == UInt8(ascii: "<")
@@ -35,7 +40,7 @@ package enum ConfigurationFile {
         return ["iso-8859-", "latin1", "latin-1", "windows-125"].contains { declaration.contains($0) }
     }
 
-    private static func bytes(of path: String) throws(ConfigurationError) -> [UInt8] {
+    private static func bytes(of path: String, limit: Int, ifLarger remedy: String) throws(ConfigurationError) -> [UInt8] {
         let place = ConfigurationPlace(file: path)
         guard let file = fopen(path, "rbe") else {
             throw ConfigurationError(
@@ -56,7 +61,7 @@ package enum ConfigurationFile {
             throw ConfigurationError(place, "cannot be read", remedy: "check that it is a file and not a directory")
         }
         guard bytes.count <= limit else {
-            throw ConfigurationError(place, "is larger than \(limit) bytes", remedy: "check that it is a configuration file")
+            throw ConfigurationError(place, "is larger than \(limit) bytes", remedy: remedy)
         }
         return bytes
     }

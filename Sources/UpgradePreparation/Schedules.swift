@@ -1,5 +1,6 @@
 import ClusterServices
 import Configuration
+import PacemakerPreflight
 import Reporting
 import UpgradeModel
 
@@ -21,7 +22,7 @@ extension UpgradePlan {
             sides: sides,
             first: first
         )
-        schedule.ignoresQuorum = pacemaker?.properties["no-quorum-policy"]?.lowercased() == "ignore"
+        schedule.ignoresQuorum = pacemaker?.noQuorumPolicy == "ignore"
         return schedule
     }
 }

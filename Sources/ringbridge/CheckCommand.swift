@@ -1,6 +1,7 @@
 import ArgumentParser
 import BridgeProgram
 import Configuration
+import PacemakerPreflight
 import UpgradePreparation
 import UpgradeSurvey
 
@@ -27,6 +28,8 @@ struct CheckCommand: ParsableCommand {
 
     @OptionGroup var pacemaker: PacemakerOptions
 
+    @OptionGroup var target: PacemakerTargetOptions
+
     @Option(help: ArgumentHelp("Of two nodes the one that is upgraded first; by default the one with the higher id.", valueName: "node"))
     var first: String?
 
@@ -41,7 +44,9 @@ struct CheckCommand: ParsableCommand {
     @Flag(help: "One JSON object.")
     var json = false
 
-    func validate() throws { try UpgradeFiles.validate(old: old, new: new, config: config, forRelay: [pacemaker.cib, first]) }
+    func validate() throws {
+        try UpgradeFiles.validate(old: old, new: new, config: config, forRelay: [pacemaker.cib, first] + target.given)
+    }
 
     func run() throws {
         let report = if let old, let new { try checkRelay(old, new) } else { try checkBridge(config ?? "") }
@@ -51,7 +56,8 @@ struct CheckCommand: ParsableCommand {
 
     private func checkRelay(_ old: String, _ new: String) throws -> UpgradeReport {
         let cib = try pacemaker.read()
-        let plan = try UpgradePlan(old: old, new: new, pacemaker: cib, first: first)
+        var plan = try UpgradePlan(old: old, new: new, pacemaker: cib, first: first)
+        plan.pacemakerTarget = try target.read(for: cib)
         var report = plan.check()
         // What the relay does not take is told by the checks already.
         guard let settings = plan.relay else { return report }

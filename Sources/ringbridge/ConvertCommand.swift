@@ -1,6 +1,7 @@
 import ArgumentParser
 import Configuration
 import Glibc
+import PacemakerPreflight
 import Reporting
 import UpgradePreparation
 
@@ -85,7 +86,7 @@ struct ConvertCommand: ParsableCommand {
 struct PacemakerOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Pacemaker's cib.xml, for names and ids of nodes; by default \(PacemakerCIB.standardPath) if it can be read.",
+            "Pacemaker's CIB as a file; by default the live CIB, or else \(PacemakerCIB.standardPath).",
             valueName: "file"
         ),
         completion: .file()

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Configuration
 import Glibc
+import PacemakerPreflight
 import Rehearsal
 
 /// `ringbridge rehearse`: the whole upgrade in the simulator, with the operator's own files.

@@ -23,7 +23,8 @@ import Testing
             }
             """
         )
-        try folder.write("cib.xml", "<cib><configuration><nodes><node id=\"1\" uname=\"n1\"/></nodes></configuration></cib>")
+        let nodes = (1...3).map { "<node id=\"\($0)\" uname=\"n\($0)\"/>" }.joined()
+        try folder.write("cib.xml", "<cib><configuration><nodes>\(nodes)</nodes></configuration></cib>")
     }
 
     /// Runs the program in the folder; standard output, standard error and exit status.

@@ -1,5 +1,6 @@
 import Configuration
 import EngineKit
+import PacemakerPreflight
 import TestSupport
 import Testing
 import TotemWire

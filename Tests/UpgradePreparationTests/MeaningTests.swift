@@ -1,6 +1,7 @@
 import Configuration
 import EngineKit
 import KnetNode
+import PacemakerPreflight
 import Reporting
 import Testing
 import TotemNode

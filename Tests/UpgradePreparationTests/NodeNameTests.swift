@@ -1,4 +1,5 @@
 import Configuration
+import PacemakerPreflight
 import Reporting
 import Testing
 import TotemWire

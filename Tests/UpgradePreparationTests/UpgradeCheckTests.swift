@@ -1,5 +1,6 @@
 import Configuration
 import Foundation
+import PacemakerPreflight
 import Reporting
 import TestSupport
 import Testing
@@ -15,7 +16,6 @@ import Testing
         old: (String) -> String = { $0 },
         new: (String) -> String = { $0 },
         cib: String? = Self.cib(),
-        installed: String? = nil,
         nodes: [String] = Self.nodes,
         keyMode: Int = 0o400,
         first: String? = nil,
@@ -26,23 +26,17 @@ import Testing
         try FileManager.default.setAttributes([.posixPermissions: keyMode], ofItemAtPath: key)
         let text = OldConfiguration.text(totem: "transport: udpu\nkeyfile: \(key)\nconfig_version: 4", nodes: nodes, quorum: "")
         let converted = try CorosyncConversion(text, file: "old.conf", to: transport).text
-        var plan = try UpgradePlan(
+        let plan = try UpgradePlan(
             old: try folder.write("old.conf", old(text)),
             new: try folder.write("new.conf", new(converted)),
             pacemaker: try cib.map { try PacemakerCIB(text: $0, file: "cib.xml") },
             first: first
         )
-        plan.installedPacemaker = installed
         return plan.check()
     }
 
-    static func cib(
-        version: String = "2.1.5-a3f44794f94",
-        fencing: String = "true",
-        stickiness: String = "1",
-        devices: [(id: String, host: String, delay: String)] = [("f1", "node1", "5s"), ("f2", "node2", "0s")],
-        name: String = "node1"
-    ) -> String {
+    static func cib(name: String = "node1") -> String {
+        let devices = [(id: "f1", host: "node1", delay: "5s"), (id: "f2", host: "node2 node3", delay: "0s")]
         let primitives = devices.map { device in
             """
             <primitive class="stonith" id="\(device.id)" type="fence_ipmilan"><instance_attributes id="\(device.id)-i">
@@ -52,20 +46,20 @@ import Testing
             """
         }
         return """
-            <cib crm_feature_set="3.16.2"><configuration>
+            <cib crm_feature_set="3.16.2" validate-with="pacemaker-3.9"><configuration>
             <crm_config><cluster_property_set id="cib-bootstrap-options">
-            <nvpair id="v" name="dc-version" value="\(version)"/><nvpair id="s" name="stonith-enabled" value="\(fencing)"/>
+            <nvpair id="v" name="dc-version" value="2.1.5"/><nvpair id="s" name="stonith-enabled" value="true"/>
             </cluster_property_set></crm_config>
-            <nodes><node id="1" uname="\(name)"/><node id="2" uname="node2"/></nodes>
+            <nodes><node id="1" uname="\(name)"/><node id="2" uname="node2"/><node id="3" uname="node3"/></nodes>
             <resources>\(primitives.joined())</resources>
-            <rsc_defaults><meta_attributes id="r"><nvpair id="rs" name="resource-stickiness" value="\(stickiness)"/></meta_attributes></rsc_defaults>
+            <rsc_defaults><meta_attributes id="r"><nvpair id="rs" name="resource-stickiness" value="1"/></meta_attributes></rsc_defaults>
             </configuration></cib>
             """
     }
 
     @Test func aConvertedFileIsReady() throws {
         let report = try plan(transport: .udpu)
-        #expect(report.results.allSatisfy { $0.severity == .passed }, "\(report.text)")
+        #expect(report.results.allSatisfy { $0.severity >= .notice }, "\(report.text)")
         #expect(!report.hasFailed && report.text.hasSuffix("\nNothing stops the upgrade.\n"))
     }
 
@@ -181,82 +175,33 @@ import Testing
         #expect(report.results.filter { $0.severity == .critical }.map(\.subject) == ["keys"] && report.text.contains("0444"))
     }
 
-    /// 3.y.z goes with 2.0.0 or later, 2.y.z with 1.1.11 or later.
-    @Test(
-        arguments: [
-            ("1.1.10", nil, .critical), ("1.1.24", nil, .warning), ("2.0.3", nil, .passed), ("2.1.5", "2.1.5", .passed),
-            ("1.1.24", "3.0.0", .critical),
-            ("1.1.24", "2.1.5", .passed), ("2.0.0", "3.0.1", .passed), ("soon", nil, .warning),
-        ] as [(String, String?, Finding.Severity)]
-    )
-    func knowsWhichPacemakersGoTogether(_ running: String, _ installed: String?, _ verdict: Finding.Severity) throws {
-        let report = try plan(cib: Self.cib(version: running), installed: installed)
-        #expect(report.results.first { $0.subject == "pacemaker" }?.severity == verdict, "\(report.text)")
-    }
-
-    @Test func looksAtPacemaker() throws {
-        func verdict(_ subject: String, _ cib: String?) throws -> Finding.Severity? {
-            try plan(cib: cib).results.first { $0.subject == subject }?.severity
+    /// The checks themselves are tested in PacemakerPreflightTests.
+    @Test func givesPacemakerTheNamesAndTheOrder() throws {
+        func result(_ subject: String, _ cib: String?, first: String? = nil) throws -> Finding? {
+            try plan(cib: cib, nodes: OldConfiguration.nodes(2), first: first).results.first { $0.subject == subject }
         }
-        #expect(try verdict("pacemaker", nil) == .warning)
-        #expect(try verdict("stickiness", Self.cib(stickiness: "0")) == .warning)
-        #expect(try verdict("fencing", Self.cib(fencing: "False")) == .critical && verdict("fencing", Self.cib(devices: [])) == .critical)
-        #expect(try verdict("names", Self.cib(name: "one")) == .critical)
-    }
-
-    /// What runs beside corosync has to come along, or was not tried.
-    @Test func looksAtWhatStandsBesideCorosync() throws {
-        func subjects(_ resource: String = "", _ property: String = "") throws -> [String] {
-            let cib = Self.cib().replacing("<resources>", with: "<resources>\(resource)")
-                .replacing("<nvpair id=\"v\"", with: "\(property)<nvpair id=\"v\"")
-            return try plan(cib: cib, transport: .udpu).results.filter { $0.severity == .warning }.map(\.subject)
-        }
-        #expect(try subjects() == [])
-        #expect(try subjects("", "<nvpair id=\"w\" name=\"have-watchdog\" value=\"true\"/>") == ["sbd"])
-        #expect(try subjects("<primitive id=\"s\" class=\"stonith\" type=\"external/sbd\"/>") == ["sbd"])
-        #expect(try subjects(Self.dlm) == ["dlm"])
-        #expect(try subjects(Self.dlm.replacing("primitive", with: "template")) == ["dlm"])
-        for agent in ["remote", "booth-site"] {
-            let resource = "<group id=\"g\"><primitive id=\"x\" class=\"ocf\" provider=\"pacemaker\" type=\"\(agent)\"/></group>"
-            #expect(try subjects(resource) == ["not tried"])
-        }
-        let device = "provider: corosync_votequorum\ndevice {\nmodel: net\nvotes: 1\nnet {\nhost: q\n}\n}\n"
-        let add: (String) -> String = { $0.replacing("provider: corosync_votequorum\n", with: device) }
-        let report = try plan(old: add, new: add)
-        #expect(report.results.first { $0.subject == "quorum device" }?.severity == .notice, "\(report.text)")
-    }
-
-    /// The old node, which is upgraded last, must win when both fence each other.
-    @Test func looksAtWhoWinsOfTwo() throws {
-        let two = OldConfiguration.nodes(2)
-        func result(_ subject: String, _ cib: String, first: String? = nil) throws -> Finding? {
-            try plan(cib: cib, nodes: two, first: first).results.first { $0.subject == "two nodes: \(subject)" }
-        }
-        #expect(try result("delay", Self.cib())?.severity == .passed)
-        #expect(try result("delay", Self.cib(), first: "node1")?.remedy?.contains("set pcmk_delay_base of f2 to 5s") == true)
-        #expect(try result("delay", Self.cib(devices: [("f1", "node1", "0"), ("f2", "node2", "0")]))?.severity == .warning)
-        #expect(try result("delay", Self.cib(devices: [("f", "node1 node2", "node1:5s;node2:0s")]))?.severity == .passed)
-        // Before 2.1.2 there is one delay for each device, whatever is written there.
-        let shared = Self.cib(version: "1.1.23-1.el7", devices: [("f", "node1 node2", "node1:5s;node2:0s")])
-        #expect(try result("delay", shared)?.remedy?.contains("a device of its own") == true)
-        #expect(try result("fencing", Self.cib(fencing: "false"))?.severity == .critical)
-        #expect(try result("guard", Self.cib())?.remedy?.contains("before the token timeout (1000 ms)") == true)
-        #expect(try result("order", Self.cib())?.summary.hasPrefix("node2, then node1.") == true)
+        #expect(try result("pacemaker", nil)?.severity == .warning)
+        #expect(try result("names", Self.cib(name: "one"))?.severity == .critical)
+        #expect(try result("two nodes: delay", Self.cib())?.severity == .passed)
+        #expect(try result("two nodes: delay", Self.cib(), first: "node1")?.remedy?.contains("pcmk_delay_base=5s on f2") == true)
+        #expect(try result("two nodes: guard", Self.cib())?.remedy?.contains("before the token timeout (1000 ms)") == true)
+        #expect(try result("two nodes: order", Self.cib())?.summary.hasPrefix("node2, then node1.") == true)
     }
 
     @Test(arguments: [("lowest", .passed), ("highest", .warning), ("2", .warning), ("1", .passed)] as [(String, Finding.Severity)])
     func looksAtTheTieBreaker(_ tieBreaker: String, _ verdict: Finding.Severity) throws {
-        let device = "device {\nmodel: net\nnet {\ntie_breaker: \(tieBreaker)\n}\n}\n"
+        let device = "device {\nmodel: net\nvotes: 1\nnet {\ntie_breaker: \(tieBreaker)\n}\n}\n"
         let add: (String) -> String = { $0.replacing("provider: corosync_votequorum\n", with: "provider: corosync_votequorum\n\(device)") }
         let report = try plan(old: add, new: add, nodes: OldConfiguration.nodes(2))
         #expect(report.results.first { $0.subject == "two nodes: tie-breaker" }?.severity == verdict, "\(report.text)")
+        #expect(report.results.first { $0.subject == "quorum device" }?.severity == .notice, "\(report.text)")
     }
 
     @Test func saysTheSameAsJSON() throws {
         let report = try plan(new: { $0.replacing("token: 1000", with: "token: 30") })
         let document = try JSONSerialization.jsonObject(with: Data(try report.json().utf8)) as? [String: Any]
         let checks = document?["checks"] as? [[String: Any]]
-        #expect(document?["ready"] as? Bool == false && checks?.count == report.results.count)
+        #expect(document?["ready"] as? Bool == false && checks?.count == report.results.count { $0.severity != .notice })
         let token = checks?.first { $0["subject"] as? String == "token" }
         #expect(token?["verdict"] as? String == "fail" && token?["line"] is Int && token?["remedy"] is String)
     }

@@ -1,5 +1,6 @@
 import Configuration
 import Glibc
+import PacemakerPreflight
 import Reporting
 import TestSupport
 

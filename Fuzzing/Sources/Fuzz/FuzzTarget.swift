@@ -7,7 +7,7 @@ protocol FuzzTarget: Sendable {
 enum FuzzTargets {
     static let names = [
         "cman", "totem", "services", "security", "knet", "dlm", "capture", "dissector", "cman-node", "totem-node", "knet-node", "relay",
-        "tools",
+        "tools", "cib",
     ]
 
     static func named(_ name: String) -> (any FuzzTarget)? {
@@ -25,6 +25,7 @@ enum FuzzTargets {
         case "knet-node": KnetNodeTarget()
         case "relay": RelayTarget()
         case "tools": ToolsTarget()
+        case "cib": CIBTarget()
         default: nil
         }
     }

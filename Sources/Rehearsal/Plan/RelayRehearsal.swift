@@ -1,6 +1,7 @@
 import ClusterServices
 import Configuration
 import EngineKit
+import PacemakerPreflight
 import Reporting
 import TotemNode
 import TotemWire

@@ -11,7 +11,7 @@ struct UpgradeCheck: Sendable {
 
     /// Every check, in the order of telling.
     static let all: [UpgradeCheck] = Array(
-        [[platformCheck], ringChecks, sharedSettingChecks, pacemakerChecks, companionChecks, twoNodeChecks].joined()
+        [[platformCheck], ringChecks, sharedSettingChecks].joined()
     )
 }
 
@@ -22,7 +22,9 @@ extension UpgradePlan {
         // The schedule and the relay both object to quorum options that corosync refuses. Once is enough.
         let isReported = quorum.contains { $0.subject == "quorum" && $0.severity == .critical }
         let repeated = Set(isReported ? (old.quorumConflicts + new.quorumConflicts).map(\.finding) : [])
-        return UpgradeReport(results: results(of: UpgradeCheck.all).filter { !repeated.contains($0.about("")) } + quorum)
+        return UpgradeReport(
+            results: results(of: UpgradeCheck.all).filter { !repeated.contains($0.about("")) } + pacemakerFindings + quorum
+        )
     }
 
     func results(of checks: [UpgradeCheck]) -> [Finding] { checks.flatMap { check in check.run(self).map { $0.about(check.subject) } } }

@@ -1,4 +1,5 @@
 import Configuration
+import PacemakerPreflight
 import Reporting
 
 /// What is known of an upgrade before it begins: the ring as it is, the ring as it is to be, and what runs above it. Each file is read once,
@@ -12,8 +13,8 @@ public struct UpgradePlan: Sendable {
     public let relay: RelaySettings?
     /// Pacemaker's configuration; nil where there is none that may be read.
     var pacemaker: PacemakerCIB?
-    /// The version of the Pacemaker that is installed on this host, e.g. `2.1.5`; nil where there is none.
-    var installedPacemaker: String?
+    /// The Pacemaker of upgraded nodes, as far as it is known.
+    public var pacemakerTarget = PacemakerTarget()
     /// The node that is to be upgraded first, by name.
     package let first: String?
     /// Whether the key files were read; a rehearsal runs without them.
@@ -24,7 +25,7 @@ public struct UpgradePlan: Sendable {
     /// The corosync.conf of upgraded nodes.
     package var new: CorosyncConf { files.new }
 
-    /// Reads the two files, the key files that they name, and which Pacemaker is installed here. `first` is the node that is to be upgraded
+    /// Reads the two files and the key files that they name. `first` is the node that is to be upgraded
     /// first, by default the one with the highest id. Throws if the syntax of a file is broken.
     public init(old: String, new: String, pacemaker: PacemakerCIB?, first: String? = nil) throws(ConfigurationError) {
         try self.init(old: old, new: new, pacemaker: pacemaker, first: first, isRehearsal: false)
@@ -42,7 +43,6 @@ public struct UpgradePlan: Sendable {
         (self.files, self.nodes, self.first, readsKeys) = (files, nodes, first, !isRehearsal)
         relay = (try? files.settings()).flatMap { $0.difference == nil ? $0 : nil }
         self.pacemaker = pacemaker
-        installedPacemaker = PacemakerVersion.installed()
     }
 
     /// Why the nodes of the two files cannot be one ring; never empty if `relay` is nil.

@@ -1,4 +1,5 @@
 import Configuration
+import PacemakerPreflight
 import TotemWire
 
 /// The corosync.conf of nodes that find each other by multicast, or list bare addresses, with the nodelist that their ring has. It is for

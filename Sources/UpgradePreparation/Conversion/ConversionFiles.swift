@@ -1,4 +1,5 @@
 import Configuration
+import PacemakerPreflight
 import Reporting
 
 /// The files of `ringbridge convert`. No input is ever overwritten, whatever name or link an output reaches it by.

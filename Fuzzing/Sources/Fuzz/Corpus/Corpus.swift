@@ -29,6 +29,7 @@ struct Corpus {
             }
             try write(try files.flatMap { try Data(contentsOf: $0) + [0] }, "tools", ring)
         }
+        try write(Array(CIBTarget.seed.utf8), "cib", "constructed")
     }
 
     private func write(_ bytes: [UInt8], _ target: String, _ name: String) throws {

@@ -1,0 +1,309 @@
+import Configuration
+import Glibc
+import Reporting
+
+/// Reads a CIB in one pass. It keeps no tree, and nothing of the operation history, which is most of a large CIB.
+final class CIBParser: XMLElementHandler {
+    /// What an open element is.
+    private enum Context {
+        case cib, configuration, properties, nodes, resources, constraints, defaults, topology, tags, status
+        case node(Int)
+        case resource(Int)
+        case template(String)
+        case set, location, rule
+        case tag(String)
+        case nodeState
+        /// Part of the configuration that matters only for the sets inside it.
+        case other
+        case ignored
+    }
+
+    private struct Template {
+        var agent: String
+        var meta = Attributes()
+        var parameters = Attributes()
+    }
+
+    /// These bound memory and time. Real clusters stay far below each of them.
+    private static let (elementLimit, nodeLimit, targetAttributeLimit, valueLimit) = (2_000_000, 4096, 64, 65_536)
+
+    private var cib: PacemakerCIB
+    private var open: [Context] = []
+    private var sets = AttributeSets()
+    private var templates: [String: Template] = [:]
+    /// The node attributes by which fencing levels select their targets.
+    private var targetAttributes: Set<String> = []
+    private var elements = 0
+    private var hasConfiguration = false
+    private var failure: ConfigurationError?
+
+    private static let remedy = "pass Pacemaker's cib.xml, or the output of `cibadmin --query`"
+
+    init(_ empty: PacemakerCIB) { cib = empty }
+
+    func parse() throws(ConfigurationError) -> PacemakerCIB {
+        // With these a small file can stand for a huge one.
+        for declaration in ["<!ENTITY", "<!ATTLIST"] where cib.text.withCString({ strstr($0, declaration) != nil }) {
+            throw ConfigurationError(cib.place, "has a \(declaration)> declaration, which Pacemaker never writes", remedy: Self.remedy)
+        }
+        do throws(XMLProblem) {
+            try XMLElements.read(cib.text, self)
+        } catch {
+            throw ConfigurationError(ConfigurationPlace(file: cib.place.file, line: error.line), error.reason, remedy: Self.remedy)
+        }
+        if let failure { throw failure }
+        guard hasConfiguration else { throw ConfigurationError(cib.place, "has no <configuration> element", remedy: Self.remedy) }
+        try resolve()
+        return cib
+    }
+
+    func begin(_ element: String, attributes: [String: String], line: Int) -> Bool {
+        if case .ignored = open.last {
+            open.append(.ignored)
+            return true
+        }
+        let place = ConfigurationPlace(file: cib.place.file, line: line)
+        elements += 1
+        open.append(context(of: element, attributes, place))
+        if elements > Self.elementLimit { refuse(place, "has more than \(Self.elementLimit) elements besides the operation history") }
+        if cib.nodes.count > Self.nodeLimit { refuse(place, "has more than \(Self.nodeLimit) cluster nodes") }
+        if targetAttributes.count > Self.targetAttributeLimit {
+            refuse(place, "has fencing levels for more than \(Self.targetAttributeLimit) different node attributes")
+        }
+        return failure == nil
+    }
+
+    func end() { open.removeLast() }
+
+    private func refuse(_ place: ConfigurationPlace, _ problem: String) {
+        failure = ConfigurationError(place, problem, remedy: Self.remedy)
+    }
+
+    private func context(of element: String, _ attributes: [String: String], _ place: ConfigurationPlace) -> Context {
+        guard let parent = open.last else {
+            if element != "cib" { refuse(place, "the root element is <\(element)>, not <cib>") }
+            (cib.featureSet, cib.schema) = (attributes["crm_feature_set"], attributes["validate-with"])
+            cib.hasQuorum = attributes["have-quorum"].flatMap(CIBValue.boolean)
+            return .cib
+        }
+        switch (parent, element) {
+        case (.cib, "configuration"):
+            hasConfiguration = true
+            return .configuration
+        case (.cib, "status"): return .status
+        case (.status, "node_state"): return beginNodeState(attributes, place)
+        case (.nodeState, "transient_attributes"), (.nodeState, "instance_attributes"): return .nodeState
+        case (.nodeState, "nvpair"): addTransientAttribute(attributes)
+        case (.cib, _), (.status, _), (.nodeState, _): break
+
+        case (.configuration, "crm_config"): return .properties
+        case (.configuration, "nodes"): return .nodes
+        case (.configuration, "resources"): return .resources
+        case (.configuration, "constraints"): return .constraints
+        case (.configuration, "rsc_defaults"): return .defaults
+        case (.configuration, "fencing-topology"): return .topology
+        case (.configuration, "tags"): return .tags
+
+        case (.set, "nvpair"): addPair(attributes, place)
+        case (.set, "rule"): sets.addRule()
+        // The oldest schemas wrap the pairs.
+        case (.set, "attributes"): return .set
+        case (.set, _): break
+
+        case (.location, "resource_set"): return .location
+        case (.location, "resource_ref"): cib.locations[cib.locations.count - 1].subjects += attributes["id"].map { [$0] } ?? []
+        case (.location, "rule"): return beginRule(attributes)
+        case (.rule, _): addCondition(element, attributes)
+        case (.location, _): break
+
+        case (_, "cluster_property_set"), (_, "meta_attributes"), (_, "instance_attributes"), (_, "utilization"):
+            sets.beginSet(attributes, of: owner(of: element, in: parent))
+            return .set
+        case (.nodes, "node"): return beginNode(attributes, place)
+        case (.resources, "template"):
+            templates[attributes["id"] ?? ""] = Template(agent: Self.agent(attributes))
+            return .template(attributes["id"] ?? "")
+        case (.resources, _): return beginResource(element, attributes, place, parent: nil)
+        case (.resource(let index), "docker"), (.resource(let index), "podman"), (.resource(let index), "rkt"):
+            cib.resources[index].agent = element
+        case (.resource(let index), _): return beginResource(element, attributes, place, parent: index)
+        case (.constraints, "rsc_location"): return beginLocation(attributes, place)
+        case (.constraints, "rsc_ticket"):
+            if let ticket = attributes["ticket"], cib.tickets[ticket] == nil { cib.tickets[ticket] = place }
+        case (.topology, "fencing-level"): addFencingLevel(attributes)
+        case (.tags, "tag"): return .tag(attributes["id"] ?? "")
+        case (.tag(let tag), "obj_ref"): cib.tags[tag, default: []] += attributes["id"].map { [$0] } ?? []
+        default: return .other
+        }
+        return .ignored
+    }
+
+    private func owner(of set: String, in parent: Context) -> AttributeSets.Owner {
+        switch (parent, set) {
+        case (.properties, "cluster_property_set"): .cluster
+        case (.defaults, "meta_attributes"): .resourceDefaults
+        case (.node(let index), "instance_attributes"): .node(index)
+        case (.resource(let index), "meta_attributes"): .meta(resource: index)
+        case (.resource(let index), "instance_attributes"): .parameters(resource: index)
+        case (.template(let id), "meta_attributes"): .templateMeta(id)
+        case (.template(let id), "instance_attributes"): .templateParameters(id)
+        default: .other
+        }
+    }
+
+    private func addPair(_ attributes: [String: String], _ place: ConfigurationPlace) {
+        if let name = attributes["name"], attributes["value", default: ""].utf8.count > Self.valueLimit,
+            Attributes.Name(rawValue: name) != nil
+        {
+            refuse(place, "the value of \(name) is longer than \(Self.valueLimit) bytes")
+        }
+        sets.addPair(attributes)
+    }
+
+    private func beginNode(_ attributes: [String: String], _ place: ConfigurationPlace) -> Context {
+        // Remote nodes have their name as their id, and nodes that last ran on heartbeat or cman have no number either.
+        guard attributes["type"] != "remote", let id = attributes["id"].flatMap({ UInt32($0) }), let name = attributes["uname"] else {
+            return .other
+        }
+        cib.nodes.append(PacemakerCIB.Node(id: id, name: name, place: place))
+        return .node(cib.nodes.count - 1)
+    }
+
+    private func beginResource(_ element: String, _ attributes: [String: String], _ place: ConfigurationPlace, parent: Int?) -> Context {
+        let kind: Resource.Kind
+        switch element {
+        case "primitive": kind = .primitive
+        case "group": kind = .group
+        case "clone", "master": kind = .clone
+        case "bundle": kind = .bundle
+        default: return .other
+        }
+        cib.resources.append(
+            Resource(
+                id: attributes["id"] ?? "",
+                kind: kind,
+                place: place,
+                parent: parent,
+                template: attributes["template"],
+                agent: Self.agent(attributes)
+            )
+        )
+        return .resource(cib.resources.count - 1)
+    }
+
+    private static func agent(_ attributes: [String: String]) -> String {
+        guard let standard = attributes["class"]?.lowercased() else { return "" }
+        let provider = standard == "ocf" ? "\(attributes["provider"] ?? ""):" : ""
+        return "\(standard):\(provider)\(attributes["type"] ?? "")"
+    }
+
+    private func beginLocation(_ attributes: [String: String], _ place: ConfigurationPlace) -> Context {
+        var location = Location(id: attributes["id"] ?? "", place: place, pattern: attributes["rsc-pattern"])
+        location.subjects = attributes["rsc"].map { [$0] } ?? []
+        location.isForPromotedRole = Self.isPromoted(attributes["role"])
+        if let node = attributes["node"] {
+            location.rules = [Location.Rule(score: attributes["score"].flatMap(CIBValue.score), comparisons: [(node.lowercased(), true)])]
+        }
+        cib.locations.append(location)
+        return .location
+    }
+
+    private static func isPromoted(_ role: String?) -> Bool { role == "Master" || role == "Promoted" }
+
+    private func beginRule(_ attributes: [String: String]) -> Context {
+        guard !Self.isPromoted(attributes["role"]) else { return .ignored }
+        var rule = Location.Rule(score: attributes["score"].flatMap(CIBValue.score), isOr: attributes["boolean-op"] == "or")
+        rule.hasOtherConditions = attributes["id-ref"] != nil
+        cib.locations[cib.locations.count - 1].rules.append(rule)
+        return .rule
+    }
+
+    private func addCondition(_ element: String, _ attributes: [String: String]) {
+        let location = cib.locations.count - 1
+        let rule = cib.locations[location].rules.count - 1
+        if element == "expression", attributes["attribute"] == "#uname", attributes["value-source", default: "literal"] == "literal",
+            let operation = attributes["operation"], operation == "eq" || operation == "ne", let name = attributes["value"]
+        {
+            cib.locations[location].rules[rule].comparisons.append((name.lowercased(), operation == "eq"))
+        } else {
+            cib.locations[location].rules[rule].hasOtherConditions = true
+        }
+    }
+
+    private func addFencingLevel(_ attributes: [String: String]) {
+        let target: PacemakerCIB.FencingLevel.Target
+        if let name = attributes["target-attribute"] {
+            targetAttributes.insert(name)
+            target = .attribute(name: name, value: attributes["target-value"] ?? "")
+        } else {
+            target = attributes["target-pattern"].map { .pattern($0) } ?? .node(attributes["target", default: ""].lowercased())
+        }
+        let devices = attributes["devices", default: ""].split { $0 == "," || $0 == " " }.map(String.init)
+        cib.fencingLevels.append(.init(target: target, index: attributes["index"].flatMap { Int($0) } ?? 0, devices: devices))
+    }
+
+    private func beginNodeState(_ attributes: [String: String], _ place: ConfigurationPlace) -> Context {
+        // Since Pacemaker 2.1.7, in_ccm and crmd hold the time since when they are true, or 0.
+        func isSet(_ name: String) -> Bool {
+            attributes[name].map { $0 == "online" || CIBValue.boolean($0) ?? ((Int64($0) ?? 0) > 0) } ?? false
+        }
+        let isOnline = isSet("in_ccm") && isSet("crmd") && attributes["join"] == "member"
+        cib.nodeStates.append(PacemakerCIB.NodeState(name: attributes["uname"] ?? attributes["id"] ?? "", isOnline: isOnline, place: place))
+        return .nodeState
+    }
+
+    private func addTransientAttribute(_ attributes: [String: String]) {
+        guard let name = attributes["name"], let value = attributes["value"] else { return }
+        let (last, prefix) = (cib.nodeStates.count - 1, "fail-count-")
+        if name == "standby" { cib.nodeStates[last].isInStandby = CIBValue.boolean(value) == true }
+        // fail-count-RESOURCE#OPERATION_INTERVAL
+        if name.hasPrefix(prefix), CIBValue.score(value) ?? 0 > 0 {
+            cib.nodeStates[last].failedResources.append(String(name.dropFirst(prefix.count).prefix { $0 != "#" }))
+        }
+    }
+
+    /// Applies references, templates and inheritance (`unpack_template` and `get_meta_attributes` in Pacemaker's lib/pengine/complex.c).
+    private func resolve() throws(ConfigurationError) {
+        var defaults = Attributes()
+        sets.resolve(names: targetAttributes.union(Attributes.Name.allCases.map(\.rawValue))) { owner, set in
+            switch owner {
+            case .cluster: cib.properties.add(set)
+            case .resourceDefaults: defaults.add(set)
+            case .node(let index): cib.nodes[index].attributes.add(set)
+            case .meta(let index): cib.resources[index].meta.add(set)
+            case .parameters(let index): cib.resources[index].parameters.add(set)
+            case .templateMeta(let id): templates[id]?.meta.add(set)
+            case .templateParameters(let id): templates[id]?.parameters.add(set)
+            case .other: break
+            }
+        }
+        defaults.insertIfSet(cib.property(.defaultStickiness, formerly: .defaultStickiness1), as: .stickiness)
+        defaults.insertIfSet(cib.property(.isManagedDefault, formerly: .isManagedDefault1), as: .isManaged)
+        for index in cib.resources.indices {
+            var resource = cib.resources[index]
+            if let id = resource.template {
+                guard var template = templates[id] else {
+                    throw ConfigurationError(
+                        resource.place,
+                        "resource \(resource.id) uses the template \(id), which does not exist",
+                        remedy: "define the template, or pass the complete CIB"
+                    )
+                }
+                template.meta.add(resource.meta)
+                template.parameters.add(resource.parameters)
+                (resource.agent, resource.meta, resource.parameters) = (template.agent, template.meta, template.parameters)
+            }
+            let parent = resource.parent.map { cib.resources[$0] }
+            resource.meta.inherit(from: parent?.meta ?? defaults)
+            resource.isInBundle = parent?.kind == .bundle
+            resource.isInstance = parent.map { $0.kind != .group || $0.isInstance } ?? false
+            cib.resources[index] = resource
+        }
+    }
+}
+
+extension Attributes {
+    fileprivate mutating func insertIfSet(_ setting: Setting, as name: Name) {
+        if setting != .unset { insert(setting, named: name.rawValue, score: 0) }
+    }
+}

@@ -1,0 +1,91 @@
+import LinuxRuntime
+import Reporting
+
+/// Whether upgraded nodes have the agents that the resources need.
+extension PacemakerUpgrade {
+    /// Each takes a run of `crm_resource`.
+    private static let providerLimit = 32
+
+    var agents: [Finding] {
+        // The agent of a bundle's primitive is in the container.
+        let primitives = cib.resources.filter { $0.kind == .primitive && !$0.isInBundle }
+        guard let tools = target.new else { return missingInSLES16(primitives) }
+        let groups = Dictionary(grouping: primitives) { String($0.agent.dropLast($0.type.count + 1)) }.sorted { $0.key < $1.key }
+        var (missing, unchecked): ([Resource], [Resource]) = ([], [])
+        var asked = 0
+        for (provider, resources) in groups {
+            // Only a running systemd can list its units, and `service` may mean one.
+            let needsSystemd = provider == "systemd" || provider == "service"
+            guard !needsSystemd || tools.root == nil, asked < Self.providerLimit, !provider.hasPrefix("-") else {
+                unchecked += resources
+                continue
+            }
+            asked += 1
+            do {
+                let available = try tools.agents(of: provider)
+                for resource in resources where !available.contains(String(resource.type)) {
+                    // An init script can be named by its path, which no list has.
+                    if resource.type.hasPrefix("/") || (needsSystemd && available.isEmpty) {
+                        unchecked.append(resource)
+                    } else if !needsSystemd || !available.contains(Self.unit(resource.type)) {
+                        missing.append(resource)
+                    }
+                }
+            } catch {
+                let summary = "the agents \(tools.location) could not be listed: \(error)"
+                return [.warn(nil, summary, remedy: "make sure that `crm_resource --list-agents \(provider)` works there")]
+            }
+        }
+        var findings = missing.isEmpty ? [] : [finding(missing: missing, tools)]
+        if !unchecked.isEmpty {
+            let names = Phrase.list(Set(unchecked.map(\.agent)).sorted())
+            findings.append(.note(nil, "not checked \(tools.location): \(names)", remedy: "run `check` again on the first upgraded node"))
+        }
+        return findings.isEmpty ? [.ok("every agent is installed \(tools.location)")] : findings
+    }
+
+    /// A unit as Pacemaker lists it: a service without its suffix, and an instance as its template.
+    private static func unit(_ name: Substring) -> String {
+        if let at = name.firstIndex(of: "@") { return String(name[...at]) }
+        return String(name.dropLast(name.hasSuffix(".service") ? ".service".count : 0))
+    }
+
+    private func finding(missing: [Resource], _ tools: PacemakerTools) -> Finding {
+        // A root directory may just lack a package that the nodes will get, and an agent may be needed on other nodes only.
+        let hasRemoteNodes = cib.resources.contains { $0.isRemoteNode || $0.isGuestNode }
+        let isNeededHere =
+            tools.root == nil && !hasRemoteNodes
+            && missing.contains { !$0.isStopped && placement.permissions(of: $0).allSatisfy { $0 == true } }
+        return Finding(
+            isNeededHere ? .critical : .warning,
+            at: missing.first?.place,
+            "agents are missing \(tools.location): \(Phrase.list(Set(missing.map(\.agent)).sorted()))",
+            remedy: "install them there and on every upgraded node, or change the resources to other agents first",
+            details: missing.map { "\($0.place): \($0.label)" }
+        )
+    }
+
+    /// Some of what `crm cluster health sles16` of crmsh 4.6 rejects. SUSE's builds have a version like 2.1.7+20231219.0f7f88312.
+    private func missingInSLES16(_ primitives: [Resource]) -> [Finding] {
+        let isSUSE = cib.version?.drop { $0.isNumber || $0 == "." }.hasPrefix("+20") == true && cib.runningVersion?.major == 2
+        guard isSUSE, target.version?.major ?? 3 >= 3 else { return [] }
+        let replacements = [
+            "stonith:external/sbd": "fence_sbd", "ocf:heartbeat:IPaddr": "IPaddr2", "ocf:suse:SAPHana": "SAPHanaSR-angi",
+        ]
+        let missing = primitives.filter { replacements[$0.agent] != nil || $0.standard == "lsb" || $0.fileSystem == "ocfs2" }
+        let remedy = "run `crm cluster health sles16` for the full list"
+        guard let first = missing.first else { return [.note(nil, "SLES 16 lacks some agents of SLES 15", remedy: remedy)] }
+        return [
+            .warn(
+                first.place,
+                "SLES 16 does not support \(Phrase.list(missing.map(\.id)))",
+                remedy: "replace them before an upgrade to it, and \(remedy)"
+            ).listing(
+                missing.map { resource in
+                    let hint = replacements[resource.agent].map { ": use \($0)" } ?? resource.fileSystem.map { ": fstype=\($0)" } ?? ""
+                    return "\(resource.place): \(resource.label)\(hint)"
+                }
+            )
+        ]
+    }
+}

@@ -1,0 +1,54 @@
+import Reporting
+
+/// What runs beside corosync, by what docs/tested-configurations.md says of it. None of it is a fault, so these are notes.
+extension PacemakerUpgrade {
+    var sbd: [Finding] {
+        let device = cib.resources.first { $0.agent == "stonith:fence_sbd" || $0.agent == "stonith:external/sbd" }
+        guard device != nil || cib.properties[.haveWatchdog].boolean == true else { return [] }
+        return [
+            .note(
+                device?.place ?? cib.place,
+                device == nil
+                    ? "the cluster uses SBD with a watchdog only, which was tested with relay failures, but not through a whole upgrade"
+                    : "the cluster uses SBD with a disk, which was tested through a whole upgrade of virtual machines",
+                remedy: "copy its configuration to each upgraded node, and enable sbd.service there (docs/shared-storage.md#sbd)"
+            )
+        ]
+    }
+
+    var dlm: [Finding] {
+        guard let place = cib.whereDLMIs else { return [] }
+        return [
+            .note(
+                place,
+                "the cluster uses the DLM, which was tested through a whole upgrade with GFS2, lvmlockd and SBD, but not with power fencing",
+                remedy:
+                    "copy /etc/dlm/dlm.conf to each upgraded node, and install the drop-ins (docs/shared-storage.md#dlm-gfs2-and-lvmlockd)"
+            )
+        ]
+    }
+
+    var untested: [Finding] {
+        let features: [(name: String, isUsedBy: (Resource) -> Bool)] = [
+            ("remote nodes", { $0.isRemoteNode }),
+            ("guest nodes", { $0.isGuestNode }),
+            ("bundles", { $0.kind == .bundle }),
+            ("booth", { $0.agent == "ocf:pacemaker:booth-site" }),
+            ("OCFS2", { $0.fileSystem == "ocfs2" || $0.type == "o2cb" }),
+            ("clvmd", { $0.agent == "ocf:heartbeat:clvm" || $0.agent == "ocf:lvm2:clvmd" }),
+        ]
+        var found: [(name: String, users: [String], place: ConfigurationPlace)] = features.compactMap { feature in
+            let users = cib.resources.filter(feature.isUsedBy)
+            return users.first.map { (feature.name, users.map(\.id), $0.place) }
+        }
+        let tickets = cib.tickets.sorted { $0.key < $1.key }
+        if let first = tickets.first { found.append(("tickets", tickets.map(\.key), first.value)) }
+        return found.map {
+            .note(
+                $0.place,
+                "an upgrade with \($0.name) has not been tested: \(Phrase.list($0.users))",
+                remedy: "try it on a copy of the cluster, or schedule downtime"
+            )
+        }
+    }
+}

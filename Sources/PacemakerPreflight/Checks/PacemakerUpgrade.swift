@@ -1,0 +1,85 @@
+import Reporting
+
+/// A planned rolling upgrade as Pacemaker sees it.
+public struct PacemakerUpgrade {
+    /// A node as corosync.conf lists it.
+    public struct Member: Sendable {
+        /// Its node id.
+        public var id: UInt32
+        /// What Pacemaker will call it after the upgrade; nil if the file leaves that to the host name.
+        public var name: String?
+        /// Where it is listed.
+        public var place: ConfigurationPlace
+
+        /// A node with all its values.
+        public init(id: UInt32, name: String?, place: ConfigurationPlace) { (self.id, self.name, self.place) = (id, name, place) }
+    }
+
+    let cib: PacemakerCIB
+    let members: [Member]
+    let clusterName: String?
+    let target: PacemakerTarget
+    /// The members that Pacemaker knows, in the order of their upgrade.
+    let nodes: [PacemakerCIB.Node]
+    /// With its nodes in the same order.
+    let placement: Placement
+
+    /// `members` are in the order of their upgrade. `clusterName` is corosync's.
+    public init(cib: PacemakerCIB, members: [Member], clusterName: String?, target: PacemakerTarget) {
+        (self.cib, self.members, self.clusterName, self.target) = (cib, members, clusterName, target)
+        nodes = members.compactMap { member in
+            cib.nodes.first { $0.id == member.id } ?? cib.nodes.first { $0.name == member.name }
+        }
+        placement = Placement(cib, nodes: nodes.map(\.name))
+    }
+
+    /// Runs every check. Only the tools of the target do any I/O.
+    public func findings() -> [Finding] {
+        let identity = source.about("cib") + names.about("names")
+        // All else would be about the wrong cluster.
+        guard !nodes.isEmpty else { return identity }
+        let comparison = SchedulerComparison(cib: cib, nodes: nodes.map(\.name), target: target).run()
+        let fencing = Fencing(self)
+        let isPair = members.count == 2
+        let sections: [[Finding]] = [
+            identity, versions.about("pacemaker"), schema.about("schema"), state.about("cluster state"), bans.about("constraints"),
+            stickiness.about("stickiness"), fencing.findings.about(isPair ? "two nodes: fencing" : "fencing"),
+            isPair ? FenceRace(fencing).findings.about("two nodes: delay") : [],
+            compatibility(isSimulated: comparison.isComplete).about("resources"), agents.about("agents"),
+            comparison.findings.about("scheduler"), sbd.about("sbd"), dlm.about("dlm"), untested.about("not tried"),
+        ]
+        return sections.flatMap { $0 }
+    }
+
+    /// What `check` reports if there is no CIB.
+    public static let missingCIB = Finding(
+        .warning,
+        about: "pacemaker",
+        "no CIB can be read on this host, so nothing about Pacemaker was checked",
+        remedy: "run `check` as root on a node, or pass the output of `cibadmin --query` with --cib"
+    )
+}
+
+extension [Finding] {
+    fileprivate func about(_ subject: String) -> [Finding] { map { $0.about(subject) } }
+}
+
+extension Finding {
+    /// The same finding with `details`.
+    func listing(_ details: [String]) -> Finding {
+        Finding(severity, about: subject, at: place, summary, remedy: remedy, details: details)
+    }
+}
+
+/// Words for lists and counts.
+enum Phrase {
+    /// `1 node`, `2 nodes`.
+    static func count(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
+
+    /// `a, b and c`; beyond eight, only their number.
+    static func list(_ names: [String]) -> String {
+        guard names.count > 1, let last = names.last else { return names.joined() }
+        let shown = names.dropLast().prefix(7)
+        return shown.joined(separator: ", ") + " and " + (names.count > 8 ? "\(names.count - shown.count) more" : last)
+    }
+}

@@ -1,0 +1,36 @@
+/// A version of Pacemaker, such as 2.1.5, or a series, such as 2.1 or 3.
+public struct PacemakerVersion: Sendable, Hashable, Comparable, CustomStringConvertible {
+    private let numbers: [Int]
+
+    /// Reads the version at the start of `text`, e.g. `2.1.5-a3f44794f94`.
+    public init?(_ text: String) {
+        let parts = text.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }.split(separator: ".").prefix(3)
+        numbers = parts.compactMap { Int($0) }
+        guard !numbers.isEmpty, numbers.count == parts.count else { return nil }
+    }
+
+    init(_ major: Int, _ minor: Int, _ patch: Int) { numbers = [major, minor, patch] }
+
+    public var description: String { numbers.map(String.init).joined(separator: ".") }
+
+    public static func < (left: PacemakerVersion, right: PacemakerVersion) -> Bool { left.numbers.lexicographicallyPrecedes(right.numbers) }
+
+    var major: Int { numbers[0] }
+
+    var isSeries: Bool { numbers.count < 3 }
+
+    /// Whether `other` is this version, or belongs to this series.
+    func includes(_ other: PacemakerVersion) -> Bool { other.numbers.starts(with: numbers) }
+
+    /// Whether this is `other` or later; for a series, whether one of its versions is.
+    func mayReach(_ other: PacemakerVersion) -> Bool { self >= other || includes(other) }
+
+    /// The oldest version that can share a cluster with this one ("Upgrading" in Pacemaker Administration 3.0.0).
+    var oldestPeer: PacemakerVersion? {
+        switch major {
+        case 3...: PacemakerVersion(2, 0, 0)
+        case 2: PacemakerVersion(1, 1, 11)
+        default: nil
+        }
+    }
+}

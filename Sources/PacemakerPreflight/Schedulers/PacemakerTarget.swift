@@ -1,0 +1,63 @@
+import Configuration
+import Glibc
+import LinuxRuntime
+import Reporting
+
+/// The Pacemaker that upgraded nodes get, and the old and new tools that are at hand.
+public struct PacemakerTarget: Sendable {
+    /// Nil if it is unknown.
+    var version: PacemakerVersion?
+    var old: PacemakerTools?
+    var new: PacemakerTools?
+    /// Why this host's tools, which are installed, cannot be used.
+    var hostFailure: String?
+
+    /// A target without tools.
+    public init(version: PacemakerVersion? = nil) { self.version = version }
+
+    /// Finds the tools in the root directories that the administrator has named, and on this host.
+    public init(version: PacemakerVersion?, oldRoot: String?, newRoot: String?, for cib: PacemakerCIB) throws(ConfigurationError) {
+        var (host, hostFailure): (PacemakerTools?, String?) = (nil, nil)
+        if oldRoot == nil || newRoot == nil {
+            do { host = try PacemakerTools(root: nil, run: PacemakerTools.runner(root: nil)) } catch {
+                hostFailure = error.isMissing ? nil : error.description
+            }
+        }
+        let (old, new) = (try oldRoot.map(Self.tools), try newRoot.map(Self.tools))
+        try self.init(version: version, running: cib.runningVersion, old: old, new: new, host: host)
+        self.hostFailure = hostFailure
+    }
+
+    /// The host's tools are the old ones if they have the cluster's version, and the new ones if they are later and fit `version`.
+    init(version: PacemakerVersion?, running: PacemakerVersion?, old: PacemakerTools?, new: PacemakerTools?, host: PacemakerTools?)
+        throws(ConfigurationError)
+    {
+        if let version, let new, !version.includes(new.version) {
+            throw ConfigurationError(
+                ConfigurationPlace(file: new.root ?? "/"),
+                "has Pacemaker \(new.version), but --pacemaker is \(version)",
+                remedy: "omit --pacemaker, or pass the root directory of that version"
+            )
+        }
+        (self.old, self.new) = (old, new)
+        if let host, let running = running ?? old?.version {
+            if host.version == running { self.old = old ?? host }
+            if host.version > running, version?.includes(host.version) ?? true { self.new = new ?? host }
+        }
+        self.version = self.new?.version ?? version
+    }
+
+    private static func tools(in directory: String) throws(ConfigurationError) -> PacemakerTools {
+        let place = ConfigurationPlace(file: directory)
+        let remedy = "pass the root directory of a system with Pacemaker's command-line tools, and run `check` as root"
+        guard let resolved = realpath(directory, nil) else {
+            throw ConfigurationError(place, String(cString: strerror(errno)), remedy: remedy)
+        }
+        defer { free(resolved) }
+        let path = String(cString: resolved)
+        let root = path == "/" ? nil : path
+        do { return try PacemakerTools(root: root, run: PacemakerTools.runner(root: root)) } catch {
+            throw ConfigurationError(place, error.description, remedy: remedy)
+        }
+    }
+}

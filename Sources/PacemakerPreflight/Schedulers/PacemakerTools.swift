@@ -1,0 +1,100 @@
+import EngineKit
+import Glibc
+import LinuxRuntime
+
+/// The command-line tools of one installation of Pacemaker: this host's, or those in a root directory.
+struct PacemakerTools: Sendable {
+    /// What a tool has produced.
+    struct Result: Sendable {
+        var status: Int32
+        var output = ""
+        var errors = ""
+        /// What it wrote to `outputFile`.
+        var saved = ""
+    }
+
+    /// Runs a command, which finds `input` in `inputFile`.
+    typealias Runner = @Sendable (_ command: [String], _ input: String) throws(ClusterTool.Failure) -> Result
+
+    static let (inputFile, outputFile) = ("/proc/self/fd/3", "/proc/self/fd/4")
+
+    let version: PacemakerVersion
+    /// Nil for this host.
+    let root: String?
+    let run: Runner
+
+    /// For messages: `on this host` or `in DIRECTORY`.
+    var location: String { root.map { "in \($0)" } ?? "on this host" }
+
+    /// Asks the tools for their version.
+    init(root: String?, run: @escaping Runner) throws(ClusterTool.Failure) {
+        let result = try run(["crm_simulate", "--version"], "")
+        // "Pacemaker 2.1.5", and more.
+        let words = result.output.split(whereSeparator: \.isWhitespace).prefix(2).map(String.init)
+        guard result.status == 0, words.count == 2, let version = PacemakerVersion(words[1]) else {
+            throw ClusterTool.Failure("`crm_simulate --version` \(result.status == 0 ? "printed no version" : result.failure)")
+        }
+        (self.version, self.root, self.run) = (version, root, run)
+    }
+
+    /// The agents of a class such as `stonith`, or of a provider such as `ocf:heartbeat`.
+    func agents(of provider: String) throws(ClusterTool.Failure) -> Set<String> {
+        let result = try run(["crm_resource", "--list-agents", provider], "")
+        guard result.status == 0 || (result.output + result.errors).contains("No agents found") else {
+            throw ClusterTool.Failure("crm_resource \(result.failure)")
+        }
+        return result.status == 0 ? Set(result.output.split(whereSeparator: \.isWhitespace).map(String.init)) : []
+    }
+}
+
+extension PacemakerTools.Result {
+    /// How the tool failed, for a message.
+    var failure: String {
+        "failed with exit status \(status)" + (errors.split(separator: "\n").first.map { ": \($0.prefix(200))" } ?? "")
+    }
+}
+
+extension PacemakerTools {
+    /// Opens the private files, and clears the environment, in which `CIB_file` or `CIB_shadow` would select another CIB.
+    private static let prepare = #"exec 3<>"$1" 4<>"$2" 2>"$3"; shift 3; exec env -i LC_ALL=C "$@""#
+
+    /// Runs in a mount namespace of its own. The root is read-only there, and /proc leads to the private files.
+    private static let enter = """
+        mount -n --make-rprivate / && mount -n --rbind "$0" "$0" && mount -n -o remount,bind,ro "$0" \
+        && mount -n --rbind /proc "$0/proc" && exec chroot "$0" "$@"
+        """
+
+    /// Runs tools in the directory `root`, an absolute path, or on this host.
+    static func runner(root: String?) -> Runner {
+        { (command, input) throws(ClusterTool.Failure) -> Result in
+            var command = command
+            if let root {
+                command = ["unshare"] + (geteuid() == 0 ? [] : ["--map-root-user"]) + ["--mount", "sh", "-c", enter, root] + command
+            } else {
+                guard let path = ClusterTool.path(of: command[0]) else {
+                    throw ClusterTool.Failure("\(command[0]) is not installed", isMissing: true)
+                }
+                command[0] = path
+            }
+            let files = [try PrivateFile(input), try PrivateFile(), try PrivateFile()]
+            // The scheduler's time grows with the CIB.
+            let timeout = Interval.seconds(60 + Int64(input.utf8.count / 50_000))
+            let arguments = ["-c", prepare, "sh"] + files.map(\.path) + ["PATH=/usr/sbin:/usr/bin:/sbin:/bin"] + command
+            let answer: ClusterTool.Answer
+            do throws(ClusterTool.Failure) {
+                answer = try ClusterTool.run("sh", arguments, until: MonotonicClock.now() + timeout)
+            } catch {
+                // The failure names the shell, which has long since become the tool.
+                throw ClusterTool.Failure(
+                    "\(error.description.replacing(/^sh\b/, with: "the tool")) (limit \(timeout.milliseconds / 1000) s)"
+                )
+            }
+            return Result(
+                status: answer.status,
+                output: answer.output,
+                errors: files[2].text(limit: 1 << 20),
+                saved: files[1].text(limit: 2 * PacemakerCIB.sizeLimit)
+            )
+        }
+    }
+}

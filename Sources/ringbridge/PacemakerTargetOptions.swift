@@ -1,0 +1,49 @@
+import ArgumentParser
+import PacemakerPreflight
+
+/// What `check` is told about the Pacemaker of old and upgraded nodes.
+struct PacemakerTargetOptions: ParsableArguments {
+    @Option(
+        name: .customLong("pacemaker"),
+        help: ArgumentHelp("The Pacemaker of upgraded nodes, e.g. 3 or 2.1.7; by default that of the new tools.", valueName: "version")
+    )
+    var version: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The root directory of a system with the new Pacemaker, whose tools are run on the CIB.",
+            discussion: "Not needed on an upgraded node. The tools run with your privileges, so name only a system that you trust.",
+            valueName: "directory"
+        ),
+        completion: .directory
+    )
+    var newRoot: String?
+
+    @Option(
+        help: ArgumentHelp("The same for the old Pacemaker, if this host does not have it.", valueName: "directory"),
+        completion: .directory
+    )
+    var oldRoot: String?
+
+    /// The values of all these options.
+    var given: [String?] { [version, newRoot, oldRoot] }
+
+    func validate() throws {
+        if let version, PacemakerVersion(version) == nil {
+            throw ValidationError("--pacemaker needs a version such as 3, 2.1 or 3.0.1.")
+        }
+    }
+
+    /// The target, with the tools that are at hand.
+    func read(for cib: PacemakerCIB?) throws -> PacemakerTarget {
+        guard let cib else {
+            if given.contains(where: { $0 != nil }) {
+                throw ValidationError(
+                    "--pacemaker, --new-root and --old-root need a CIB, and none can be read on this host. Pass one with --cib."
+                )
+            }
+            return PacemakerTarget()
+        }
+        return try PacemakerTarget(version: version.flatMap { PacemakerVersion($0) }, oldRoot: oldRoot, newRoot: newRoot, for: cib)
+    }
+}

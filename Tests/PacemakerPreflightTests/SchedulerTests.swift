@@ -1,0 +1,147 @@
+import Configuration
+import EngineKit
+import Glibc
+import LinuxRuntime
+import Reporting
+import Testing
+
+@testable import PacemakerPreflight
+
+/// With stand-ins for the tools. SchedulerInteropTests runs the real ones.
+@Suite struct SchedulerTests {
+    /// Tools whose crm_simulate is `simulate`, and which have the agents of a plain `Cluster`.
+    static func tools(
+        _ version: String,
+        root: String? = "/new",
+        simulate: @escaping @Sendable (_ options: [String], _ cib: String) -> PacemakerTools.Result = { plan([], $1) }
+    ) throws -> PacemakerTools {
+        try PacemakerTools(root: root) { (command, input) throws(ClusterTool.Failure) in
+            if command.contains("--version") { return .init(status: 0, output: "Pacemaker \(version)\nWritten by") }
+            if command[0] == "crm_simulate" { return simulate(command, input) }
+            let agents = ["stonith": "fence_ipmilan\n", "ocf:heartbeat": "Dummy\nIPaddr2\n", "systemd": "nginx\ngetty@\n"][command[2]]
+            return agents.map { .init(status: 0, output: $0) } ?? .init(status: 1, errors: "No agents found for standard")
+        }
+    }
+
+    static func plan(_ actions: [String], _ cib: String) -> PacemakerTools.Result {
+        let summary = actions.map { "  * \($0)\n" }.joined()
+        return .init(
+            status: 0,
+            output: "Current cluster status:\n  * Stop\n\nTransition Summary:\n\(summary)\nRevised:\n  * Stop x\n",
+            saved: cib
+        )
+    }
+
+    private func findings(_ cluster: Cluster = Cluster(), old: PacemakerTools? = nil, new: PacemakerTools) throws -> [Finding] {
+        try cluster.findings(try PacemakerTarget(version: nil, running: PacemakerVersion("2.1.5"), old: old, new: new, host: nil))
+    }
+
+    @Test func notesThatNothingWasCompared() throws {
+        #expect(try Cluster().findings(to: "3").worst("scheduler") == .notice)
+        #expect(try Cluster().findings(to: "2.1.5").worst("scheduler") == .passed)
+    }
+
+    @Test func listsOnlyWhatTheOldSchedulerDoesNotPlan() throws {
+        let old = try Self.tools("2.1.5") {
+            Self.plan(["Demote  db:0  ( Master -> Slave node1 )  due to a reason", "Stop  a:0 ( node1 )"], $1)
+        }
+        let new = try Self.tools("3.0.0") {
+            Self.plan(
+                [
+                    "Demote db:1 (   Promoted -> Unpromoted node1 )", "Stop a:0 ( node1 )", "Stop a:1 ( node1 )",
+                    "Move web ( node1 -> node2 )",
+                    "Fence (reboot) node3 'node is unclean'", "Start b ( node1 )", "Stop c ( node2 )  due to unrunnable d (blocked)",
+                ],
+                $1
+            )
+        }
+        let found = try #require(try findings(old: old, new: new).first { $0.subject == "scheduler" })
+        #expect(found.severity == .critical)
+        #expect(found.details == ["Stop a:1 ( node1 )", "Move web ( node1 -> node2 )", "Fence (reboot) node3 'node is unclean'"])
+    }
+
+    @Test func startsAllNodesOfACIBWithoutStatus() throws {
+        let old = try Self.tools("2.1.5") { options, cib in
+            options.contains("--node-up=node2") ? Self.plan(["Start web ( node1 )"], cib + "<!-- running -->") : Self.plan([], cib)
+        }
+        let new = try Self.tools("3.0.0") {
+            Self.plan($1.hasSuffix("running -->") ? ["Restart web ( node1 )"] : ["Fence (reboot) node1"], $1)
+        }
+        #expect(
+            try findings(Cluster(status: ""), old: old, new: new).first { $0.subject == "scheduler" }?.details == ["Restart web ( node1 )"]
+        )
+        #expect(try findings(Cluster(status: ""), new: new).worst("scheduler") == .notice)
+    }
+
+    @Test func comparesWithAClusterAtRestWithoutOldTools() throws {
+        #expect(try findings(new: Self.tools("3.0.0")).worst("scheduler") == .passed)
+        #expect(try findings(new: Self.tools("3.0.0") { Self.plan(["Move web ( node1 -> node2 )"], $1) }).problems == ["scheduler"])
+        #expect(try findings(new: Self.tools("3.0.0") { Self.plan(["Reload web ( node1 )"], $1) }).worst("scheduler") == .notice)
+    }
+
+    @Test func listsDroppedResources() throws {
+        let new = try Self.tools("3.0.0") { Self.plan([], $1.replacing(primitive("web"), with: "")) }
+        #expect(try findings(new: new).first { $0.subject == "scheduler" }?.details == ["Drop web (ocf:heartbeat:Dummy)"])
+    }
+
+    @Test func tellsARejectedCIBFromABrokenTool() throws {
+        let errors = "<nvpair name='passwd' value='secret'/>\nline 3: Relax-NG validity error : Invalid attribute bogus\n"
+        let rejecting = try Self.tools("3.0.0") { $1.contains("web") ? .init(status: 78, errors: errors) : Self.plan([], $1) }
+        let text = try findings(new: rejecting).text("scheduler")
+        #expect(text.contains("rejects the CIB") && text.contains("Invalid attribute bogus") && !text.contains("secret"))
+        for result in [PacemakerTools.Result(status: 1), PacemakerTools.Result(status: 0, output: "nothing")] {
+            let broken = try findings(new: Self.tools("3.0.0") { _, _ in result })
+            #expect(broken.worst("scheduler") == .critical && broken.text("scheduler").contains("gave no result"))
+        }
+    }
+
+    @Test func asksTheNewSystemForItsAgents() throws {
+        let units = primitive("a", "systemd:nginx.service") + primitive("b", "systemd:getty@tty1")
+        let bundle = "<bundle id='u'><podman/>\(primitive("inside", "ocf:heartbeat:galera"))</bundle>"
+        let (root, host) = (try Self.tools("3.0.0"), try Self.tools("3.0.0", root: nil))
+        #expect(try findings(Cluster(resources: units + bundle), new: host).worst("agents") == .passed)
+        #expect(try findings(Cluster(resources: units), new: root).worst("agents") == .notice)
+        let cluster = Cluster(resources: primitive("ip", "ocf:heartbeat:IPaddr") + primitive("hana", "ocf:suse:SAPHana"))
+        #expect(try findings(cluster, new: root).text("agents").contains("missing in /new: ocf:heartbeat:IPaddr and ocf:suse:SAPHana"))
+        #expect(try findings(cluster, new: root).worst("agents") == .warning && findings(cluster, new: host).worst("agents") == .critical)
+    }
+
+    @Test func givesTheToolsOfThisHostTheirRole() throws {
+        func roles(host: String, target: String? = nil) throws -> [String?] {
+            let target = try PacemakerTarget(
+                version: target.flatMap { PacemakerVersion($0) },
+                running: PacemakerVersion("2.1.5"),
+                old: nil,
+                new: nil,
+                host: try Self.tools(host, root: nil)
+            )
+            return [target.old?.version.description, target.new?.version.description, target.version?.description]
+        }
+        #expect(try roles(host: "2.1.5-8.el8") == ["2.1.5", nil, nil])
+        #expect(try roles(host: "3.0.0") == [nil, "3.0.0", "3.0.0"])
+        #expect(try roles(host: "2.1.7", target: "3") == [nil, nil, "3"])
+        #expect(try roles(host: "2.0.5") == [nil, nil, nil])
+        let new = try Self.tools("3.0.0")
+        #expect(throws: ConfigurationError.self) {
+            try PacemakerTarget(version: PacemakerVersion("2"), running: nil, old: nil, new: new, host: nil)
+        }
+    }
+
+    @Test func feedsAToolThroughFilesWithoutNames() throws {
+        let script =
+            "cat \(PacemakerTools.inputFile) > \(PacemakerTools.outputFile); stat -L -c '%h %a' /proc/self/fd/3; echo no >&2; exit 3"
+        let result = try PacemakerTools.runner(root: nil)(["sh", "-c", script], "secret")
+        #expect(result.status == 3 && result.saved == "secret" && result.output == "0 600\n" && result.errors == "no\n")
+    }
+
+    /// Any text after the heading gives actions that equal themselves, in whatever order they come.
+    @Test(arguments: 0..<20 as Range<UInt64>) func aTransitionHasNothingBeyondItself(seed: UInt64) throws {
+        var random = RandomSource(seed: seed)
+        let words = ["Stop", "Start", "*", "(", ")", "(blocked)", "due", "'", "db:1", ":", "\t", "Master", "é"]
+        let lines = (0..<30).map { _ in (0..<Int.random(in: 0...6, using: &random)).map { _ in words.randomElement(using: &random)! } }
+            .map { $0.joined(separator: " ") }
+        let one = try #require(Transition(output: Self.plan(lines, "").output))
+        let other = try #require(Transition(output: Self.plan(lines.shuffled(using: &random), "").output))
+        #expect(!one.actions.isEmpty && one.actions(beyond: other).isEmpty && one.actions.count <= lines.count)
+    }
+}
