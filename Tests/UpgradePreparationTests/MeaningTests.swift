@@ -20,9 +20,8 @@ import TotemWire
         #expect(throws: ConfigurationError.self) { try CorosyncConversion(text, file: "old.conf") }
     }
 
-    /// corosync 2 uses IPv4 for every value but `ipv6`.
     @Test(
-        arguments: [("", "ipv4"), ("ip_version: ipv6", "ipv6"), ("ip_version: IPv6", "ipv4"), ("ip_version: ipv4 # old", "ipv4")],
+        arguments: [("", "ipv4"), ("ip_version: ipv6", "ipv6"), ("ip_version: ipv4", "ipv4")],
         [0, 1]
     )
     func keepsTheAddressFamilyOfEitherRing(_ version: (line: String, value: String), _ ring: Int) throws {

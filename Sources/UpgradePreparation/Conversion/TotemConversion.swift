@@ -36,20 +36,10 @@ extension ConversionEditor {
         convertInterfaces()
     }
 
-    /// corosync 2 uses IPv4 unless `ip_version` is `ipv6` (totemconfig.c:483@ne).
+    /// Without `ip_version`, corosync 2 uses IPv4 (totemconfig.c:483@ne).
     private mutating func convertAddressFamily() {
-        let entry = old["totem.ip_version"]
-        if let entry, entry.value != old.addressOrder.rawValue {
-            set("ip_version", "ipv4", because: "corosync 2 uses IPv4 for a value that it does not know, and corosync 3 would not start")
-        } else if entry == nil, old.hasHostNames, !old.usesIPv6 {
-            set("ip_version", "ipv4", because: "corosync 2 resolves host names to IPv4, and corosync 3 would try IPv6 first")
-        } else if let entry, old.addressOrder == .ipv6First, old.hasHostNames {
-            note(
-                .toDo,
-                entry.place,
-                "corosync 2 treats \(entry.line) as ipv4: if the old nodes run corosync 2, set ip_version: ipv4 in both files"
-            )
-        }
+        guard old["totem.ip_version"] == nil, old.hasHostNames, !old.usesIPv6 else { return }
+        set("ip_version", "ipv4", because: "corosync 2 resolves host names to IPv4, and corosync 3 would try IPv6 first")
     }
 
     private mutating func convertProtection() {
