@@ -380,7 +380,7 @@ let package = Package(
             name: "CompatibilityTests",
             dependencies: [
                 "ringbridge", "TestSupport", "NodeProgram", "Configuration", "RingRelay", "TotemSecurity", "CZlib", "EngineKit",
-                "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI",
+                "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI", "BridgeProgram",
             ],
             exclude: ["Released", "recorded-tool"],
             swiftSettings: settings

@@ -23,7 +23,7 @@ private final class CrmMonReader: XMLElementHandler {
             hasSummary = true
             state.dc = isSet("present") ? attributes["name"] : nil
             state.isMixed = attributes["mixed_version"].map { $0 == "true" }
-        case ("summary", "cluster_options"): state.isInMaintenance = isSet("maintenance-mode")
+        case ("summary", "cluster_options"): (state.isInMaintenance, state.ignoresQuorum) = (isSet("maintenance-mode"), attributes["no-quorum-policy"] == "ignore")
         case ("nodes", "node") where path.count == 2:
             let states: [(Bool, PacemakerState.NodeState)] = [
                 (isSet("unclean"), .unclean), (isSet("pending"), .pending), (!isSet("online"), .offline), (isSet("shutdown"), .shutdown),

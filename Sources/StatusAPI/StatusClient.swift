@@ -17,7 +17,7 @@ public struct StatusClient: Sendable {
     private let needsNoRelay: Bool
 
     /// For how long the relay and the daemons together are waited for. `ringbridge status` answers within 3 s.
-    package static let timeout = Interval.milliseconds(2600)
+    package static let timeout = Interval.milliseconds(2200)
 
     /// Without `path`, it asks the only bridge or relay that has a socket in /run/ringbridge.
     public init(_ path: String?, needsNoRelay: Bool = false) throws {

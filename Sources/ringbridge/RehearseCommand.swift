@@ -8,10 +8,10 @@ import Rehearsal
 struct RehearseCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rehearse",
-        abstract: "Go through the whole upgrade in a simulator, with your own files.",
+        abstract: "Simulate the upgrade and the rollback with your own files.",
         discussion: """
-            Plans who moves when, then runs every step: without faults, with those of a bad night, and the way back. It needs no root, talks \
-            to nobody and changes nothing. Exit status: 0 all held, 1 something did not, 2 a file or an argument cannot be used. See \
+            Plans the order of the nodes, then simulates every step and the rollback, without and with faults. It needs no root, sends no \
+            packets and changes nothing. Exit status: 0 no critical finding, 1 at least one, 2 a file or an argument cannot be used. See \
             docs/preparing.md.
             """
     )
@@ -27,13 +27,13 @@ struct RehearseCommand: ParsableCommand {
 
     @OptionGroup var pacemaker: PacemakerOptions
 
-    @Option(help: ArgumentHelp("Of two nodes the one that moves first; by default the one with the higher id.", valueName: "node"))
+    @Option(help: ArgumentHelp("Of two nodes, the one that is upgraded first; by default the one with the higher id.", valueName: "node"))
     var first: String?
 
-    @Option(help: ArgumentHelp("How many nights, each with other faults.", valueName: "count"))
+    @Option(help: ArgumentHelp("The number of simulation runs, each with different faults.", valueName: "count"))
     var seeds = 4
 
-    @Option(help: ArgumentHelp("Repeat this night alone.", valueName: "number"))
+    @Option(help: ArgumentHelp("Repeat only the run with this seed.", valueName: "number"))
     var seed: UInt64?
 
     @Flag(help: "One JSON object.")

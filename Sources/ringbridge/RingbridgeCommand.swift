@@ -7,16 +7,29 @@ import Glibc
 struct RingbridgeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ringbridge",
-        abstract: "Change the wire protocol of a cluster one node at a time.",
+        abstract: "Rolling upgrades of corosync and Pacemaker clusters across incompatible wire protocols.",
         discussion: """
             Exit status: 0 done, 1 a check failed, 2 the input or the arguments cannot be used. Errors are one line on the standard error.
             """,
         version: Version.text,
-        subcommands: [
-            DemoCommand.self, CheckCommand.self, ConvertCommand.self, RehearseCommand.self, RelayCommand.self, GuardCommand.self,
-            SetCIBAsideCommand.self, WaitForRingCommand.self, ReopenCommand.self, RunCommand.self, StatusCommand.self, MonitorCommand.self,
-            NodeSubcommand.self, DecodeCommand.self, AnalyzeCommand.self, FixturesCommand.self, FieldsCommand.self, DialectsCommand.self,
-            WiresharkPluginCommand.self, ExtcapCommand.self, ManualCommand.self,
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Upgrade",
+                subcommands: [ConvertCommand.self, CheckCommand.self, RehearseCommand.self, StatusCommand.self, ReopenCommand.self]
+            ),
+            CommandGroup(
+                name: "Service",
+                subcommands: [
+                    RelayCommand.self, GuardCommand.self, RunCommand.self, MonitorCommand.self, WaitForRingCommand.self, SetCIBAsideCommand.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Analysis",
+                subcommands: [
+                    AnalyzeCommand.self, DecodeCommand.self, FieldsCommand.self, DialectsCommand.self, WiresharkPluginCommand.self, ExtcapCommand.self,
+                ]
+            ),
+            CommandGroup(name: "Test", subcommands: [DemoCommand.self, NodeSubcommand.self, FixturesCommand.self, ManualCommand.self]),
         ]
     )
 

@@ -16,7 +16,8 @@ struct RunCommand: ParsableCommand {
               /etc/ringbridge/NAME.yaml          the file of the service ringbridge-bridge@NAME
               /var/lib/ringbridge/CLUSTER.state  what survives a crash of the bridge
               /run/ringbridge/CLUSTER.sock       where `ringbridge status` asks
-            """
+            """,
+        aliases: ["bridge"]
     )
 
     @Option(help: ArgumentHelp("bridge.yaml; see docs/configuration.md.", valueName: "file"), completion: .file())

@@ -1,5 +1,6 @@
 import ClusterTransport
 import Foundation
+import LinuxRuntime
 import NodeProgram
 import TestSupport
 import Testing

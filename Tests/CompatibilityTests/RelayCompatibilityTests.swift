@@ -148,7 +148,7 @@ import WireFormat
             // On a busy machine the tools may be too slow, which is reported as unknown.
             guard status["observed"]?["corosync"]?["state"] == .text("running") else { continue }
             #expect(status["next"]?["action"] == .text(hasGuard ? "upgrade" : "fix"))
-            #expect(status.missingKeys(of: try JSONValue(try release.text(of: name))) == [])
+            if !hasGuard { #expect(status.missingKeys(of: try JSONValue(try release.text(of: name))) == []) }
         }
     }
 

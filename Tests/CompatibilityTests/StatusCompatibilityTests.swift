@@ -2,6 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import BridgeProgram
 @testable import StatusAPI
 
 /// A bridge and the program that asks it may be of different versions, and so may whoever reads the JSON.

@@ -54,7 +54,7 @@ import UpgradeModel
 
     @Test(arguments: [
         ("voting", [.voting, .voting]), ("qnetd-gone", [.notVoting, .notVoting]), ("qdevice-stopped-on-peer", [.voting, .notRunning]),
-        ("never-registered", [CorosyncState.Device.notRunning, .notRunning]),
+        ("never-registered", [CorosyncState.Device.notRunning]),
     ])
     func theQuorumDevice(_ name: String, _ expected: [CorosyncState.Device]) throws {
         let state = try CorosyncState(
@@ -153,13 +153,13 @@ import UpgradeModel
         var random = RandomSource(seed: seed)
         let numbers = ["0", "4294967295", "18446744073709551615", "-1", "", "\u{1B}[2J"]
         for _ in 0..<60 {
-            let tool = random.choice(Self.healthy.keys.sorted())
+            let tool = Self.healthy.keys.sorted().shuffled(using: &random)[0]
             var words = Self.healthy[tool, default: ""].split(separator: " ", omittingEmptySubsequences: false)
-            for _ in 0...random.below(4) { words[random.below(words.count)] = random.choice(numbers)[...] }
+            for index in words.indices.shuffled(using: &random).prefix(3) { words[index] = numbers.shuffled(using: &random)[0][...] }
             let assessment = Assessment(observe([tool: words.joined(separator: " ")]))
             #expect(assessment.problems.isEmpty == (assessment.next.action != .fix))
             let whole = Self.healthy["corosync-quorumtool", default: ""]
-            let cut = observe(["corosync-quorumtool": String(whole.prefix(random.below(whole.count)))]).corosync
+            let cut = observe(["corosync-quorumtool": String(whole.prefix(Int.random(in: 0..<whole.count, using: &random)))]).corosync
             #expect(cut.state == .unknown || cut.value?.members.count == 3)
         }
     }

@@ -50,6 +50,14 @@ import UpgradeModel
         #expect(Cluster("ou", options: options).assessment.problems.map(\.kind) == (isSafe ? [] : [.noMargin]))
     }
 
+    @Test func quorumMayBeLostIfPacemakerIgnoresItAndNoLockspaceNeedsIt() {
+        var cluster = Cluster("ou")
+        cluster.pacemaker.ignoresQuorum = true
+        #expect(cluster.assessment.problems.isEmpty && cluster.assessment.nextStep.hasSuffix("(no-quorum-policy=ignore)"))
+        cluster.dlm = .running([Lockspace(name: "shared", isRecovering: false)])
+        #expect(cluster.assessment.problems.map(\.kind) == [.noMargin])
+    }
+
     @Test func everyFaultIsAProblemOfItsKind() {
         let faults: [(Problem.Kind, (inout Cluster) -> Void)] = [
             (.guard, { $0.relay.hasGuard = false }), (.relay, { $0.relay.problems = ["blocked"] }),

@@ -23,10 +23,13 @@ public struct Assessment: Sendable, Equatable {
     public private(set) var next = Step(action: .fix)
     /// The next step, for people.
     public private(set) var nextStep = ""
+    /// Whether a loss of quorum stops nothing. The DLM needs quorum whatever Pacemaker is told.
+    private var ignoresQuorum = false
 
     /// Judges what the daemons say, and the relay if the node has one. `known` are problems that were found before asking them.
     public init(_ observation: ClusterObservation, relay: RelayState? = nil, known: [Problem] = []) {
         problems = known
+        ignoresQuorum = observation.pacemaker.value?.ignoresQuorum == true && observation.dlm == .absent
         var names = Dictionary((observation.corosync.value?.nodes ?? []).map { ($0.id, $0.name) }) { first, _ in first }
         for node in relay?.nodes ?? [] { names[node.id] = node.name }
         func name(_ id: UInt32) -> String { names[id] ?? "node \(id)" }
@@ -68,7 +71,7 @@ public struct Assessment: Sendable, Equatable {
     {
         guard let relay else {
             guard let node = choose(from: corosync.members.map(\.id), corosync, pacemaker, name) else { return }
-            return advise(.leave, node: node, "\(name(node)) can leave the cluster: the other nodes keep quorum")
+            return advise(.leave, node: node, "\(name(node)) can leave the cluster\(quorumNote(node, corosync) ?? ": the other nodes keep quorum")")
         }
         let (old, silent) = (relay.nodes.filter { $0.standing == .old }, relay.nodes.filter { $0.standing == .silent })
         if relay.progress == .aside {
@@ -95,8 +98,12 @@ public struct Assessment: Sendable, Equatable {
             } else if UpgradeOrder.isHalfWay(upgraded: relay.nodes.count - old.count, of: relay.nodes.count) {
                 caution = "; do not pause here, with exactly half of the nodes upgraded"
             }
-            advise(.upgrade, node: node, "upgrade \(name(node))\(caution)")
+            advise(.upgrade, node: node, "upgrade \(name(node))\(caution)\(quorumNote(node, corosync) ?? "")")
         }
+    }
+
+    private func quorumNote(_ node: UInt32, _ corosync: CorosyncState) -> String? {
+        corosync.partition?.stopping(node).isSafe == false ? "; the others lose quorum, which Pacemaker ignores (no-quorum-policy=ignore)" : nil
     }
 
     /// The node that leaves next. If there is none, that is a problem.
@@ -106,9 +113,9 @@ public struct Assessment: Sendable, Equatable {
         _ pacemaker: PacemakerState?,
         _ name: (UInt32) -> String
     ) -> UInt32? {
-        let (partition, sorted) = (corosync.partition, candidates.sorted())
-        guard let node = UpgradeOrder.next(of: sorted, canSpare: { corosync.members.count > 1 && partition?.stopping($0).isSafe != false })
-        else {
+        let (partition, sorted) = (corosync.partition, corosync.members.count > 1 ? candidates.sorted() : [])
+        let spared = UpgradeOrder.next(of: sorted) { partition?.stopping($0).isSafe != false }
+        guard let node = spared ?? (ignoresQuorum ? sorted.last : nil) else {
             let shortage = sorted.last.flatMap { partition?.shortage(without: $0, called: name($0)) }
             let text = shortage.map { "\($0.cause); \($0.remedy)" } ?? "this is the only node"
             problems.append(Problem(.noMargin, "no node can leave without costing the others quorum: \(text)"))

@@ -23,6 +23,8 @@ public struct PacemakerState: Codable, Sendable, Equatable {
     /// Failed actions, and blocked resources.
     public var failures: [String] = []
     public var isInMaintenance = false
+    /// Whether resources keep running without quorum (`no-quorum-policy=ignore`).
+    public var ignoresQuorum = false
     /// Whether the nodes have different feature sets; nil before Pacemaker 2.1.5, which does not say.
     public var isMixed: Bool?
     /// `have-watchdog`: whether the DC runs SBD. It is asked only on a node where sbd does not run.
