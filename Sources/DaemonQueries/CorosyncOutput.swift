@@ -78,6 +78,7 @@ extension CorosyncState {
     private mutating func readNodes(_ list: [UInt32: [String: String]], addresses: [UInt32: String]) {
         let ids = Dictionary(addresses.map { ($1, $0) }, uniquingKeysWith: min)
         var found: [UInt32: Node] = [:]
+        hasNodelist = !list.isEmpty
         for (_, entry) in list.sorted(by: { $0.key < $1.key }) {
             let address = entry["ring0_addr"] ?? ""
             let name = entry["name"] ?? address

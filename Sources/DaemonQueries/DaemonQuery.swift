@@ -54,7 +54,8 @@ package struct DaemonQuery: Sendable {
                 let isStopped = cmap.output.split(whereSeparator: \.isWhitespace).last == "CS_ERR_LIBRARY"
                 return isStopped ? .absent : .unknown("corosync-cmapctl: \(cmap.output.prefix(200).prefix { $0 != "\n" })")
             }
-            let first = try statistics()
+            // corosync 2 has no map of statistics.
+            let first = CmapKeys(cmap.output).below("runtime.totem.pg.").isEmpty ? try statistics() : ""
             var isRetransmitting = false
             if CmapKeys(first).count("mcast_retx") > 0 {
                 usleep(150_000)
@@ -72,16 +73,18 @@ package struct DaemonQuery: Sendable {
         }
     }
 
-    /// Empty from corosync 2, which has no such map.
     private func statistics() throws(ClusterTool.Failure) -> String {
-        let answer = try tools("corosync-cmapctl", ["-m", "stats", "stats.srp."], false)
-        return answer.status == 0 ? answer.output : ""
+        try output(of: "corosync-cmapctl", ["-m", "stats", "stats.srp."])
     }
 
     package func pacemakerGroups() throws(ClusterTool.Failure) -> PacemakerGroups {
-        let answer = try tools("corosync-cpgtool", ["-d", "|"], false)
-        guard answer.status == 0 else { throw ClusterTool.Failure("corosync-cpgtool failed with exit status \(answer.status)") }
-        return PacemakerGroups(answer.output)
+        PacemakerGroups(try output(of: "corosync-cpgtool", ["-d", "|"]))
+    }
+
+    private func output(of tool: String, _ arguments: [String]) throws(ClusterTool.Failure) -> String {
+        let answer = try tools(tool, arguments, false)
+        guard answer.status == 0 else { throw ClusterTool.Failure("\(tool) failed with exit status \(answer.status)") }
+        return answer.output
     }
 
     private func pacemaker(hasSBD: Bool) -> (PacemakerGroups?, Observed<PacemakerState>) {

@@ -47,7 +47,8 @@ package enum ClusterText {
             return "DC \(dc), \(activity), failures: \(state.failures.count)"
         }
         let dlm = line("DLM", observed?.dlm) { $0.map { $0.name + ($0.isRecovering ? " (recovering)" : "") }.joined(separator: ", ") }
-        return [corosync, pacemaker, line("SBD", observed?.sbd) { _ in "running" }, dlm].compactMap(\.self)
+        let stopped = observed?.corosync.state == .running && observed?.pacemaker == .absent ? "Pacemaker: not running" : nil
+        return [corosync, pacemaker ?? stopped, line("SBD", observed?.sbd) { _ in "running" }, dlm].compactMap(\.self)
     }
 
     private static func text(_ head: [String], _ table: [String], _ rest: [String]) -> String {

@@ -22,7 +22,7 @@ extension UpgradePlan {
             sides: sides,
             first: first
         )
-        schedule.ignoresQuorum = pacemaker?.noQuorumPolicy == "ignore"
+        schedule.ignoresQuorum = pacemaker?.noQuorumPolicy == "ignore" && pacemaker?.whereDLMIs == nil
         return schedule
     }
 }

@@ -20,13 +20,15 @@ struct RingbridgeCommand: ParsableCommand {
             CommandGroup(
                 name: "Service",
                 subcommands: [
-                    RelayCommand.self, GuardCommand.self, RunCommand.self, MonitorCommand.self, WaitForRingCommand.self, SetCIBAsideCommand.self,
+                    RelayCommand.self, GuardCommand.self, RunCommand.self, MonitorCommand.self, WaitForRingCommand.self,
+                    SetCIBAsideCommand.self,
                 ]
             ),
             CommandGroup(
                 name: "Analysis",
                 subcommands: [
-                    AnalyzeCommand.self, DecodeCommand.self, FieldsCommand.self, DialectsCommand.self, WiresharkPluginCommand.self, ExtcapCommand.self,
+                    AnalyzeCommand.self, DecodeCommand.self, FieldsCommand.self, DialectsCommand.self, WiresharkPluginCommand.self,
+                    ExtcapCommand.self,
                 ]
             ),
             CommandGroup(name: "Test", subcommands: [DemoCommand.self, NodeSubcommand.self, FixturesCommand.self, ManualCommand.self]),
@@ -48,6 +50,8 @@ struct RingbridgeCommand: ParsableCommand {
     /// Exit codes: 0 done, 1 a check failed, 2 the input or the arguments are unusable. Errors are one line on the standard error.
     static func main() {
         openStandardDescriptors()
+        // If the starter ignores it, no child's exit status can be read.
+        signal(SIGCHLD, SIG_DFL)
         linuxnet_resolve_without_modules()
         do {
             var command = try parseAsRoot(TsharkArguments.separated(ExtcapCommand.named(Array(CommandLine.arguments.dropFirst()))))

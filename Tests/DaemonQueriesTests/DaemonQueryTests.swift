@@ -101,11 +101,53 @@ import UpgradeModel
     }
 
     @Test(arguments: [
-        ("2.1.5-failed-action", [.pacemakerFailure]), ("2.1.5-no-dc", [.pacemakerBusy]), ("3.0.0-unclean", [.pacemakerNode]),
+        ("2.1.5-failed-action", [.pacemakerFailure]), ("2.1.5-no-dc", [.pacemakerBusy]),
+        ("3.0.0-unclean", [.pacemakerNode, .pacemakerFailure]),
         ("3.0.0-maintenance-mode", [.maintenance]), ("3.0.0-not-running", [Problem.Kind.unknown]), ("3.0.0-standby", []),
     ])
     func whatPacemakerReports(_ name: String, _ expected: [Problem.Kind]) {
         #expect(kinds(observe(["crm_mon": Self.recorded("crm_mon-\(name)")])) == expected)
+    }
+
+    /// node3 would leave next. `extra` stands before the end of the healthy cluster's resources.
+    private func kinds(withResources extra: String, after: String = "") -> [Problem.Kind] {
+        kinds(observe(["crm_mon": Self.recorded("crm_mon-3.0.0-healthy").replacing("</resources>", with: "\(extra)</resources>\(after)")]))
+    }
+
+    @Test func resourcesThatWouldNotMoveHoldTheirNode() {
+        func instance(_ node: Int, _ attributes: String) -> String {
+            "<resource id='db' \(attributes)><node name='node\(node)'/></resource>"
+        }
+        #expect(kinds(withResources: instance(3, "managed='false'")) == [.maintenance])
+        #expect(kinds(withResources: instance(2, "managed='false'")) == [])
+        #expect(kinds(withResources: instance(2, "blocked='true'")) == [.pacemakerFailure])
+        for role in ["Promoted", "Master"] {
+            let promoted = "<clone id='db-clone'>" + instance(3, "role='\(role)'")
+            #expect(kinds(withResources: promoted + "<resource id='db' role='Stopped'/></clone>") == [.pacemakerFailure])
+            #expect(kinds(withResources: promoted + instance(1, "role='Unpromoted'") + "</clone>") == [])
+        }
+    }
+
+    @Test(arguments: [("10:00", true), ("12:00", false)]) func failedFencingCountsUntilOneSucceeds(_ success: String, _ isProblem: Bool) {
+        let events = [("success", success), ("failed", "11:00")].map {
+            "<fence_event target='node2' status='\($0)' completed='2026-12-26 \($1)'/>"
+        }
+        #expect(
+            kinds(withResources: "", after: "<fence_history>\(events.joined())</fence_history>") == (isProblem ? [.pacemakerFailure] : [])
+        )
+    }
+
+    @Test func nodesWhoseHealthIsRedTakeNoResources() {
+        #expect(
+            kinds(observe(["crm_mon": Self.recorded("crm_mon-3.0.0-healthy").replacing("\"green\"", with: "\"red\"")])) == [.pacemakerNode]
+        )
+    }
+
+    @Test func withoutANodelistTheVotesShowAMissingNode() {
+        let cmap = Self.recorded("cmapctl-2.4.6-whole").split(separator: "\n").filter { !$0.hasPrefix("nodelist") }.joined(separator: "\n")
+        let short = Self.recorded("quorumtool-2.4.6-whole").replacing("Highest expected: 3", with: "Highest expected: 4")
+        #expect(kinds(observe(["corosync-cmapctl": cmap])) == [])
+        #expect(kinds(observe(["corosync-cmapctl": cmap, "corosync-quorumtool": short])) == [.nodeMissing])
     }
 
     @Test func pacemakerBefore2_0_3() {
@@ -124,6 +166,7 @@ import UpgradeModel
         #expect(corosync("CS_ERR_LIBRARY") == .absent && corosync("CS_ERR_ACCESS") == .unknown)
         let without = observe(["corosync-cpgtool": Self.recorded("cpgtool-pacemaker-3.0.0-not-running")])
         #expect(without.pacemaker == .absent && kinds(without) == [])
+        #expect(observe(statuses: ["stats": 1]).corosync.state == .unknown)
         #expect(observe(statuses: ["crm_mon": 102]).pacemaker.state == .unknown)
     }
 

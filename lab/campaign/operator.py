@@ -71,8 +71,9 @@ class Operator:
             node.host.configure_network("ip", family, "-batch", "-", given="rule flush\nrule add priority 32766 lookup main\n")
 
     def clean_up(self, node: Node) -> None:
-        """Has Pacemaker forget its failed actions."""
+        """Has Pacemaker forget its failed actions and fencings."""
         node.host.run("crm_resource", "--cleanup", timeout=PACEMAKER_TIME)
+        node.host.run("stonith_admin", "--cleanup", "--history", "*", "--broadcast", timeout=PACEMAKER_TIME)
 
     def repair(self) -> None:
         """Undoes every fault, and power-cycles the nodes that may have suffered."""

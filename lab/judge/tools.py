@@ -82,9 +82,15 @@ def parse_pacemaker(text: str) -> Pacemaker | None:
         has_quorum=report.find("summary/current_dc[@with_quorum='true']") is not None,
         nodes={node.get("name", ""): _states(node) for node in report.findall("nodes/node")},
         resources=frozenset(resource.get("id", "") for resource in report.findall("resources/resource")),
-        failures=len(report.findall("failures/failure")) + len(report.findall("resources//resource[@blocked='true'][@failed='true']")),
+        failures=len(report.findall("failures/failure") + report.findall("resources//resource[@blocked='true']")) + _failed_fencing(report),
         is_in_maintenance=report.find("summary/cluster_options[@maintenance-mode='true']") is not None,
     )
+
+
+def _failed_fencing(report: ElementTree.Element) -> int:
+    """The number of nodes whose latest fencing has failed."""
+    events = sorted(report.findall("fence_history/fence_event[@completed]"), key=lambda event: event.get("completed", ""))
+    return list({event.get("target"): event.get("status") for event in events}.values()).count("failed")
 
 
 def _states(node: ElementTree.Element) -> frozenset[str]:

@@ -41,8 +41,7 @@ package enum ClusterTool {
         do { child = try ChildProcess(path, arguments, output: .pipe, error: withErrors ? .output : .null) } catch {
             throw Failure("\(error)")
         }
-        // With whatever it has started: it leads a process group.
-        defer { if child.exitStatus() == nil { kill(-child.processID, SIGKILL) } }
+        defer { end(child) }
         var (output, buffer) = ([UInt8](), [UInt8](repeating: 0, count: 65_536))
         while MonotonicClock.now() < deadline, let pipe = child.output {
             var waiting = pollfd(fd: pipe.descriptor.number, events: Int16(POLLIN), revents: 0)
@@ -57,6 +56,14 @@ package enum ClusterTool {
             }
         }
         throw Failure("\(name) did not answer in time")
+    }
+
+    /// Kills a tool with whatever it has started. One that hangs in the kernel does not die at once, and is not waited for.
+    private static func end(_ child: ChildProcess) {
+        guard child.exitStatus() == nil else { return }
+        let id = child.processID
+        kill(-id, SIGKILL)
+        child.isDetached = (try? BackgroundThread.start { waitpid(id, nil, 0) }) != nil
     }
 
     /// The output of the tool `name`, if it succeeds within `timeout`.

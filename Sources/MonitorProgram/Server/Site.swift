@@ -1,4 +1,5 @@
 import NIOHTTP1
+import Reporting
 import StatusAPI
 import WireFormat
 
@@ -67,9 +68,9 @@ struct Site: Sendable {
             return Response(status: .serviceUnavailable, body: "no answer: \(picture.failure)\n")
         }
         guard status.age.isFresh else {
-            return Response(status: .serviceUnavailable, body: "hangs: \(status.problems.first ?? "")\n")
+            return Response(status: .serviceUnavailable, body: "hangs: \(status.problems.first?.visible ?? "")\n")
         }
         guard !status.problems.isEmpty else { return Response(body: "ok\n") }
-        return Response(body: "needs attention\n" + status.problems.map { "\($0)\n" }.joined())
+        return Response(body: "needs attention\n" + status.problems.map { "\($0.visible)\n" }.joined())
     }
 }

@@ -71,7 +71,10 @@ public struct Assessment: Sendable, Equatable {
     {
         guard let relay else {
             guard let node = choose(from: corosync.members.map(\.id), corosync, pacemaker, name) else { return }
-            return advise(.leave, node: node, "\(name(node)) can leave the cluster\(quorumNote(node, corosync) ?? ": the other nodes keep quorum")")
+            let caution =
+                pacemaker?.isMixed == true ? "; if it is the last node with the older Pacemaker, this is the point of no return" : ""
+            let quorum = quorumNote(node, corosync) ?? ": the other nodes keep quorum"
+            return advise(.leave, node: node, "\(name(node)) can leave the cluster\(quorum)\(caution)")
         }
         let (old, silent) = (relay.nodes.filter { $0.standing == .old }, relay.nodes.filter { $0.standing == .silent })
         if relay.progress == .aside {
@@ -103,7 +106,8 @@ public struct Assessment: Sendable, Equatable {
     }
 
     private func quorumNote(_ node: UInt32, _ corosync: CorosyncState) -> String? {
-        corosync.partition?.stopping(node).isSafe == false ? "; the others lose quorum, which Pacemaker ignores (no-quorum-policy=ignore)" : nil
+        corosync.partition?.stopping(node).isSafe == false
+            ? "; the others lose quorum, which Pacemaker ignores (no-quorum-policy=ignore)" : nil
     }
 
     /// The node that leaves next. If there is none, that is a problem.
@@ -121,10 +125,8 @@ public struct Assessment: Sendable, Equatable {
             problems.append(Problem(.noMargin, "no node can leave without costing the others quorum: \(text)"))
             return nil
         }
-        let others = pacemaker?.nodes.filter { $0.id != node && corosync.members.map(\.id).contains($0.id ?? 0) }
-        if let others, !others.contains(where: { $0.state == .online }) {
-            let text = "no node but \(name(node)) can run resources: take \(Problem.list(others.map(\.name))) out of standby"
-            problems.append(Problem(.pacemakerNode, text))
+        if let problem = pacemaker?.problem(without: node, remaining: Set(corosync.members.map(\.id)).subtracting([node])) {
+            problems.append(problem)
             return nil
         }
         return node

@@ -16,7 +16,10 @@ extension CorosyncState {
         }
         let present = Set(members.map(\.id))
         let missing = Set(nodes.map(\.id) + expected).subtracting(present).sorted().map(name)
-        let others = unidentified.isEmpty ? [] : ["at least one of \(Problem.list(unidentified))"]
+        var others = unidentified.isEmpty ? [] : ["at least one of \(Problem.list(unidentified))"]
+        if !hasNodelist, missing.isEmpty, let quorum, quorum.total < quorum.expected {
+            others = ["nodes with \(quorum.expected - quorum.total) of the \(quorum.expected) expected votes"]
+        }
         if !(missing + others).isEmpty { problems.append(.missing(missing + others)) }
         if let quorum, !quorum.isQuorate {
             let cause = quorum.total >= quorum.needed ? "wait_for_all needs all \(quorum.expected)" : "\(quorum.needed) are needed"
@@ -60,6 +63,11 @@ extension PacemakerState {
             let text = "Pacemaker reports failures (\(Problem.list(failures))): fix their cause, then run `crm_resource --cleanup`"
             problems.append(Problem(.pacemakerFailure, text))
         }
+        if !failedFencing.isEmpty {
+            let text =
+                "the last fencing of \(Problem.list(failedFencing)) has failed: fix the fence device, then run `stonith_admin --cleanup --broadcast --history '*'`"
+            problems.append(Problem(.pacemakerFailure, text))
+        }
         if !pending.isEmpty || isIdle == false {
             let what = pending.isEmpty ? "" : " (\(Problem.list(pending)))"
             problems.append(Problem(.pacemakerBusy, "Pacemaker has actions pending\(what): wait with `crm_resource --wait`"))
@@ -67,6 +75,27 @@ extension PacemakerState {
             problems.append(.unknown("whether Pacemaker has actions pending", "its DC \(dc) did not answer"))
         }
         return problems
+    }
+
+    /// Why the resources would suffer if the member `id` left, of which the others are `remaining`.
+    func problem(without id: UInt32, remaining: Set<UInt32>) -> Problem? {
+        let name = nodes.first { $0.id == id }?.name ?? "node \(id)"
+        let others = nodes.filter { $0.id.map(remaining.contains) == true }
+        guard others.contains(where: { $0.state == .online }) else {
+            let states = Problem.list(others.map { "\($0.name): \($0.state)" })
+            return Problem(.pacemakerNode, "no node but \(name) can run resources (\(states)): bring another node online")
+        }
+        guard let reason = pins.first(where: { $0.node == name })?.reason else { return nil }
+        let names = Problem.list(pins.filter { $0.node == name && $0.reason == reason }.map(\.resource))
+        switch reason {
+        case .unmanaged:
+            return Problem(
+                .maintenance,
+                "\(name) is next, but Pacemaker would not move unmanaged resources (\(names)): manage or stop them"
+            )
+        case .onlyInstance:
+            return Problem(.pacemakerFailure, "\(name) is next, but runs the only active instance of \(names): start a replica first")
+        }
     }
 }
 

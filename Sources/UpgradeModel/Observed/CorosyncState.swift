@@ -34,6 +34,8 @@ public struct CorosyncState: Codable, Sendable, Equatable {
     public var node: UInt32?
     /// By id.
     public var nodes: [Node] = []
+    /// Without one, only the expected votes tell that a node is missing.
+    public var hasNodelist = true
     /// Nodes without `nodeid` that cannot be told from each other, if at least one of them is not a member.
     public var unidentified: [String] = []
     /// By id.

@@ -2,6 +2,8 @@
 public struct PacemakerState: Codable, Sendable, Equatable {
     public enum NodeState: String, Codable, Sendable, CaseIterable {
         case online, standby, maintenance, pending, offline, unclean, shutdown
+        /// Its health attributes are red.
+        case unhealthy
     }
 
     public struct Node: Codable, Sendable, Equatable {
@@ -13,6 +15,21 @@ public struct PacemakerState: Codable, Sendable, Equatable {
         package init(id: UInt32?, name: String, state: NodeState) { (self.id, self.name, self.state) = (id, name, state) }
     }
 
+    /// A resource that would be down while a node is away, because Pacemaker would not start or promote it elsewhere at once.
+    public struct Pin: Codable, Sendable, Equatable {
+        public enum Reason: String, Codable, Sendable {
+            case unmanaged
+            /// It is the promoted instance of a clone, and no other instance is active.
+            case onlyInstance = "only-instance"
+        }
+
+        public var resource: String
+        public var node: String
+        public var reason: Reason
+
+        package init(resource: String, node: String, reason: Reason) { (self.resource, self.node, self.reason) = (resource, node, reason) }
+    }
+
     /// The Designated Controller; nil during an election.
     public var dc: String?
     /// Whether the DC has nothing left to do; nil if it has not answered.
@@ -22,6 +39,9 @@ public struct PacemakerState: Codable, Sendable, Equatable {
     public var pending: [String] = []
     /// Failed actions, and blocked resources.
     public var failures: [String] = []
+    /// The nodes whose latest fencing has failed.
+    public var failedFencing: [String] = []
+    public var pins: [Pin] = []
     public var isInMaintenance = false
     /// Whether resources keep running without quorum (`no-quorum-policy=ignore`).
     public var ignoresQuorum = false
