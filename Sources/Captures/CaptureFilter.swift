@@ -6,7 +6,7 @@ package enum ClusterPorts {
     package static let totem: ClosedRange<UInt16> = 5404...5421
     /// Legacy cman (docs/protocol/cman.md#transport).
     package static let cman: UInt16 = 6809
-    /// The lock manager's connections, over TCP (docs/protocol/cman-services.md#kernel-dlm).
+    /// The lock manager's connections, over TCP or SCTP (docs/protocol/cman-services.md#kernel-dlm).
     static let lockManager: UInt16 = 21064
 }
 
@@ -31,7 +31,8 @@ public struct CaptureFilter: Hashable, Sendable {
     /// of ICMP, which tell why packets do not arrive; each of them without a VLAN tag, with one, and with two.
     public static let clusterTraffic: CaptureFilter = {
         let totem = "\(ClusterPorts.totem.lowerBound)-\(ClusterPorts.totem.upperBound)"
-        let ports = "udp port \(ClusterPorts.cman) or udp portrange \(totem) or tcp port \(ClusterPorts.lockManager)"
+        let lockManager = "tcp port \(ClusterPorts.lockManager) or sctp port \(ClusterPorts.lockManager)"
+        let ports = "udp port \(ClusterPorts.cman) or udp portrange \(totem) or \(lockManager)"
         // Destination unreachable, time exceeded and parameter problem (RFC 792); with ICMPv6 errors have types below 128 (RFC 4443).
         let errors = "icmp[0] == 3 or icmp[0] == 11 or icmp[0] == 12 or (icmp6 and ip6[40] <= 4)"
         let traffic = "(\(ports) or ip[6:2] & 0x1fff != 0 or ip6 proto 44 or \(errors))"

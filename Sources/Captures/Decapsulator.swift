@@ -44,6 +44,8 @@ public struct Decapsulation: Sendable {
     public var acknowledgement: UInt32 = 0
     /// Of a segment: its control bits.
     public var flags = TCPFlags()
+    /// Whether `rest` is an SCTP packet. Such a frame is of the kind `other`.
+    package internal(set) var isSCTP = false
     /// The number that the sender gave the IPv4 packet; fragments of one packet share it. Zero where it gives none (it need not when it
     /// forbids fragments), and over IPv6.
     public var identification: UInt16 = 0
@@ -492,6 +494,7 @@ private struct Pass {
         case IPProtocol.icmp6:
             result.protocols.append(.icmpv6)
             result.kind = .icmp
+        case IPProtocol.sctp: result.isSCTP = true
         case IPProtocol.igmp: result.protocols.append(.igmp)
         case IPProtocol.gre: gre(&reassembler)
         case IPProtocol.ipv4:

@@ -267,6 +267,7 @@ package enum IPProtocol {
     static let gre: UInt8 = 47
     package static let tcp: UInt8 = 6
     package static let udp: UInt8 = 17
+    static let sctp: UInt8 = 132
     package static let icmp6: UInt8 = 58
     package static let hopByHop: UInt8 = 0
     package static let routing: UInt8 = 43

@@ -15,7 +15,7 @@ public struct CmanServiceManagerMessage: WireStructure {
     public var globalID: UInt32 = 0
     /// In JOIN_REP: the sender's next free group number.
     public var lastID: UInt32 = 0
-    /// 0 fence, 1 DLM, 2 GFS, 3 user.
+    /// 0 fence, 1 DLM, 2 GFS, 3 user. Replies do not set it.
     public var level: UInt16 = 0
     /// JOIN_REQ: name of the group. Other messages: their data, but for JSTOP_REQ.
     public var data: [UInt8] = []
@@ -53,14 +53,16 @@ public struct CmanServiceManagerMessage: WireStructure {
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("type", &type, .labelled(CmanMessageKind.serviceManagerLabel))
-        try visitor.field("status", &status, .labelled(CmanServiceStatus.label))
-        try visitor.field("sevent_id", &eventID, order: .little, .decimal)
-        // Replies are built on the stack, and nobody sets more of them than type, status and event id
+        // Most replies are built on the stack, and nobody sets more of them than type, status and event id. JOIN_REP adds two ids
         // (docs/protocol/cman-services.md#messages).
         let isUnset = kind?.isUnsetServiceReply ?? false
+        let isJoinReply = kind == .joinReply
+        let isReply = isUnset || isJoinReply
+        try visitor.field("status", &status, isReply ? .labelled(CmanServiceStatus.label) : .padding)
+        try visitor.field("sevent_id", &eventID, order: .little, .decimal)
         try visitor.field("global_sgid", &globalID, order: .little, isUnset ? .padding : .hexadecimal)
-        try visitor.field("global_lastid", &lastID, order: .little, isUnset ? .padding : .decimal)
-        try visitor.field("level", &level, order: .little, isUnset ? .padding : .labelled(Self.levelLabel))
+        try visitor.field("global_lastid", &lastID, order: .little, isJoinReply ? .decimal : .padding)
+        try visitor.field("level", &level, order: .little, isReply ? .padding : .labelled(Self.levelLabel))
         if isUnset { return try visitor.field("length", &unsetLength, order: .little, .padding) }
         let countBytes = UInt16(MemoryLayout<UInt32>.size)
         var length = memberCount == nil ? UInt16(truncatingIfNeeded: data.count) : countBytes

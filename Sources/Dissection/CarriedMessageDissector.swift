@@ -1,3 +1,4 @@
+import CmanWire
 import TotemWire
 import WireFormat
 
@@ -87,7 +88,7 @@ struct CarriedMessageDissector {
         do throws(WireError) {
             if let row {
                 try dissect(bytes, row: row, &dissector, &carried, into: result)
-                dissectProgram(in: content, carried.kind, position.byteOrder, into: result)
+                dissectProgram(in: content, carried.kind, position, into: result)
             } else {
                 try dissectUnknown(bytes, in: group, &dissector, into: result)
             }
@@ -134,9 +135,10 @@ struct CarriedMessageDissector {
     private func dissectProgram(
         in message: UnsafeRawBufferPointer,
         _ kind: ServiceMessageKind?,
-        _ byteOrder: ByteOrder,
+        _ position: McastPosition,
         into result: Dissection
     ) {
+        let byteOrder = position.byteOrder
         let start = kind == .cpgMulticast ? CPGMulticast.prefixCount : kind == .cman(.data) ? CmanOnTotemHeader.byteCount : message.count
         guard message.count > start else { return }
         let content = UnsafeRawBufferPointer(rebasing: message[start...])
@@ -145,10 +147,23 @@ struct CarriedMessageDissector {
             dissect(RgmanagerRequest(), RgmanagerRequest.protocolName, message, start, byteOrder, into: result) { $1.append($0) }
         } else if PacemakerMessage.matches(content, byteOrder) {
             dissect(PacemakerMessage(), PacemakerMessage.protocolName, message, start, byteOrder, into: result) { $1.append($0) }
+        } else if Self.isOfDLMControl(message, position.generation) {
+            dissect(DLMControlMessage(), DLMControlMessage.protocolName, message, start, byteOrder, into: result) { $1.append($0) }
         } else if GroupdNotice.matches(content) {
             dissect(GroupdNotice(), GroupdNotice.protocolName, message, start, byteOrder, into: result) { $1.append($0) }
         }
     }
+
+    /// Whether a `cpg.mcast` goes to a group of dlm_controld 4. The daemon of RHEL 6 has the same groups, and numbers its messages
+    /// differently.
+    @inline(__always)
+    private static func isOfDLMControl(_ multicast: UnsafeRawBufferPointer, _ generation: TotemGeneration) -> Bool {
+        let name = UnsafeRawBufferPointer(rebasing: multicast[groupName])
+        return name[0] == UInt8(ascii: "d") && generation >= .corosync2 && DLMControlMessage.isGroup(name)
+    }
+
+    /// Where a `cpg.mcast` has the name of its group (docs/protocol/cpg.md).
+    private static var groupName: Range<Int> { 24..<152 }
 
     /// The fields of a program's message, which begins at `start`, and what it says.
     private func dissect<Message: WireStructure>(

@@ -104,6 +104,12 @@ struct CmanSummary {
         switch message.kind {
         // Nothing else of these is set.
         case .joinStopReply, .leaveReply, .leaveStopReply, .leaveStartDone: break
+        // Only a node that has the group knows its id.
+        case .joinReply:
+            guard message.globalID != 0 else { break }
+            text.append("group ")
+            text.append(hexadecimal: UInt64(message.globalID))
+            text.append(" ")
         default:
             label("level", &text)
             text.append(" group ")

@@ -2,7 +2,7 @@ import Captures
 import CmanWire
 import WireFormat
 
-/// Recognises streams of the kernel DLM, takes the records off them and says what they mean. A record appears in the frame that brings
+/// Recognises TCP streams of the kernel DLM, takes the records off them and says what they mean. A record appears in the frame that brings
 /// its last missing byte.
 struct DLMDissector {
     /// What is known of one direction of a connection.
@@ -19,7 +19,8 @@ struct DLMDissector {
 
     /// A stream in which so many bytes hold no record is no DLM's.
     private static let searchLimit = 64 << 10
-    private static let segmentName: StaticString = "dlm.segment"
+    /// What a packet is called that has bytes of the DLM and completes no record.
+    static let segmentName: StaticString = "dlm.segment"
 
     private var connections = TCPStreams()
     private var streams: [Stream] = []
@@ -47,7 +48,8 @@ struct DLMDissector {
             takeRecords(of: arrival.stream, into: result)
             hasSkipped = true
         }
-        guard streams[arrival.stream].generation != nil else { return false }
+        // A segment without bytes says nothing of the DLM, whichever way it goes, unless it ends the wait for a gap.
+        guard streams[arrival.stream].generation != nil, content.length > 0 || hasSkipped else { return false }
         result.upperProtocols.append(DLMRecord.protocolName)
         if result.carries.isEmpty {
             result.message = Self.segmentName
@@ -59,7 +61,7 @@ struct DLMDissector {
     }
 
     /// Whether a segment of an unusual port begins with a record of a generation that has a version.
-    private static func beginsWithVersion(_ payload: UnsafeRawBufferPointer) -> Bool {
+    static func beginsWithVersion(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard payload.count >= DLMFraming.longestHeader, case .record(let generation, _) = DLMFraming(startOf: payload) else {
             return false
         }
@@ -122,7 +124,7 @@ struct DLMDissector {
     }
 
     /// Adds one record to what the packet carries.
-    private static func dissect(_ bytes: UnsafeRawBufferPointer, _ generation: DLMGeneration, into result: Dissection) {
+    static func dissect(_ bytes: UnsafeRawBufferPointer, _ generation: DLMGeneration, into result: Dissection) {
         let tree = result.tree
         let first = tree.nodes.count
         var record = DLMRecord(shapeOf: bytes, of: generation)
@@ -147,6 +149,9 @@ struct DLMDissector {
                 $0.append(record.trailing.count)
                 $0.append(" bytes behind the message")
             }
+        }
+        if case .queryReply(let reply) = record.body, reply.isShort {
+            result.notes.add { $0.append("the list of locks lacks its end: the kernel sends 4 bytes too few for each lock") }
         }
         let isFirst = result.carries.isEmpty
         if isFirst { result.message = name }

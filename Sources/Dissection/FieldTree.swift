@@ -395,6 +395,13 @@ public final class FieldTree: FieldSink {
         }
     }
 
+    /// Marks the fields called `name` that begin at one of `offsets`, among the packet's first `count` nodes.
+    func takeApart(fields name: StaticString, at offsets: Set<Int>, among count: Int) {
+        for index in 0..<count where entries.base[index].name.isEqual(to: name) && offsets.contains(entries.base[index].range.start) {
+            entries.base[index].isTakenApart = true
+        }
+    }
+
     /// The first field called `name` at or behind the node `start`.
     func firstField(_ name: StaticString, from start: Int = 0) -> (value: FieldValue, format: FieldFormat)? {
         for index in nodes[start...].indices {

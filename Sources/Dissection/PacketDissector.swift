@@ -10,6 +10,7 @@ public struct PacketDissector {
     private var cman = CmanDissector()
     private var totem: TotemDissector
     private var dlm = DLMDissector()
+    private var sctp = SCTPDissector()
     private var recorded = RecordedPackets()
     private var firstTime: Int64?
 
@@ -77,6 +78,8 @@ public struct PacketDissector {
                 result.detail.append(result.content.length)
                 result.detail.append(" bytes of TCP")
             }
+        case .other where result.content.isSCTP:
+            sctp.dissect(UnsafeRawBufferPointer(rebasing: packet.bytes[result.content.rest.range]), into: result)
         case .other:
             if case .unsupported(let number) = packet.linkType {
                 result.notes.add {

@@ -107,6 +107,10 @@ struct PluginMessages {
                 var request = RgmanagerRequest()
                 try request.visit(&prober)
             },
+            add("message", of: DLMControlMessage.protocolName, "DLMControlMessage") { prober throws(WireError) in
+                var message = DLMControlMessage()
+                try message.visit(&prober)
+            },
         ]
         tables.append(Table(name: "single", rows: groups.enumerated().map { ($0.offset + 1, $0.element) }))
     }

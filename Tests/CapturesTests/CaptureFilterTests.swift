@@ -40,6 +40,7 @@ import Testing
     @Test func lockManagerConnections() throws {
         let segment: [UInt8] = [0x52, 0x48, 0x80, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0x50, 0x10, 0, 0, 0, 0, 0, 0]
         for frame in Self.frames([8, 0], DecapsulatorTests.ipv4(segment, next: 6)) { #expect(try takes(frame)) }
+        for frame in Self.frames([8, 0], DecapsulatorTests.ipv4(segment, next: 132)) { #expect(try takes(frame)) }
     }
 
     /// Errors of ICMP tell why packets do not arrive; its other messages do not.

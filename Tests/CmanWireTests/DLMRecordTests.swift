@@ -2,7 +2,7 @@ import CmanWire
 import Testing
 import WireFormat
 
-/// Records of the kernel DLM, constructed: nobody has recorded any. The offsets are those of the structures of that time, compiled
+/// Records of the kernel DLM, constructed. The offsets are those of the structures of that time, compiled
 /// (docs/protocol/cman-services.md#kernel-dlm).
 enum DLMExamples {
     /// Bytes with `values` at their offsets.
@@ -88,6 +88,7 @@ enum DLMExamples {
             (.second, "dlm.msg-request", message), (.second, "dlm.rcom-status", recoveryMessage(type: 1, [])),
             (.second, "dlm.rcom-status-reply", recoveryMessage(type: 5, bytes(16, [(0, 32, 4)]))),
             (.second, "dlm.rcom-status-reply", recoveryMessage(type: 5, [])),
+            (.second, "dlm.rcom-names-reply", recoveryMessage(type: 6, [0, 2, 0x61, 0x62, 0, 1, 0x63, 0xFF, 0xFF, 0, 0])),
             (.second, "dlm.rcom-lookup", recoveryMessage(type: 3, Array("vg00".utf8))),
             (
                 .second, "dlm.rcom-lock",
@@ -157,6 +158,24 @@ enum DLMExamples {
         #expect(master.nodeID == 2)
     }
 
+    /// The kernel sends 4 bytes too few for each lock; every field that is there is read.
+    @Test(arguments: 1...12, [false, true]) func queryRepliesThatLackTheirEnd(_ count: Int, _ hasRanges: Bool) throws {
+        let size = hasRanges ? 56 : 24
+        let locks = (1...count).flatMap { DLMExamples.bytes(size, [(0, 2, 1), (3, UInt64($0), 4), (23, hasRanges ? 1 : 0, 1)]) }
+        let sent = Array(locks.dropLast(4 * count))
+        let bytes = DLMExamples.header(.first, command: 31, length: 72 + sent.count) + DLMExamples.bytes(56, [(0, UInt64(count), 4)]) + sent
+        let record = try Self.read(bytes, .first)
+        guard case .queryReply(let reply) = record.body else {
+            Issue.record("not a reply to a query")
+            return
+        }
+        #expect(reply.isShort && reply.count == count && reply.locks.count(where: \.isWhole) == sent.count / size)
+        #expect(reply.locks.map(\.lockID).filter { $0 != 0 } == (1...count).filter { ($0 - 1) * size + 7 <= sent.count }.map { UInt32($0) })
+        #expect(try Self.rewritten(record, bytes) == bytes)
+        // Any other length is an error.
+        #expect(throws: WireError.self) { try Self.read(bytes.dropLast(), .first) }
+    }
+
     @Test func theNextGenerationHasItsValues() throws {
         let request = try Self.read(DLMExamples.message, .second)
         guard case .message(let message) = request.body else {
@@ -197,10 +216,7 @@ enum DLMExamples {
             for _ in 0...(next() % 6) { bytes[Int(next() % UInt64(bytes.count))] = UInt8(truncatingIfNeeded: next()) }
             _ = bytes.withUnsafeBytes { DLMFraming(startOf: $0) }
             guard let record = try? Self.read(bytes, example.generation) else { continue }
-            guard case .queryReply = record.body else {
-                #expect(try Self.rewritten(record, bytes) == bytes, "seed \(seed)")
-                continue
-            }
+            #expect(try Self.rewritten(record, bytes) == bytes, "seed \(seed)")
         }
     }
 

@@ -8,7 +8,7 @@ import WireFormat
 /// Every packet of every capture of the daemons: it is read, except for those that the recording's own probes broke on purpose, and
 /// written back byte for byte.
 @Suite struct RecordedPackets {
-    @Test(arguments: TestSupport.captureNames(prefix: "cman/"))
+    @Test(arguments: TestSupport.captureNames(prefix: "cman/") + TestSupport.captureNames(prefix: "kernel/"))
     func areReadAndWrittenByteForByte(_ name: String) throws {
         let datagrams = try TestSupport.datagrams(of: name).filter { $0.destination.port == 6809 }
         #expect(!datagrams.isEmpty)

@@ -4,7 +4,7 @@ import Dissection
 import Testing
 import WireFormat
 
-/// The kernel DLM's records in TCP segments. Everything here is constructed; nobody has recorded any.
+/// The kernel DLM's records in TCP segments. Everything here is constructed; `RecordedDLMTests` has recordings.
 @Suite struct DLMStreamTests {
     /// A lock-request of mode EX for the resource `vg00` by lock `lock`.
     static func request(_ lock: UInt8) -> [UInt8] {
@@ -70,7 +70,7 @@ import WireFormat
             seen == [
                 Seen(message: "other"), Seen(message: "other"), Seen(message: "dlm.lock-request", carried: ["dlm.lock-request"]),
                 Seen(message: "dlm.lock-reply", carried: ["dlm.lock-reply"]),
-                Seen(message: "dlm.lock-request", carried: ["dlm.lock-request", "dlm.lock-request"]), Seen(message: "dlm.segment"),
+                Seen(message: "dlm.lock-request", carried: ["dlm.lock-request", "dlm.lock-request"]), Seen(message: "other"),
             ]
         )
         let decoded = Self.source(frames).decoded()
@@ -143,6 +143,13 @@ import WireFormat
         )
     }
 
+    /// A node that does not have the lockspace yet answers with flags that it has not set.
+    @Test func aConnectionThatBeginsWithUnsetFlags() {
+        let reply: [UInt8] = [1, 0, 1, 0, 21, 0xC2, 25, 0, 9, 9, 9, 9, 2, 0, 0, 1, 5, 0, 0, 0, 1, 0, 7, 1, 0]
+        let frames = Self.source([Self.frame([], 99, flags: 2), Self.frame(reply, 100)]).decoded()
+        #expect(frames[1].summary == "dlm.recover-reply lockspace 0x1000002 STATUS id 5")
+    }
+
     @Test func whatIsNoDLM() {
         let web = Array("GET / HTTP/1.1\r\nHost: example\r\n\r\n".utf8)
         #expect(
@@ -193,7 +200,7 @@ import WireFormat
         let second: [UInt8] = [1, 0, 2, 0, 2, 0, 0, 1, 3, 0, 0, 0, 104, 0, 1, 0, 1, 0, 0, 0] + [UInt8](repeating: 0, count: 84)
         var gaps: [String] = []
         Self.source([Self.frame(records, 100), Self.frame([], 266), Self.frame(second, 7, port: 5000)]).dissect {
-            #expect($0.message.description.hasPrefix("dlm."))
+            #expect($0.message.description.hasPrefix("dlm.") || $0.content.length == 0)
             gaps += catalogue.gaps(in: $0)
         }
         #expect(gaps == [])

@@ -147,7 +147,7 @@ import WireFormat
         #expect(
             frames.map(\.summary) == [
                 "SM-JOIN-REQ fence group 0x0 event 2 default (2→all seq 50)",
-                "SM-JOIN-REP fence group 0x0 event 2 NEG last id 1 (2→all seq 50)",
+                "SM-JOIN-REP event 2 NEG last id 1 (2→all seq 50)",
                 "SM-JSTOP-REQ DLM group 0x1000001 event 2 members 3 (2→all seq 50)", "SM-JSTOP-REP event 2 POS (2→all seq 50)",
             ]
         )

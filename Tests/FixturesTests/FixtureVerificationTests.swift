@@ -29,10 +29,9 @@ import Testing
         let fixture = try LibraryUnderTest.catalogue.fixture(name)
         let expected = try fixture.expectations()
         #expect(!expected.isDraft)
-        guard !fixture.settings.reports.isEmpty else {
-            #expect(fixture.settings.provenance.kind == .constructed, "\(name) names no report")
-            return
-        }
+        guard fixture.settings.provenance.kind == .recorded else { return }
+        // Of the DLM the packets alone are counted.
+        #expect(!fixture.settings.reports.isEmpty || fixture.settings.dialect == "dlm", "\(name) names no report")
         let reading = try FixtureDraft.read(fixture)
         let reported = try FixtureDraft(LibraryUnderTest.catalogue).expectations(fixture.settings, reading.timeline, folder: fixture.folder)
         // Times are kept in milliseconds.
@@ -53,7 +52,7 @@ import Testing
         var captures: Set<String> = []
         for name in LibraryUnderTest.names { captures.formUnion(try LibraryUnderTest.catalogue.fixture(name).settings.captures) }
         let folder = LibraryUnderTest.catalogue.capturesFolder
-        for family in ["cman", "constructed", "corosync", "openais"] {
+        for family in ["cman", "constructed", "corosync", "dlm", "kernel", "openais"] {
             for file in try FileManager.default.contentsOfDirectory(atPath: "\(folder)/\(family)")
             where file.hasSuffix(".pcap.gz") {
                 #expect(captures.contains("\(family)/\(file)"), "\(family)/\(file) has no fixture")

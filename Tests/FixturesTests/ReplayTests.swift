@@ -32,9 +32,9 @@ import Testing
         }
     }
 
-    /// The fixtures whose daemons are played.
+    /// The fixtures whose daemons are played. The tables have no results for kernel nodes.
     static let names = LibraryUnderTest.names.filter { name in
-        (try? LibraryUnderTest.catalogue.fixture(name)).flatMap(ReplayedFixture.init) != nil
+        !name.hasPrefix("cman-kernel/") && (try? LibraryUnderTest.catalogue.fixture(name)).flatMap(ReplayedFixture.init) != nil
     }
 
     /// Each recording is played once, and nothing may get worse.

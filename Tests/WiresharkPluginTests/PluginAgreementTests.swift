@@ -10,12 +10,19 @@ import WiresharkPlugin
 /// Both write PDML, and say of a field what it is called, where it stands, which bytes it has and what they mean. Left out are:
 /// - encrypted packets, because Lua has no ciphers, also those that an empty key opens;
 /// - packets inside errors of ICMP, which Wireshark takes apart and our decode tells in a line;
-/// - the kernel DLM over TCP, which Wireshark reads by itself;
+/// - the kernel DLM over TCP and SCTP, which Wireshark reads by itself;
 /// - places in datagrams that came in fragments, which tshark counts from the UDP header and we from its end.
 @Suite(.enabled(if: TsharkWithPlugin.isInstalled, "tshark is not installed"))
 struct PluginAgreementTests {
     @Test(arguments: TestSupport.captureNames(prefix: "cman/") + TestSupport.captureNames(prefix: "constructed/cman"))
     func cman(_ capture: String) throws { try agree(on: capture) }
+
+    /// The kernel's captures with messages that its userland port does not send.
+    @Test(arguments: ["02-messages", "05-service-groups", "06-fence-domain"])
+    func kernel(_ capture: String) throws { try agree(on: "kernel/\(capture).pcap") }
+
+    /// The recordings of dlm_controld are encrypted: these are its messages in plain packets.
+    @Test func dlmControld() throws { try agree(onFile: "\(TestSupport.folder)/../Tests/Captures/dlm-controld.pcap") }
 
     @Test(arguments: TestSupport.captureNames(prefix: "openais/"))
     func openais(_ capture: String) throws { try agree(on: capture) }
@@ -73,6 +80,15 @@ struct PluginAgreementTests {
 
 /// The plugin itself.
 @Suite struct PluginTextTests {
+    /// Only JOIN_REP sets the last id, and no reply sets the level.
+    @Test func unsetFieldsFollowTheMessage() {
+        let lines = TsharkWithPlugin.text.split(separator: "\n")
+        for name in ["global_lastid", "global_sgid"] {
+            let steps = lines.filter { $0.contains("(\"\(name)\"") }
+            #expect(steps.contains { $0.contains("PADDING") } && steps.contains { !$0.contains("PADDING") }, "\(name)")
+        }
+    }
+
     /// People compare what they have installed with what a new version writes.
     @Test func sameEveryTime() {
         #expect(WiresharkPlugin.lua() == TsharkWithPlugin.text)

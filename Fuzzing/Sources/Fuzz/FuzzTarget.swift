@@ -6,8 +6,8 @@ protocol FuzzTarget: Sendable {
 
 enum FuzzTargets {
     static let names = [
-        "cman", "totem", "services", "security", "knet", "dlm", "capture", "dissector", "cman-node", "totem-node", "knet-node", "relay",
-        "tools", "cib",
+        "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector", "cman-node", "totem-node",
+        "knet-node", "relay", "tools", "cib",
     ]
 
     static func named(_ name: String) -> (any FuzzTarget)? {
@@ -18,6 +18,8 @@ enum FuzzTargets {
         case "security": SecurityTarget()
         case "knet": KnetTarget()
         case "dlm": DLMTarget()
+        case "dlm-controld": DLMControlTarget()
+        case "sctp": SCTPTarget()
         case "capture": CaptureTarget()
         case "dissector": DissectorTarget()
         case "cman-node": CmanNodeTarget()

@@ -98,7 +98,8 @@ extension DLMHeader {
             let type = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: generation.headerSize, as: UInt32.self))
             return DLMMessageKind(command: command, type: type) != nil
         }
-        guard let kind = DLMMessageKind(rawValue: UInt16(command)), flags <= 1 else { return false }
+        // A node that does not have the lockspace yet answers without setting the flags (reccomms.c:372-394@dlm-kernel).
+        guard let kind = DLMMessageKind(rawValue: UInt16(command)), flags <= 1 || kind == .recoverReply else { return false }
         switch kind {
         case .lockReply: return content == DLMReply.size
         case .query: return content == DLMQuery.size

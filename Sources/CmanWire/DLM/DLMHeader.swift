@@ -3,7 +3,7 @@ import WireFormat
 /// What every record of the DLM's line protocol begins with (docs/protocol/cman-services.md#header).
 public struct DLMHeader: Hashable, Sendable {
     /// In the next generation: a message about locks.
-    static let messageCommand: UInt8 = 1
+    @usableFromInline static let messageCommand: UInt8 = 1
     /// In the next generation: a message of recovery.
     @usableFromInline static let recoveryCommand: UInt8 = 2
     /// From version 3.2 on: numbers and options around another record.
@@ -11,7 +11,7 @@ public struct DLMHeader: Hashable, Sendable {
     /// From version 3.2 on: which record the sender expects next.
     @usableFromInline static let acknowledgeCommand: UInt8 = 4
     /// From version 3.2 on: the sender will send no more.
-    static let finishCommand: UInt8 = 5
+    @usableFromInline static let finishCommand: UInt8 = 5
 
     /// The generation in the upper half; the unversioned header has none.
     public var version: UInt32 = 0
@@ -33,22 +33,31 @@ public struct DLMHeader: Hashable, Sendable {
 
     public init() {}
 
+    /// Before the next generation: whether the record is about a lock, so that `lockID` is set.
+    @inlinable package var hasLockID: Bool {
+        let kind = DLMMessageKind(rawValue: UInt16(command))
+        return kind != .removeResourceData && kind != .recoverMessage && kind != .recoverReply
+    }
+
     @inlinable
     mutating func visit<V: WireVisitor>(_ visitor: inout V, of generation: DLMGeneration) throws(WireError) {
         if generation != .unversioned { try visitor.field("version", &version, order: .little, .hexadecimal) }
         guard generation < .second else { return try visitSecond(&visitor) }
         try visitor.field("cmd", &command, .labelled(DLMMessageKind.commandLabel))
-        try visitor.field("flags", &flags, .flags([FlagLabel(1, "ENDQUERY")]))
+        let kind = DLMMessageKind(rawValue: UInt16(command))
+        try visitor.field("flags", &flags, .flags([FlagLabel(1, "ENDQUERY")]), isSet: kind != .recoverMessage && kind != .recoverReply)
         try visitor.field("length", &length, order: .little, .decimal)
-        try visitor.field("lkid", &lockID, order: .little, .hexadecimal)
+        let hasLock = hasLockID
+        try visitor.field("lkid", &lockID, .hexadecimal, isSet: hasLock)
         try visitor.field("lockspace", &lockspace, order: .little, .hexadecimal)
     }
 
     @inlinable
     mutating func visitSecond<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         let isAcknowledgement = command == Self.acknowledgeCommand
+        let hasLockspace = command != Self.finishCommand
         if visitor.includes(isAcknowledgement) { try visitor.field("seq", &sequence, order: .little, .decimal) }
-        if visitor.includes(!isAcknowledgement) { try visitor.field("lockspace", &lockspace, order: .little, .hexadecimal) }
+        if visitor.includes(!isAcknowledgement) { try visitor.field("lockspace", &lockspace, .hexadecimal, isSet: hasLockspace) }
         try visitor.field("nodeid", &nodeID, order: .little, .decimal)
         try visitor.field("length", &length, order: .little, .decimal)
         try visitor.field("cmd", &command, .labelled(Self.commandLabel))

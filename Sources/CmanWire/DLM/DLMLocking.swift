@@ -6,7 +6,11 @@ public struct DLMRequest: WireStructure {
     static let size = 74
     /// Longest name of a resource.
     static let longestName = 64
+    /// In `flags`: the lock has a value block; it covers a range.
+    @usableFromInline static let valueBlockFlag: UInt32 = 0x8, rangeFlag: UInt32 = 0x2_0000
 
+    /// Which message it is, and so which fields are set; the header says so.
+    @usableFromInline var kind = DLMMessageKind.lockRequest
     /// The receiver's lock, in its byte order.
     public var remoteLockID: UInt32 = 0
     /// The receiver's parent lock.
@@ -17,36 +21,49 @@ public struct DLMRequest: WireStructure {
     public var rangeStart: UInt64 = 0
     /// Of a lock on a range: its last byte.
     public var rangeEnd: UInt64 = 0
-    /// Of a notice: its status.
+    /// Of a notice: 0, or the bit pattern of a negative error number.
     public var status: UInt32 = 0
     /// The process that owns the lock, in the sender's byte order.
     public var pid: UInt32 = 0
     /// Number of changes of the lock value block.
     public var valueBlockSequence: UInt32 = 0
-    /// The lock's mode.
+    /// The mode that is requested; in send-bast the mode of the lock that is blocked.
     public var requestedMode: UInt8 = 0
     /// Which notices the owner wants.
     public var notices: UInt8 = 0
     @usableFromInline var valueBlock = InlineArray<32, UInt8>(repeating: 0)
-    /// The resource; what stands here in a message that names none is left over.
+    /// The resource; zeros in convert-request and unlock-request.
     public var name: [UInt8] = []
+    /// The byte that the structure reserves for a name, which grants and notices send unset.
+    @usableFromInline var pad: UInt8?
 
     public init() {}
 
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
-        try visitor.field("remlkid", &remoteLockID, order: .little, .hexadecimal)
-        try visitor.field("remparid", &remoteParentID, order: .little, .hexadecimal)
-        try visitor.field("request.flags", &flags, order: .little, .hexadecimal)
-        try visitor.field("range_start", &rangeStart, order: .little, .hexadecimal)
-        try visitor.field("range_end", &rangeEnd, order: .little, .hexadecimal)
-        try visitor.field("status", &status, order: .little, .decimal)
-        try visitor.field("pid", &pid, order: .little, .decimal)
-        try visitor.field("lvbseq", &valueBlockSequence, order: .little, .decimal)
-        try visitor.field("rqmode", &requestedMode, .labelled(DLMLabels.mode))
-        try visitor.field("asts", &notices)
-        try visitor.field("lvb", &valueBlock, .hexadecimal)
-        try visitor.field("name", &name, count: visitor.remaining, .text)
+        // lockqueue.c:559-588, 628-790, ast.c:116-157@dlm-kernel
+        let asks = kind == .lookup || kind == .lockRequest || kind == .convertRequest || kind == .unlockRequest
+        let isGrant = kind == .lockGrant
+        let isNotice = kind == .sendBlockingAST || kind == .sendCompletionAST
+        try visitor.field("remlkid", &remoteLockID, .hexadecimal, isSet: kind != .removeResourceData)
+        try visitor.field("remparid", &remoteParentID, .hexadecimal, isSet: asks)
+        try visitor.field("request.flags", &flags, .hexadecimal, isSet: asks || isGrant)
+        let hasRange = (kind == .lockRequest || kind == .convertRequest) && flags & Self.rangeFlag != 0
+        try visitor.field("range_start", &rangeStart, .hexadecimal, isSet: hasRange)
+        try visitor.field("range_end", &rangeEnd, .hexadecimal, isSet: hasRange)
+        try visitor.status(&status, isSet: isNotice)
+        try visitor.field("pid", &pid, .decimal, isSet: asks)
+        try visitor.field("lvbseq", &valueBlockSequence, .decimal, isSet: isGrant)
+        try visitor.field("rqmode", &requestedMode, .labelled(DLMLabels.mode), isSet: asks || kind == .sendBlockingAST)
+        try visitor.field("asts", &notices, .decimal, isSet: asks)
+        try visitor.valueBlock("lvb", &valueBlock, isSet: asks || (isGrant && flags & Self.valueBlockFlag != 0))
+        let hasPad = (isGrant || isNotice) && (V.purpose == .read ? visitor.remaining == 1 : V.purpose == .describe || pad != nil)
+        try visitor.field("name", &name, count: hasPad ? 0 : visitor.remaining, .text)
+        if hasPad {
+            var byte = pad ?? 0
+            try visitor.field("request.pad", &byte, .padding)
+            pad = byte
+        }
     }
 }
 
@@ -55,11 +72,40 @@ public struct DLMReply: WireStructure {
     /// Bytes it takes.
     static let size = 56
 
-    /// Whether the lock was queued, granted or waits.
+    /// What a reply says, which decides the fields that are set (lockqueue.c:590-622, 798-1202@dlm-kernel).
+    @usableFromInline package enum Answer: Sendable {
+        /// To a lookup: the master.
+        case master
+        /// The lock is granted.
+        case granted
+        /// The lock waits, or cannot be granted.
+        case notGranted
+        /// To an unlock, or to a request that failed: nothing but the status.
+        case status
+
+        /// What the reply that begins at `bytes` says. It does not name its request, but only a lookup succeeds without a queue.
+        init(_ bytes: UnsafeRawBufferPointer) {
+            guard bytes.count >= 12 else {
+                self = .status
+                return
+            }
+            let state = UInt32(littleEndian: bytes.loadUnaligned(as: UInt32.self))
+            switch Int32(littleEndian: bytes.loadUnaligned(fromByteOffset: 8, as: Int32.self)) {
+            case 0: self = state == 0 ? .master : state == 2 ? .granted : .notGranted
+            case DLMError.exists: self = .master
+            case DLMError.again, DLMError.deadlock: self = .notGranted
+            default: self = .status
+            }
+        }
+    }
+
+    /// Known before the fields are read, because the status comes after two fields that depend on it.
+    @usableFromInline package internal(set) var answer = Answer.granted
+    /// Whether the lock waits, is granted or converts (`DLMLabels.state`).
     public var lockState: UInt32 = 0
-    /// Node id of the master of the resource.
+    /// In the reply to a lookup: node id of the master of the resource.
     public var nodeID: UInt32 = 0
-    /// What the caller is told.
+    /// 0, or the bit pattern of a negative error number.
     public var status: UInt32 = 0
     /// The sender's lock, in its byte order.
     public var lockID: UInt32 = 0
@@ -73,13 +119,15 @@ public struct DLMReply: WireStructure {
 
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
-        try visitor.field("lockstate", &lockState, order: .little, .decimal)
-        try visitor.field("nodeid", &nodeID, order: .little, .decimal)
-        try visitor.field("status", &status, order: .little, .decimal)
-        try visitor.field("reply.lkid", &lockID, order: .little, .hexadecimal)
-        try visitor.field("reply.flags", &flags, order: .little, .hexadecimal)
-        try visitor.field("lvbseq", &valueBlockSequence, order: .little, .decimal)
-        try visitor.field("lvb", &valueBlock, .hexadecimal)
+        let isGranted = answer == .granted
+        let hasLock = isGranted || answer == .notGranted
+        try visitor.field("lockstate", &lockState, .labelled(DLMLabels.state), isSet: hasLock)
+        try visitor.field("nodeid", &nodeID, .decimal, isSet: answer == .master)
+        try visitor.status(&status, isSet: true)
+        try visitor.field("reply.lkid", &lockID, .hexadecimal, isSet: hasLock)
+        try visitor.field("reply.flags", &flags, .hexadecimal, isSet: isGranted)
+        try visitor.field("lvbseq", &valueBlockSequence, .decimal, isSet: isGranted)
+        try visitor.valueBlock("lvb", &valueBlock, isSet: isGranted && flags & DLMRequest.valueBlockFlag != 0)
     }
 }
 
@@ -115,7 +163,8 @@ public struct DLMMessage: WireStructure {
     public var grantedMode: Int32 = 0
     /// The mode that is asked for.
     public var requestedMode: Int32 = 0
-    @usableFromInline var blockingMode: Int32 = 0
+    /// Of a bast: the mode of the lock that is blocked.
+    public var blockingMode: Int32 = 0
     @usableFromInline var notices: Int32 = 0
     /// Of replies: 0 or a negative errno.
     public var result: Int32 = 0
@@ -126,56 +175,46 @@ public struct DLMMessage: WireStructure {
 
     public init() {}
 
+    /// Whether it answers a request, convert, unlock or cancel.
+    @inlinable package var isLockReply: Bool {
+        (DLMMessageKind.messageRequestReply.type...DLMMessageKind.messageCancelReply.type).contains(type)
+    }
+
+    /// Whether it is the error reply of a node that has no such lock or resource. Only `remoteLockID` and `result` mean anything then.
+    @inlinable package var isRefusal: Bool { isLockReply && lockID == 0 && result != 0 }
+
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("type", &type, order: .little, .labelled(DLMMessageKind.messageTypeLabel))
-        try visitor.field("message.nodeid", &nodeID, order: .little, .decimal)
-        try visitor.field("pid", &pid, order: .little, .decimal)
-        try visitor.field("lkid", &lockID, order: .little, .hexadecimal)
-        try visitor.field("remid", &remoteLockID, order: .little, .hexadecimal)
-        try visitor.field("parent_lkid", &parentLockID, order: .little, .hexadecimal)
-        try visitor.field("parent_remid", &parentRemoteID, order: .little, .hexadecimal)
-        try visitor.field("exflags", &externalFlags, order: .little, .flags(DLMLabels.lockFlags))
-        try visitor.field("sbflags", &statusBlockFlags, order: .little, .hexadecimal)
-        try visitor.field("flags", &internalFlags, order: .little, .hexadecimal)
-        try visitor.field("lvbseq", &valueBlockSequence, order: .little, .decimal)
-        try visitor.field("hash", &hash, order: .little, .hexadecimal)
-        try visitor.field("status", &status, order: .little, .decimal)
-        try visitor.field("grmode", &grantedMode, order: .little, .decimal)
-        try visitor.field("rqmode", &requestedMode, order: .little, .decimal)
-        try visitor.field("bastmode", &blockingMode, order: .little, .decimal)
-        try visitor.field("asts", &notices, order: .little, .decimal)
-        try visitor.field("result", &result, order: .little, .decimal)
+        // Linux 6.1.195, fs/dlm/lock.c:3621-3881 and 6295-6309
+        let kind = DLMMessageKind(command: DLMHeader.messageCommand, type: type)
+        let isAboutLock = kind != .messageRemove && kind != .messageLookupReply && kind != .messagePurge
+        try visitor.field("message.nodeid", &nodeID, .decimal, isSet: kind != .messageRemove)
+        try visitor.field("pid", &pid, .decimal, isSet: isAboutLock || kind == .messagePurge)
+        try visitor.field("lkid", &lockID, .hexadecimal, isSet: isAboutLock || kind == .messageLookupReply)
+        try visitor.field("remid", &remoteLockID, .hexadecimal, isSet: isAboutLock)
+        // No lock has id 0: a node that refuses a request answers with a blank one.
+        let hasLock = isAboutLock && !(isLockReply && lockID == 0)
+        try visitor.field("parent_lkid", &parentLockID, .hexadecimal, isSet: false)
+        try visitor.field("parent_remid", &parentRemoteID, .hexadecimal, isSet: false)
+        try visitor.field("exflags", &externalFlags, .flags(DLMLabels.lockFlags), isSet: hasLock)
+        try visitor.field("sbflags", &statusBlockFlags, .hexadecimal, isSet: hasLock)
+        try visitor.field("flags", &internalFlags, .hexadecimal, isSet: hasLock)
+        try visitor.field("lvbseq", &valueBlockSequence, .decimal, isSet: hasLock)
+        try visitor.field("hash", &hash, .hexadecimal, isSet: hasLock || kind == .messageRemove)
+        try visitor.field("status", &status, .labelled(DLMLabels.state), isSet: hasLock)
+        try visitor.field("grmode", &grantedMode, .labelled(DLMLabels.mode), isSet: hasLock)
+        try visitor.field("rqmode", &requestedMode, .labelled(DLMLabels.mode), isSet: hasLock)
+        try visitor.field("bastmode", &blockingMode, .labelled(DLMLabels.mode), isSet: kind == .messageBlockingAST)
+        try visitor.field("asts", &notices, .decimal, isSet: hasLock)
+        let hasResult = isLockReply || kind == .messageGrant || kind == .messageLookupReply
+        try visitor.field("result", &result, .labelled(DLMLabels.result), isSet: hasResult)
         if hasRanges {
-            try visitor.field("range_start", &rangeStart, order: .little, .hexadecimal)
-            try visitor.field("range_end", &rangeEnd, order: .little, .hexadecimal)
+            try visitor.field("range_start", &rangeStart, .hexadecimal, isSet: hasLock)
+            try visitor.field("range_end", &rangeEnd, .hexadecimal, isSet: hasLock)
         }
         let isNamed = [DLMMessageKind.messageRequest, .messageLookup, .messageRemove].contains { $0.type == type }
         if visitor.includes(isNamed) { try visitor.field("extra", &extra, count: visitor.remaining, .text) }
         if visitor.includes(!isNamed) { try visitor.field("extra", &extra, count: visitor.remaining, .hexadecimal) }
-    }
-}
-
-/// What numbers in messages about locks mean (docs/protocol/cman-services.md#requests and #next-generation).
-public enum DLMLabels {
-    @usableFromInline static let lockFlags = [
-        FlagLabel(0x1, "NOQUEUE"), FlagLabel(0x2, "CANCEL"), FlagLabel(0x4, "CONVERT"), FlagLabel(0x8, "VALBLK"), FlagLabel(0x10, "QUECVT"),
-        FlagLabel(0x20, "IVVALBLK"), FlagLabel(0x40, "CONVDEADLK"), FlagLabel(0x80, "PERSISTENT"), FlagLabel(0x100, "NODLCKWT"),
-        FlagLabel(0x200, "NODLCKBLK"), FlagLabel(0x400, "EXPEDITE"), FlagLabel(0x800, "NOQUEUEBAST"), FlagLabel(0x1000, "HEADQUE"),
-        FlagLabel(0x2000, "NOORDER"), FlagLabel(0x4000, "ORPHAN"), FlagLabel(0x8000, "ALTPR"), FlagLabel(0x1_0000, "ALTCW"),
-    ]
-
-    /// Name of a mode of locking.
-    public static func mode(_ value: UInt64) -> StaticString? {
-        switch value {
-        case 0: "NL"
-        case 1: "CR"
-        case 2: "CW"
-        case 3: "PR"
-        case 4: "PW"
-        case 5: "EX"
-        case 0xFF: "IV"
-        default: nil
-        }
     }
 }

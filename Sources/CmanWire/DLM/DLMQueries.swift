@@ -27,10 +27,15 @@ public struct DLMQueryReply: WireStructure {
     /// Bytes without the locks.
     static let size = 56
 
-    @usableFromInline var count: UInt32 = 0
+    /// How many locks the sender put into it. `locks` has fewer if the end is missing.
+    public var count: UInt32 { announced }
+    @usableFromInline var announced: UInt32 = 0
+    /// Whether the record ends before its last lock does, as the kernel's do.
+    public var isShort: Bool { endsEarly }
+    @usableFromInline var endsEarly = false
     /// Number of its first lock among all, in the sender's byte order.
     public var start: UInt32 = 0
-    /// What the caller is told.
+    /// 0, or the bit pattern of a negative error number.
     public var status: UInt32 = 0
     /// Locks that are granted, that are converted, and that wait.
     public var granted: UInt32 = 0
@@ -42,33 +47,57 @@ public struct DLMQueryReply: WireStructure {
 
     public init() {}
 
+    /// Whether the master found the resource: it also answers if it has more locks than were asked for.
+    @usableFromInline var hasResource: Bool { status == 0 || Int32(bitPattern: status) == DLMError.tooBig }
+
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
-        if V.purpose == .write { count = UInt32(truncatingIfNeeded: locks.count) }
-        try visitor.field("numlocks", &count, order: .little, .decimal)
+        if V.purpose == .write, !endsEarly { announced = UInt32(truncatingIfNeeded: locks.count) }
+        try visitor.field("numlocks", &announced, order: .little, .decimal)
         try visitor.field("startlock", &start, order: .little, .decimal)
-        try visitor.field("status", &status, order: .little, .decimal)
+        try visitor.status(&status, isSet: true)
         try visitor.field("grantcount", &granted, order: .little, .decimal)
         try visitor.field("convcount", &converting, order: .little, .decimal)
         try visitor.field("waitcount", &waiting, order: .little, .decimal)
-        try visitor.field("valblk", &valueBlock, .hexadecimal)
-        try visitor.list("locks", &locks, count: Int(count))
+        let isFound = hasResource
+        try visitor.valueBlock("valblk", &valueBlock, isSet: isFound)
+        guard V.purpose == .read else { return try visitor.list("locks", &locks, count: locks.count) }
+        let (offset, available) = (visitor.offset, visitor.remaining)
+        let expected = Int(announced)
+        // The kernel counts 20 bytes for a lock and writes 24, so that its records lack their end (queries.c:225@dlm-kernel).
+        let rangeBytes = available - 20 * expected
+        if expected > 0, rangeBytes >= 0, rangeBytes % 32 == 0, rangeBytes <= 32 * expected {
+            try visitor.list("locks", &locks)
+            guard locks.count <= expected else {
+                throw WireError(.outOfBounds(value: locks.count, limit: expected), field: "locks", offset: offset)
+            }
+            endsEarly = locks.count < expected || locks.last?.isWhole == false
+        } else {
+            try visitor.list("locks", &locks, count: expected)
+            guard locks.last?.isWhole == false else { return }
+            throw WireError(.truncated(needed: locks.reduce(0) { $0 + $1.size }, available: available), field: "locks", offset: offset)
+        }
     }
 }
 
-/// A lock in the answer to a query (docs/protocol/cman-services.md#queries).
+/// A lock in the answer to a query (docs/protocol/cman-services.md#queries). The last one of a record can be incomplete: then it has the
+/// fields that are whole.
 public struct DLMQueriedLock: WireStructure {
     /// A range of bytes that a lock is for.
     @usableFromInline struct Range: WireStructure {
         @usableFromInline var start: UInt64 = 0
         @usableFromInline var end: UInt64 = 0
+        /// Whether the record goes on to the end of `end`.
+        @usableFromInline var hasEnd = true
 
         @usableFromInline init() {}
 
         @inlinable
         mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
             try visitor.field("start", &start, order: .little, .hexadecimal)
-            try visitor.field("end", &end, order: .little, .hexadecimal)
+            // For a lock without a range the kernel writes the end into `start` (queries.c:543-546@dlm-kernel).
+            let isRange = start != .max
+            if hasEnd { try visitor.field("end", &end, .hexadecimal, isSet: isRange) }
         }
     }
 
@@ -89,23 +118,39 @@ public struct DLMQueriedLock: WireStructure {
     @usableFromInline var hasRanges: UInt8 = 0
     @usableFromInline var grantedRange = Range()
     @usableFromInline var requestedRange = Range()
+    /// Bytes from its start to the end of the record.
+    @usableFromInline var available = Int.max
+    /// The beginning of the field in which the record ends.
+    @usableFromInline var cut: [UInt8] = []
 
     public init() {}
 
+    /// Bytes that it takes if it is whole.
+    @inlinable var size: Int { hasRanges == 0 ? 24 : 56 }
+
+    /// Whether the record holds all of it.
+    @inlinable public var isWhole: Bool { available >= size }
+
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
-        try visitor.field("state", &state)
-        try visitor.field("grmode", &grantedMode, .labelled(DLMLabels.mode))
-        try visitor.field("rqmode", &requestedMode, .labelled(DLMLabels.mode))
-        try visitor.field("lkid", &lockID, order: .little, .hexadecimal)
-        try visitor.field("mstlkid", &masterLockID, order: .little, .hexadecimal)
-        try visitor.field("parent", &parent, order: .little, .hexadecimal)
-        try visitor.field("node", &nodeID, order: .little, .decimal)
-        try visitor.field("ownpid", &pid, order: .little, .decimal)
-        try visitor.field("ranges", &hasRanges)
+        if V.purpose == .read { available = visitor.remaining }
+        let offset = visitor.offset
+        if available >= 1 { try visitor.field("state", &state, .labelled(DLMLabels.state)) }
+        if available >= 2 { try visitor.field("grmode", &grantedMode, .labelled(DLMLabels.mode)) }
+        if available >= 3 { try visitor.field("rqmode", &requestedMode, .labelled(DLMLabels.mode)) }
+        if available >= 7 { try visitor.field("lkid", &lockID, order: .little, .hexadecimal) }
+        if available >= 11 { try visitor.field("mstlkid", &masterLockID, order: .little, .hexadecimal) }
+        if available >= 15 { try visitor.field("parent", &parent, order: .little, .hexadecimal) }
+        if available >= 19 { try visitor.field("node", &nodeID, order: .little, .decimal) }
+        if available >= 23 { try visitor.field("ownpid", &pid, order: .little, .decimal) }
+        if available >= 24 { try visitor.field("ranges", &hasRanges) }
         if visitor.includes(hasRanges != 0) {
-            try visitor.structure("grrange", &grantedRange)
-            try visitor.structure("rqrange", &requestedRange)
+            grantedRange.hasEnd = available >= 40
+            requestedRange.hasEnd = available >= 56
+            if available >= 32 { try visitor.structure("grrange", &grantedRange) }
+            if available >= 48 { try visitor.structure("rqrange", &requestedRange) }
         }
+        let left = isWhole ? 0 : available - (visitor.offset - offset)
+        if visitor.includes(left > 0) { try visitor.field("cut", &cut, count: left, .hexadecimal) }
     }
 }

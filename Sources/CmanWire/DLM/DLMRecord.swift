@@ -50,6 +50,7 @@ public struct DLMRecord: Sendable {
             kind = Self.kind(of: bytes, generation)
             body = kind.map { Self.body($0, generation) } ?? .unknown
             header.command = kind?.command ?? 0
+            shapeBody(like: bytes.dropFirst(generation.headerSize))
             return
         }
         options = DLMOptions()
@@ -57,6 +58,21 @@ public struct DLMRecord: Sendable {
         kind = end < bytes.count ? Self.kind(of: UnsafeRawBufferPointer(rebasing: bytes[end...]), generation) : nil
         body = kind.map { Self.body($0, generation) } ?? .unknown
         header.command = kind?.command ?? 0
+        shapeBody(like: bytes.dropFirst(end + generation.headerSize))
+    }
+
+    /// Tells the body what a walk from front to back would learn too late. `content` is what follows the header.
+    private mutating func shapeBody(like content: Slice<UnsafeRawBufferPointer>) {
+        switch body {
+        case .reply(var reply):
+            reply.answer = DLMReply.Answer(UnsafeRawBufferPointer(rebasing: content))
+            body = .reply(reply)
+        case .recoveryMessage(var message) where kind == .recoveryNamesReply:
+            let start = generation == .third ? DLMRecoveryMessage.sizeOfThird : DLMRecoveryMessage.size
+            message.nameCount = DLMResourceName.count(in: UnsafeRawBufferPointer(rebasing: content.dropFirst(start)))
+            body = .recoveryMessage(message)
+        default: break
+        }
     }
 
     private static func kind(of bytes: UnsafeRawBufferPointer, _ generation: DLMGeneration) -> DLMMessageKind? {
@@ -75,7 +91,9 @@ public struct DLMRecord: Sendable {
     private static func body(_ kind: DLMMessageKind, _ generation: DLMGeneration) -> Body {
         switch kind {
         case .lookup, .lockRequest, .unlockRequest, .convertRequest, .lockGrant, .sendBlockingAST, .sendCompletionAST, .removeResourceData:
-            return .request(DLMRequest())
+            var request = DLMRequest()
+            request.kind = kind
+            return .request(request)
         case .lockReply: return .reply(DLMReply())
         case .recoverMessage, .recoverReply:
             var recovery = DLMRecovery()

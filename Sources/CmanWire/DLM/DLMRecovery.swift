@@ -62,7 +62,7 @@ public struct DLMRecovery: WireStructure {
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("msgid", &messageID, order: .little, .decimal)
         try visitor.field("datalen", &dataLength, order: .little, .decimal)
-        try visitor.field("expanded", &expanded)
+        try visitor.field("expanded", &expanded, .padding)
         try visitor.field("subcmd", &subcommand, .labelled(DLMRecoveryCommand.label))
         let holds = isReply ? command : nil
         let isDescribed = V.purpose == .describe
@@ -77,7 +77,9 @@ public struct DLMRecovery: WireStructure {
         let isName = !isReply && (command == .recoverNames || command == .getMaster || command == .removeResourceData)
         if isDescribed || V.purpose == .write || visitor.remaining > 0 {
             if visitor.includes(isName) { try visitor.field("data", &data, count: visitor.remaining, .text) }
-            if visitor.includes(!isName) { try visitor.field("data", &data, count: visitor.remaining, .hexadecimal) }
+            // A request without data is given one byte (reccomms.c:71-72@dlm-kernel).
+            let format: FieldFormat = command == .status && !isReply ? DLMLabels.unset : .hexadecimal
+            if visitor.includes(!isName) { try visitor.field("data", &data, count: visitor.remaining, format) }
         }
     }
 }
@@ -99,6 +101,33 @@ public struct DLMResourceMaster: WireStructure {
         var length = UInt16(truncatingIfNeeded: name.count)
         try visitor.field("length", &length, order: .big, .decimal)
         try visitor.field("pad", &pad, order: .big, .padding)
+        try visitor.field("name", &name, count: Int(length), .text)
+    }
+}
+
+/// A resource in the reply to NAMES, from the next generation on (docs/protocol/cman-services.md#next-generation).
+public struct DLMResourceName: WireStructure {
+    /// The resource's name.
+    public var name: [UInt8] = []
+
+    public init() {}
+
+    /// How many names `bytes` hold before the length that ends the list; nil if the list has no end.
+    static func count(in bytes: UnsafeRawBufferPointer) -> Int? {
+        var (offset, count) = (0, 0)
+        while offset + 2 <= bytes.count {
+            let length = UInt16(bigEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt16.self))
+            if length == 0 || length == .max { return count }
+            offset += 2 + Int(length)
+            count += 1
+        }
+        return nil
+    }
+
+    @inlinable
+    public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
+        var length = UInt16(truncatingIfNeeded: name.count)
+        try visitor.field("length", &length, order: .big, .decimal)
         try visitor.field("name", &name, count: Int(length), .text)
     }
 }
@@ -128,21 +157,34 @@ public struct DLMRecoveryMessage: WireStructure {
     public var configuration: DLMLockspaceConfiguration?
     /// Of a lock and its reply: the lock. The reply is in the sender's own byte order (docs/protocol/cman-services.md#next-generation).
     public var lock = DLMRecoveredLock()
-    /// A resource's name in requests, names in the reply to them, a lock value block behind a lock.
+    /// In the reply to NAMES: resources of which the sender is the master.
+    public var resources: [DLMResourceName] = []
+    /// How many of them a reader finds; nil if there is no list.
+    @usableFromInline package internal(set) var nameCount: Int?
+    /// The length that ends the list.
+    @usableFromInline var endOfNames = UInt16.max
+    /// A resource's name in requests, a lock value block behind a lock, the unused rest of the buffer behind `resources`.
     public var data: [UInt8] = []
 
     public init() {}
 
+    /// In the reply to NAMES: whether the sender has more names than fit.
+    public var hasMoreNames: Bool { endOfNames == 0 }
+
+    @inlinable
+    static func endOfNamesLabel(_ value: UInt64) -> StaticString? { value == 0 ? "more follow" : "last" }
+
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("type", &type, order: .little, .labelled(DLMMessageKind.recoveryTypeLabel))
-        try visitor.field("result", &result, order: .little, .decimal)
+        let kind = DLMMessageKind(command: DLMHeader.recoveryCommand, type: type)
+        try visitor.field("result", &result, .decimal, isSet: kind == .recoveryStatusReply || kind == .recoveryLookupReply)
         try visitor.field("id", &messageID, order: .little, .hexadecimal)
         if isOfThirdGeneration {
+            let isReply = type >= DLMMessageKind.recoveryStatusReply.type
             try visitor.field("rcom.seq", &sequence, order: .little, .decimal)
-            try visitor.field("rcom.seq_reply", &replySequence, order: .little, .decimal)
+            try visitor.field("rcom.seq_reply", &replySequence, .decimal, isSet: isReply)
         }
-        let kind = DLMMessageKind(command: DLMHeader.recoveryCommand, type: type)
         let hasConfiguration = V.purpose == .read ? visitor.remaining > 0 : configuration != nil
         if visitor.includes(kind == .recoveryStatusReply && hasConfiguration) {
             var settings = configuration ?? DLMLockspaceConfiguration()
@@ -156,12 +198,19 @@ public struct DLMRecoveryMessage: WireStructure {
         }
         if visitor.includes(kind == .recoveryLock || kind == .recoveryLockReply) {
             lock.hasRanges = !isOfThirdGeneration
+            lock.isReply = kind == .recoveryLockReply
             try visitor.structure("lock", &lock)
+        }
+        let hasNames = kind == .recoveryNamesReply && (nameCount != nil || !resources.isEmpty)
+        if visitor.includes(hasNames) {
+            try visitor.list("resources", &resources, count: nameCount ?? 0)
+            try visitor.field("names_end", &endOfNames, order: .big, .labelled(Self.endOfNamesLabel))
         }
         if V.purpose != .read || visitor.remaining > 0 {
             let isName = kind == .recoveryNames || kind == .recoveryLookup
+            let format: FieldFormat = hasNames ? DLMLabels.unset : .hexadecimal
             if visitor.includes(isName) { try visitor.field("data", &data, count: visitor.remaining, .text) }
-            if visitor.includes(!isName) { try visitor.field("data", &data, count: visitor.remaining, .hexadecimal) }
+            if visitor.includes(!isName) { try visitor.field("data", &data, count: visitor.remaining, format) }
         }
     }
 }
@@ -201,6 +250,8 @@ public struct DLMLockspaceConfiguration: WireStructure {
 
 /// A lock that its holder tells the new master of (docs/protocol/cman-services.md#next-generation).
 public struct DLMRecoveredLock: WireStructure {
+    /// Whether the master has filled in its lock and the result; the message says so.
+    @usableFromInline var isReply = false
     @usableFromInline var pid: UInt32 = 0
     /// The sender's lock.
     public var lockID: UInt32 = 0
@@ -210,9 +261,12 @@ public struct DLMRecoveredLock: WireStructure {
     @usableFromInline var externalFlags: UInt32 = 0
     @usableFromInline var flags: UInt32 = 0
     @usableFromInline var valueBlockSequence: UInt32 = 0
-    @usableFromInline var result: Int32 = 0
-    @usableFromInline var requestedMode: Int8 = 0
-    @usableFromInline var grantedMode: Int8 = 0
+    /// In the reply: 0 or a negative error number.
+    public var result: Int32 = 0
+    /// The mode that is asked for; -1 if none is.
+    public var requestedMode: Int8 = 0
+    /// The mode that is granted; -1 if none is.
+    public var grantedMode: Int8 = 0
     @usableFromInline var status: Int8 = 0
     @usableFromInline var notices: Int8 = 0
     @usableFromInline var waitType: UInt16 = 0
@@ -229,16 +283,17 @@ public struct DLMRecoveredLock: WireStructure {
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("ownpid", &pid, order: .little, .decimal)
         try visitor.field("lkid", &lockID, order: .little, .hexadecimal)
-        try visitor.field("remid", &remoteLockID, order: .little, .hexadecimal)
-        try visitor.field("parent_lkid", &parentLockID, order: .little, .hexadecimal)
-        try visitor.field("parent_remid", &parentRemoteID, order: .little, .hexadecimal)
+        let isReply = isReply
+        try visitor.field("remid", &remoteLockID, .hexadecimal, isSet: isReply)
+        try visitor.field("parent_lkid", &parentLockID, .hexadecimal, isSet: false)
+        try visitor.field("parent_remid", &parentRemoteID, .hexadecimal, isSet: false)
         try visitor.field("exflags", &externalFlags, order: .little, .flags(DLMLabels.lockFlags))
         try visitor.field("flags", &flags, order: .little, .hexadecimal)
         try visitor.field("lvbseq", &valueBlockSequence, order: .little, .decimal)
-        try visitor.field("result", &result, order: .little, .decimal)
-        try visitor.field("rqmode", &requestedMode)
-        try visitor.field("grmode", &grantedMode)
-        try visitor.field("status", &status)
+        try visitor.field("result", &result, .labelled(DLMLabels.result), isSet: isReply)
+        try visitor.field("rqmode", &requestedMode, .labelled(DLMLabels.mode))
+        try visitor.field("grmode", &grantedMode, .labelled(DLMLabels.mode))
+        try visitor.field("status", &status, .labelled(DLMLabels.state))
         try visitor.field("asts", &notices)
         try visitor.field("wait_type", &waitType, order: .little, .decimal)
         try visitor.field("namelen", &nameLength, order: .little, .decimal)

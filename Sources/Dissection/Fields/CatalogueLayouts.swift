@@ -23,6 +23,8 @@ extension CatalogueBuilder {
         addServices(index)
         addPacemaker()
         addRedHatPrograms()
+        addDLMControl()
+        addSCTP()
         let data = PacketDissector.dataProtocol
         add(data, dialects: []) { (describer: inout Describer) throws(WireError) in
             var bytes = ByteRange()
@@ -169,6 +171,21 @@ extension CatalogueBuilder {
         add(RgmanagerRequest.protocolName, of: "cman.data", dialects: dialects) { (describer: inout Describer) throws(WireError) in
             var request = RgmanagerRequest()
             try request.visit(&describer)
+        }
+    }
+
+    private mutating func addDLMControl() {
+        add(DLMControlMessage.protocolName, of: "cpg.mcast", dialects: [.corosync2, .corosync3]) {
+            (describer: inout Describer) throws(WireError) in
+            var message = DLMControlMessage()
+            try message.visit(&describer)
+        }
+    }
+
+    private mutating func addSCTP() {
+        add(SCTPPacket.protocolName, dialects: []) { (describer: inout Describer) throws(WireError) in
+            var packet = SCTPPacket()
+            try packet.visit(&describer)
         }
     }
 

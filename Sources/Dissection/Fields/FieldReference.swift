@@ -122,7 +122,7 @@ extension FieldCatalogue {
     private static func isOuter(_ protocolName: StaticString) -> Bool {
         [
             TotemDissector.protocolName, KnetPacket.protocolName, EnvelopeLayout.protocolName, GroupdMessage.protocolName,
-            ClvmdMessage.protocolName, DLMRecord.protocolName, PacketDissector.dataProtocol,
+            ClvmdMessage.protocolName, DLMRecord.protocolName, SCTPPacket.protocolName, PacketDissector.dataProtocol,
         ].contains { $0.isEqual(to: protocolName) }
     }
 

@@ -10,6 +10,7 @@ enum ProtocolTitles {
         case "ipv6": "Internet Protocol Version 6"
         case "udp": "User Datagram Protocol"
         case "tcp": "Transmission Control Protocol"
+        case "sctp": "Stream Control Transmission Protocol"
         case "cman": "Cluster manager (cman)"
         case "dlm": "Distributed lock manager"
         case "knet": "Kronosnet"

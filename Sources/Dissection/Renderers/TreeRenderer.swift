@@ -199,7 +199,7 @@ extension TextBuffer {
             }
         case .signed(let number):
             append(number)
-            if case .labelled = format {
+            if case .labelled(let label) = format, number >= 0 || label(UInt64(bitPattern: number)) != nil {
                 append(" (")
                 append(meaningOf: UInt64(bitPattern: number), format)
                 append(")")
@@ -207,6 +207,12 @@ extension TextBuffer {
         case .bytes(let range):
             tree.withBytes(ofNode: index) { bytes in
                 append(UnsafeRawBufferPointer(rebasing: bytes[range.range]), format, limit: 64)
+            }
+            // A label of bytes says something about all of them, such as that they are not set.
+            if case .labelled(let label) = format, let text = label(0) {
+                append(" (")
+                append(text)
+                append(")")
             }
         }
     }

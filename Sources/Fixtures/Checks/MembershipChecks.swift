@@ -55,9 +55,13 @@ struct MembershipChecks {
         let own = timeline.cman.views.filter { $0.node == expected.node }
         let last = own.last { $0.at <= expected.at }
         let candidates = (last.map { [$0] } ?? []) + own.filter { $0.at > expected.at && $0.at <= expected.at + Self.slack }
-        guard candidates.contains(where: { $0.members == expected.members && $0.generation == expected.generation }) else { return false }
+        // The kernel does not report its generation.
+        let agrees = { (view: MembershipView) in
+            view.members == expected.members && (expected.generation == nil || view.generation == expected.generation)
+        }
+        guard candidates.contains(where: agrees) else { return false }
         guard let isQuorate = expected.isQuorate else { return true }
-        let told = own.filter { $0.isQuorate != nil && $0.generation == expected.generation && $0.members == expected.members }
+        let told = own.filter { $0.isQuorate != nil && agrees($0) }
         let near = [told.last { $0.at <= expected.at }, told.first { $0.at > expected.at && $0.at < expected.at + Self.helloPeriod }]
         let opinions = near.compactMap { $0?.isQuorate }
         return opinions.isEmpty || opinions.contains(isQuorate)

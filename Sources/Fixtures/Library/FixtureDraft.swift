@@ -46,9 +46,9 @@ public struct FixtureDraft {
         )
     }
 
-    /// What the daemons reported about the captures of `settings`; nil when no report is named.
+    /// What the daemons reported about the captures of `settings`, and what their page counts; nil when there is neither.
     public func expectations(_ settings: FixtureSettings, _ timeline: CaptureTimeline, folder: String) throws -> Expectations? {
-        guard !settings.reports.isEmpty else { return nil }
+        guard !settings.reports.isEmpty || hasCounts(settings) else { return nil }
         let files = Fixture(name: "", folder: folder, settings: settings, capturesFolder: catalogue.capturesFolder)
         var report = DaemonReport()
         var sources: [String] = []
@@ -57,6 +57,8 @@ public struct FixtureDraft {
             sources.append("captures/\(name)")
             if name.contains(".status.") {
                 report.add(StatusReport.read(text, origin: timeline.firstTime))
+            } else if name.hasSuffix(".log") || name.hasSuffix(".log.gz") {
+                report.add(KernelReport.read(text, origin: timeline.firstTime))
             } else {
                 report.add(TruthReport.read(text, origin: timeline.firstTime, nodes: settings.nodes))
             }
@@ -84,6 +86,11 @@ public struct FixtureDraft {
         expected.departures = report.departures.filter { $0.at >= 0 && $0.at <= end }.sorted { ($0.at, $0.node) < ($1.at, $1.node) }
         expected.receptions = report.receptions.filter { !$0.messages.isEmpty }
         return expected
+    }
+
+    private func hasCounts(_ settings: FixtureSettings) -> Bool {
+        guard let page = settings.provenance.page, let text = try? LibraryFile.text("\(catalogue.folder)/\(page)") else { return false }
+        return Self.counts(settings.captures.map(Self.captureName), CapturePage(text)) != nil
     }
 
     private static func counts(_ captures: [String], _ page: CapturePage) -> CapturePage.Counts? {

@@ -31,7 +31,9 @@ struct WireProber: WireVisitor {
     ) throws(WireError) {
         let width = MemoryLayout<T>.size
         let type = T.wireTypeName
-        run.step(name, 1 | UInt64(width) << 8 | (T.isSigned ? 1 << 16 : 0)) {
+        // Messages that differ only in which fields they set are different branches.
+        let unset: UInt64 = if case .padding = format() { 1 << 17 } else { 0 }
+        run.step(name, 1 | UInt64(width) << 8 | (T.isSigned ? 1 << 16 : 0) | unset) {
             .number(name.description, type: type.description, self.order(order), FieldStyle(format(), width: width))
         }
         let initial = UInt64(truncatingIfNeeded: value) & UInt64(truncatingIfNeeded: T.Magnitude.max)

@@ -110,6 +110,14 @@ local function show_rgmanager(buffer, start, at, stop, little, tree)
   read(kinds.single[9], buffer, at, stop, little, tree, "rgmanager")
 end
 
+-- A message of dlm_controld 4, if a message of CPG goes to one of its groups.
+local function show_dlm_controld(buffer, start, at, stop, generation, tree)
+  if at >= stop or (generation ~= "corosync-2" and generation ~= "corosync-3") then return end
+  local group = buffer(start + 24, 13):raw()
+  if group:sub(1, 7) ~= "dlm:ls:" and group ~= "dlm:controld\0" then return end
+  read(kinds.single[10], buffer, at, stop, true, tree, "dlm_controld")
+end
+
 -- A whole message of the process groups.
 local function show_carried(buffer, at, stop, little, generation, sender, tree)
   local group = "CMAN"
@@ -137,6 +145,7 @@ local function show_carried(buffer, at, stop, little, generation, sender, tree)
   if ok then show_rest(s, message.protocol) end
   if ok and message.name == "cpg.mcast" then
     show_pacemaker(buffer, s.payload_at, stop, little, tree)
+    show_dlm_controld(buffer, at, s.payload_at, stop, generation, tree)
     show_groupd(buffer, s.payload_at, stop, little, tree)
   elseif ok and message.name == "cman.data" then
     show_rgmanager(buffer, at, s.payload_at, stop, little, tree)

@@ -1,5 +1,6 @@
 import Captures
 import CmanWire
+import Dissection
 import Foundation
 import TotemWire
 import WireFormat
@@ -15,7 +16,9 @@ struct Corpus {
         for path in try FileManager.default.subpathsOfDirectory(atPath: captures).sorted() where path.hasSuffix(".pcap.gz") {
             try takeFrames(of: path)
             try takeDatagrams(of: path)
-            if path.hasPrefix("cman/") { try takeConversation(of: path) }
+            if Self.isOfCman(path) { try takeConversation(of: path) }
+            if path.contains("dlm") { try takeRecords(of: path) }
+            if path.contains("sctp") { try takeAssociation(of: path) }
             if path.contains("3.1.7-knet-"), !path.contains("aes") { try takeLinks(of: path) }
             if path.contains("needle2.4-udpu-") || path.contains("3.1.7-udpu-") { try takeRing(of: path) }
         }
@@ -30,6 +33,37 @@ struct Corpus {
             try write(try files.flatMap { try Data(contentsOf: $0) + [0] }, "tools", ring)
         }
         try write(Array(CIBTarget.seed.utf8), "cib", "constructed")
+        for type in UInt8(1)...18 {
+            try write([3, 0, 1, 0, 1, 0, type] + [UInt8](repeating: 0, count: 1153), "dlm-controld", "\(type)")
+        }
+    }
+
+    private static func isOfCman(_ path: String) -> Bool { path.hasPrefix("cman/") || path.hasPrefix("kernel/") }
+
+    /// One record of the DLM of each kind.
+    private func takeRecords(of path: String) throws {
+        let reader = try PacketReader(path: "\(captures)/\(path)")
+        var dissector = PacketDissector(source: reader)
+        let dissection = Dissection()
+        while let packet = try reader.next() {
+            dissector.dissect(packet, into: dissection)
+            guard dissection.dialect == nil, let record = dissection.carries.first else { continue }
+            try write(
+                dissection.tree.withBytes(ofNode: record.nodes.lowerBound) { Array($0) },
+                "dlm",
+                "\(fileName(path))-\(record.message)"
+            )
+        }
+    }
+
+    /// The SCTP packets of a capture, in parts, without their Ethernet and IPv4 headers.
+    private func takeAssociation(of path: String) throws {
+        let reader = try PacketReader(path: "\(captures)/\(path)")
+        var packets: [[UInt8]] = []
+        while let packet = try reader.next() { packets.append(Array(packet.bytes.dropFirst(34))) }
+        for start in stride(from: 0, to: packets.count, by: 20) {
+            try write(PacketRun.bytes(of: Array(packets[start...].prefix(20))), "sctp", "\(fileName(path))-\(start)")
+        }
     }
 
     private func write(_ bytes: [UInt8], _ target: String, _ name: String) throws {
@@ -105,7 +139,7 @@ struct Corpus {
         for datagram in try CaptureFile.datagrams(atPath: "\(captures)/\(path)") where seen.insert(datagram.payload.count / 16).inserted {
             let payload = datagram.payload
             let file = "\(name)-\(payload.count)"
-            if path.hasPrefix("cman/") {
+            if Self.isOfCman(path) {
                 for generation in CmanGeneration.allCases {
                     try write([generation.rawValue] + payload, "cman", "\(file)-\(generation.name)")
                 }

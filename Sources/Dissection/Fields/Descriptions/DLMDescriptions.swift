@@ -1,5 +1,5 @@
 extension FieldDescriptions {
-    /// The kernel DLM's records over TCP (docs/protocol/cman-services.md#kernel-dlm).
+    /// The kernel DLM's records (docs/protocol/cman-services.md#kernel-dlm).
     static let dlm = [
         "dlm.cmd": "which record it is",
         "dlm.flags": "how the record is to be treated",
@@ -54,6 +54,8 @@ extension FieldDescriptions {
         "locks.state": "queue that the lock is in",
         "parent": "id of the lock's parent",
         "locks.node": "node that has the lock",
+        "locks.cut": "the beginning of the field in which the record ends",
+        "names_end": "what ends the list of names: 0 if more follow, 65535 if not",
         "ownpid": "process that has the lock",
         "ranges": "which ranges follow",
         "dlm.type": "which message it is",

@@ -66,4 +66,21 @@ extension FieldDescriptions {
         "mpls.entry": "label, traffic class, end of the stack, time to live",
         "data.data": "bytes that no protocol claims",
     ]
+
+    /// SCTP, which can carry the kernel DLM.
+    static let sctp = [
+        "sctp.srcport": "port that the packet comes from",
+        "sctp.dstport": "port that the packet goes to",
+        "sctp.verification_tag": "the number that the receiver chose for the association",
+        "sctp.checksum": "checksum, not verified",
+        "sctp.chunks.type": "which chunk it is",
+        "sctp.chunks.flags": "in DATA: 1 a message ends, 2 a message begins, 4 unordered",
+        "sctp.chunks.length": "bytes of the chunk without its padding",
+        "sctp.chunks.tsn": "number of the DATA chunk",
+        "sctp.chunks.sid": "number of the stream",
+        "sctp.chunks.ssn": "number of the message in its stream",
+        "sctp.chunks.ppid": "payload protocol identifier",
+        "sctp.chunks.value": "user data, or the parameters of another chunk",
+        "sctp.chunks.padding": "bytes up to a multiple of four",
+    ]
 }

@@ -1,0 +1,36 @@
+import Fixtures
+import Testing
+
+/// What the fixtures take from the logs of kernel nodes. The values are read off the logs by hand.
+@Suite struct KernelReportTests {
+    private static func expectations(_ name: String) throws -> Expectations {
+        let fixture = try LibraryUnderTest.catalogue.fixture("cman-kernel/\(name)")
+        let timeline = try FixtureDraft.read(fixture).timeline
+        return try #require(try FixtureDraft(LibraryUnderTest.catalogue).expectations(fixture.settings, timeline, folder: fixture.folder))
+    }
+
+    @Test func membersAndDepartures() throws {
+        let expected = try Self.expectations("01-form-join-leave")
+        #expect(expected.views.prefix(5).map(\.node) == [1, 2, 3, 1, 1])
+        #expect(expected.views.prefix(5).map(\.members) == [[1, 2, 3], [1, 2, 3], [1, 2, 3], [1, 2], [1, 2]])
+        #expect(expected.departures.map(\.manner) == [.left, .removed] && expected.departures.allSatisfy { $0.node == 3 })
+        // The node is switched off after it has left.
+        #expect(try Self.expectations("11-bridge-groups-upgrade").departures.map(\.manner) == [.left])
+    }
+
+    @Test func receivedMessages() throws {
+        let receptions = try Self.expectations("12-payload-731").receptions
+        #expect(receptions.map(\.node) == [2])
+        #expect(receptions.first?.messages.map(\.length) == [729, 730, 1461, 1480, 731])
+        #expect(receptions.first?.messages.last?.hash == 0xA289_DC16)
+    }
+
+    /// The check that this fixture skips would find the damaged message, and no other.
+    @Test func theDamagedMessageIsFound() throws {
+        let name = "cman-kernel/12-payload-731"
+        let copy = try LibraryUnderTest.Copy(of: name)
+        try copy.replace("  deliveries:", with: "  formations:", in: "fixtures/\(name)/fixture.yaml")
+        let result = FixtureVerifier().verify(try copy.catalogue.fixture(name))
+        #expect(result.failures.count == 1 && result.line.contains("message 5: received"), "\(result.line)")
+    }
+}
