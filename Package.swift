@@ -121,7 +121,7 @@ let package = Package(
             "Simulation",
             [
                 "VirtualNetworking", "Sides", "Bridging", "RingRelay", "CmanNode", "ClusterServices", "KnetNode", "TotemNode", "TotemWire",
-                "Captures", "EngineKit", "WireFormat",
+                "Captures", "EngineKit", "WireFormat", "CmanWire",
             ]
         ),
 
@@ -270,7 +270,7 @@ let package = Package(
             "Sides",
             [
                 "Simulation", "VirtualNetworking", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire",
-                "EngineKit", "WireFormat",
+                "EngineKit", "WireFormat", "TestSupport", "Captures",
             ]
         ),
         tests("RingRelay", ["TestSupport", "VirtualNetworking", "RingRelay", "TotemWire", "EngineKit", "WireFormat"]),
@@ -357,8 +357,8 @@ let package = Package(
             "BridgeProgram",
             [
                 "TestSupport", "BridgeProgram", "Configuration", "Sides", "Bridging", "TotemNode", "TotemWire", "Captures", "CmanWire",
-                "TotemSecurity", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI",
-                .product(name: "Logging", package: "swift-log"),
+                "TotemSecurity", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI", "Reporting",
+                "UpgradePreparation", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         tests(

@@ -39,6 +39,8 @@ public struct SideTraits: Sendable, Hashable {
     public var sendWindow: Int
     /// The largest payload its messages carry, in bytes.
     public var largestPayload: Int
+    /// Smaller payload sizes that must not be sent to its members.
+    public var unsafePayloads: ClosedRange<Int>?
     /// What it has that others may not have.
     public var abilities: SideAbilities
 
@@ -48,12 +50,14 @@ public struct SideTraits: Sendable, Hashable {
         readmission: Interval,
         sendWindow: Int,
         largestPayload: Int,
+        unsafePayloads: ClosedRange<Int>? = nil,
         abilities: SideAbilities = []
     ) {
         self.proxiesFormAlone = proxiesFormAlone
         self.readmission = readmission
         self.sendWindow = sendWindow
         self.largestPayload = largestPayload
+        self.unsafePayloads = unsafePayloads
         self.abilities = abilities
     }
 }

@@ -13,7 +13,7 @@ extension Bridge {
             if let receipt { actions.append(.order(.acknowledge(receipt), on: side)) }
             return
         }
-        if natives[toward].isEmpty || (message.target != 0 && natives[toward][message.target] == nil) {
+        if !hasRecipient(message, on: toward) {
             // To nobody, or between two native members of one side, who have it already.
             counters.withoutRecipient[side] += 1
             if let receipt { actions.append(.order(.acknowledge(receipt), on: side)) }
@@ -31,6 +31,10 @@ extension Bridge {
         dispatch(message.source, to: toward, at: now, into: &actions)
     }
 
+    private func hasRecipient(_ message: SideMessage, on side: SideID) -> Bool {
+        message.target == 0 ? !natives[side].isEmpty : natives[side][message.target] != nil
+    }
+
     private func isHeard(_ message: SideMessage, on side: SideID) -> Bool {
         if message.target != 0 { return listeners[side][message.target]?.contains(message.targetPort) ?? false }
         return listeners[side].values.contains { $0.contains(message.targetPort) }
@@ -42,6 +46,9 @@ extension Bridge {
         if natives[side][message.source] == nil { return .sourceNotMember }
         if !configuration.ports.contains(message.targetPort) { return .unmappedPort }
         if message.payload.count > configuration.traits[toward].largestPayload { return .tooLarge }
+        if configuration.traits[toward].unsafePayloads?.contains(message.payload.count) == true, hasRecipient(message, on: toward) {
+            return .unsafeSize
+        }
         if message.target != 0, natives[toward][message.target] == nil, natives[side][message.target] == nil { return .noSuchTarget }
         let limits = configuration.limits
         if queuedBytes[toward] + message.payload.count > limits.queueBytes { return .queueFull }

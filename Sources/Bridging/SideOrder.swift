@@ -4,7 +4,7 @@ public enum SideOrder: Sendable, Hashable {
     case admit(ProxyIdentity)
     /// Let a proxy leave; the side has a few seconds. Answered by `gone(.withdrawn)`.
     case withdraw(UInt32, Departure)
-    /// Stop a proxy at once, in silence. Answered by `gone(.withdrawn)`.
+    /// Stop a proxy at once, in silence. Answered by `gone(.withdrawn)`. A side may let a proxy finish leaving instead.
     case drop(UInt32)
     /// Send a message in a proxy's name: answered by `ordered` or `sendFailed`. Messages of one proxy go out in the order given.
     case send(SideMessage, SendTag)

@@ -174,6 +174,8 @@ public enum Refusal: String, Sendable, Hashable, CaseIterable {
     case unicastOnRawPort
     /// Larger than the other side's messages can be.
     case tooLarge
+    /// Its size could crash members of the other side.
+    case unsafeSize
     /// The bridge's queue is full.
     case queueFull
     /// Its target is no member of the other side.
@@ -192,8 +194,6 @@ public enum Refusal: String, Sendable, Hashable, CaseIterable {
     case senderGone
     /// A barrier: the other side has none, or no proxy that could wait there.
     case barrier
-    /// A message of a service group: not carried across.
-    case serviceGroup
     /// Its node is not configured.
     case unknownNode
     /// Votes or expected votes that the other side's protocol does not take.

@@ -37,6 +37,8 @@ public struct CmanConfiguration: Sendable, Hashable {
     /// docs/protocol/cman-membership.md#unsafe-input). The profile `ringbridge` otherwise takes them from members only; the others never
     /// ask.
     public var obeysStrangers = false
+    /// Whether `CmanNode.unsafePayloads` may be sent, in messages and in views. Set it only if no member is a kernel with that bug.
+    public var allowsUnsafeSizes = false
     /// Timers and limits.
     public var timers = CmanTimers()
     /// User ports (1...255) on which a program listens from the start; 1 is always served. Port 2 is answered by the node itself.

@@ -171,7 +171,7 @@ public enum CmanSendError: Error, Sendable, Hashable {
     case notMember
     /// The target is no member.
     case noSuchNode(UInt32)
-    /// Larger than a receiver takes (1480 bytes, docs/protocol/cman.md#sizes).
+    /// Larger than a receiver takes (1480 bytes, docs/protocol/cman.md#sizes), or one of `CmanNode.unsafePayloads`.
     case tooLarge(Int)
     /// The node's queue is full.
     case queueFull

@@ -122,6 +122,9 @@ public struct CmanNode: NodeEngine {
         table.records.map(\.member).sorted { $0.id < $1.id }
     }
 
+    /// Whether `node` is a member in its view.
+    package func isMember(_ node: UInt32) -> Bool { table.index(ofID: node).map { table[$0].state == .member } ?? false }
+
     /// Quorum as of the last transition or reconfiguration.
     public var quorum: CmanQuorum { quorumNow }
 
@@ -159,24 +162,28 @@ public struct CmanNode: NodeEngine {
         into effects: inout CmanEffects
     ) {
         self.now = now
+        noteStall(at: now)
         processDatagram(datagram, from: source, arrival: arrival, into: &effects)
         settle(into: &effects)
     }
 
     public mutating func advance(to now: Instant, into effects: inout CmanEffects) {
-        while let timer = timers.takeDue(at: now) {
-            self.now = now
-            switch timer {
-            case .retransmit: retransmissionIsDue(into: &effects)
-            case .membership: membershipTimeout(into: &effects)
-            case .announcement: announceNewCluster(into: &effects)
-            case .transition: transitionTimeout(into: &effects)
-            case .barrier: barrierTimeout(into: &effects)
-            case .leave: leaveNow(into: &effects)
-            case .hello: helloIsDue(into: &effects)
-            }
-            settle(into: &effects)
+        noteStall(at: now)
+        while let timer = timers.takeDue(at: now) { fire(timer, at: now, into: &effects) }
+    }
+
+    mutating func fire(_ timer: CmanTimer, at now: Instant, into effects: inout CmanEffects) {
+        self.now = now
+        switch timer {
+        case .retransmit: retransmissionIsDue(into: &effects)
+        case .membership: membershipTimeout(into: &effects)
+        case .announcement: announceNewCluster(into: &effects)
+        case .transition: transitionTimeout(into: &effects)
+        case .barrier: barrierTimeout(into: &effects)
+        case .leave: leaveNow(into: &effects)
+        case .hello: helloIsDue(into: &effects)
         }
+        settle(into: &effects)
     }
 
     /// What follows every input: messages that may go out now, and what waited for the end of a transition.

@@ -68,6 +68,11 @@ package struct CmanProfileRules: Sendable, Hashable {
     package var marksImmediateBarriers = false
     /// Messages of port 0 that no version knows are acknowledged, so that their sender does not take this node for dead.
     package var acknowledgesUnknownCommands = false
+    /// A program's message of `CmanNode.unsafePayloads` is delivered damaged, or crashes the node.
+    package var overrunsOnReceive = false
+    /// At a barrier for all members (0 nodes), COMPLETE resets the count of waiting nodes instead of filling it
+    /// (cnxman.c:3227@cman-kernel).
+    package var resetsOpenBarrier = false
 
     // Membership
 
@@ -88,6 +93,10 @@ package struct CmanProfileRules: Sendable, Hashable {
     package var servesServiceManager = true
     /// Who is told to leave says LEAVE before it is silent.
     package var saysLeaveWhenKilled = true
+    /// That LEAVE gives the reason "down".
+    package var saysDownWhenKilled = false
+    /// JOINING has no timeout of its own.
+    package var sleepsWhileJoining = false
     /// In a conflict of two masters, one that only checks loses.
     package var checkLosesElection = true
     /// What a death means for a master at its completion barrier, which waits for the dead node too.
@@ -137,7 +146,10 @@ package struct CmanProfileRules: Sendable, Hashable {
     package init(_ profile: CmanConfiguration.Profile) {
         switch profile {
         case .kernel:
-            break
+            overrunsOnReceive = true
+            resetsOpenBarrier = true
+            saysDownWhenKilled = true
+            sleepsWhileJoining = true
         case .daemon:
             startTransExpectsReply = false
             invertsAckStatus = true

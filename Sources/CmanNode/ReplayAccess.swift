@@ -1,3 +1,4 @@
+import CmanWire
 import EngineKit
 
 /// What replaying a recorded daemon needs to know and to set. A daemon's timers run on its own clock; replay moves a timer to the moment
@@ -10,6 +11,21 @@ extension CmanNode {
     package mutating func setDeadline(of timer: CmanTimer, to deadline: Instant) {
         guard timers[timer] != nil else { return }
         timers[timer] = deadline
+    }
+
+    /// Lets `timer` expire at `now`, and no other.
+    package mutating func expire(_ timer: CmanTimer, at now: Instant, into effects: inout CmanEffects) {
+        timers[timer] = nil
+        fire(timer, at: now, into: &effects)
+    }
+
+    /// Makes an idle node a member of a cluster that ran before the recording began. `others` are in the order of its table, oldest first.
+    package mutating func resume(among others: [CmanMember], generation: UInt32, at now: Instant, into effects: inout CmanEffects) {
+        self.now = now
+        adoptTable(others)
+        currentGeneration = generation
+        finishTransition(calculateQuorum(allowDecrease: true), into: &effects)
+        startHellos()
     }
 
     /// Sequence number of the last message that was numbered.

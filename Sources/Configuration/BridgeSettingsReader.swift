@@ -22,7 +22,9 @@ struct BridgeSettingsReader {
         ])
         let cluster = try root.requiredText("cluster")
         let legacy = try root.requiredSection("legacy")
-        try legacy.allowOnly(["clusterConf", "interface", "addresses", "ids", "port", "group", "timers", "obeyStrangers"])
+        try legacy.allowOnly([
+            "clusterConf", "interface", "addresses", "ids", "port", "group", "timers", "obeyStrangers", "allowUnsafeSizes",
+        ])
         let totem = try root.requiredSection("totem")
         try totem.allowOnly(["corosyncConf", "clusterConf", "interface", "dialect", "addresses", "secondInterface", "secondAddresses"])
 
@@ -74,6 +76,9 @@ struct BridgeSettingsReader {
         )
         try TimerOverrides.apply(try legacy.section("timers"), to: &result.legacyTimers)
         result.legacyObeysStrangers = try legacy.flag("obeyStrangers") ?? false
+        result.legacyAllowsUnsafeSizes = try legacy.flag("allowUnsafeSizes") ?? false
+        let views = UpgradeCautions.viewSize(of: result)
+        if views.severity == .critical { warnings.append(UpgradeCautions.warning(views)) }
         result.legacyInterface = try legacy.text("interface")
         result.totemInterface = try totem.text("interface")
         result.secondInterface = try totem.text("secondInterface")

@@ -88,6 +88,8 @@ public struct NodeConfiguration: Sendable {
         public var twoNode: Bool
         /// Whether NODEDOWN and RECONFIG of hosts that are no members are obeyed, as the original does.
         public var obeysStrangers = false
+        /// Whether the other members are known to survive `CmanNode.unsafePayloads`.
+        public var allowsUnsafeSizes = false
         /// Timers.
         public var timers: CmanTimers
     }

@@ -18,7 +18,7 @@ struct NodeConfigurationReader {
         var result: NodeConfiguration
         switch name {
         case "cman":
-            try root.allowOnly(common.union(["group", "obeyStrangers"]))
+            try root.allowOnly(common.union(["group", "obeyStrangers", "allowUnsafeSizes"]))
             result = try readLegacyMember()
         case "corosync":
             try root.allowOnly(common.union(TotemMemberReader.keys))
@@ -46,6 +46,7 @@ struct NodeConfigurationReader {
                     configVersion: try root.number("configVersion", 0...UInt32.max) ?? 1,
                     twoNode: try root.flag("twoNode") ?? false,
                     obeysStrangers: try root.flag("obeyStrangers") ?? false,
+                    allowsUnsafeSizes: try root.flag("allowUnsafeSizes") ?? false,
                     timers: timers
                 )
             ),

@@ -1,5 +1,7 @@
 import ClusterServices
+import CmanNode
 import Reporting
+import WireFormat
 
 /// What an operator has to know before the bridge starts, because the daemons' own settings can hurt the cluster during the upgrade although
 /// nothing goes wrong.
@@ -11,6 +13,25 @@ package enum UpgradeCautions {
 
     /// How long fenced has to wait, in seconds: the bridge gives a proxy to one node after the other.
     private static let longEnough = 120
+
+    /// Whether the list of all nodes, which a kernel sends in one packet as JOINCONF and MASTERVIEW, can crash the other kernels.
+    package static func viewSize(of settings: BridgeSettings) -> Finding {
+        let size = CmanNode.viewSize(of: settings.nodes.map { ($0.name, Endpoint($0.legacyAddress, settings.clusterConf.port)) })
+        let safe = CmanNode.unsafePayloads.lowerBound - 1
+        let found = "the list of \(settings.nodes.count) nodes in cman's membership messages takes \(size) bytes"
+        if size <= safe { return .ok("\(found); kernel cman accepts \(safe) safely", about: "views") }
+        if settings.legacyAllowsUnsafeSizes { return .ok("\(found), which legacy.allowUnsafeSizes permits", about: "views") }
+        // A longer list passes through the unsafe sizes while its nodes join.
+        return Finding(
+            .critical,
+            about: "views",
+            at: settings.clusterConf.place,
+            "\(found), and more than \(safe) can crash the cman kernel module of 2005 when a node or a proxy joins",
+            remedy:
+                "if all these nodes have been members at the same time, their kernels do not have this bug: set legacy.allowUnsafeSizes. "
+                + "Otherwise remove unused nodes from cluster.conf, or shorten the names (docs/bridge.md#unsafe-sizes)"
+        )
+    }
 
     /// All that there are about the files of both sides.
     package static func all(_ clusterConf: ClusterConf, _ corosyncConf: CorosyncConf) -> [Finding] {
@@ -43,7 +64,7 @@ package enum UpgradeCautions {
                 "fencing",
                 isGrave: true,
                 "fenced switches off every node that is no member \(delay) s after it starts, upgraded ones too",
-                "write <fence_daemon post_join_delay=\"-1\"/> until the upgrade is done"
+                "write <fence_daemon post_join_delay=\"-1\"/> until the upgrade is done; a starting fenced then waits for as long as any node is down"
             )
         }
         if clusterConf.nodes.contains(where: { $0.id == nil }) {

@@ -24,6 +24,8 @@ final class LegacyMember: ClusterMember {
     private var tracking: MembershipTracking
     private var waiting = WaitingMessages()
     private var wasLeft = false
+    /// Messages that were refused for an unsafe size.
+    private var refusedSizes: UInt64 = 0
 
     init(
         _ configuration: NodeConfiguration,
@@ -64,6 +66,7 @@ final class LegacyMember: ClusterMember {
         settings.configVersion = legacy.configVersion
         settings.twoNode = legacy.twoNode
         settings.obeysStrangers = legacy.obeysStrangers
+        settings.allowsUnsafeSizes = legacy.allowsUnsafeSizes
         settings.timers = legacy.timers
         return CmanNode(configuration: settings, seed: UInt64.random(in: 0 ... .max))
     }
@@ -159,7 +162,14 @@ final class LegacyMember: ClusterMember {
                 return .sent
             } catch {
                 if error == .queueFull { return .full }
-                fail("not sent: \(error)")
+                if case .tooLarge(let size) = error, CmanNode.unsafePayloads.contains(size) {
+                    refusedSizes += 1
+                    fail(
+                        "not sent: \(size) bytes can crash kernel cman; send 730 or less, or set allowUnsafeSizes if no member has that bug"
+                    )
+                } else {
+                    fail("not sent: \(error)")
+                }
                 return .failed
             }
         }
@@ -264,7 +274,7 @@ final class LegacyMember: ClusterMember {
             NodeReport("status").with("protocol", "cman").with("id", engine.id).with("name", configuration.name)
                 .with("state", engine.state.rawValue).with("generation", engine.generation)
                 .with("members", engine.members.filter { $0.state == .member }.map(\.id)).with("transition", engine.isInTransition)
-                .with("sent", sockets.sent).with("send_failures", sockets.failed)
+                .with("sent", sockets.sent).with("send_failures", sockets.failed).with("refused_sizes", refusedSizes)
         )
     }
 }

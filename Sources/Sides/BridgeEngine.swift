@@ -17,7 +17,7 @@ import WireFormat
 /// 5. `BridgeEvent.acquireAddress` is answered by `addressHeld` or `addressRefused`. A proxy exists from then until
 ///    `releaseAddress`, which needs no answer. Should a foreign host claim a held address, say `addressLost`.
 /// 6. `stop` withdraws all proxies in order; `BridgeEvent.stopped` tells when the last one is gone (bounded by
-///    `BridgeLimits.drain` and `withdraw`).
+///    `BridgeLimits.drain`, and by one turn for each legacy proxy).
 ///
 /// Time never goes backwards, and the same calls give the same effects.
 public struct BridgeEngine: Sendable {

@@ -38,6 +38,8 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
         public var twoNode = false
         /// `CmanConfiguration.obeysStrangers` of the proxies.
         public var obeysStrangers = false
+        /// `CmanConfiguration.allowsUnsafeSizes` of the proxies.
+        public var allowsUnsafeSizes = false
         /// Timers and limits.
         public var timers = CmanTimers()
 

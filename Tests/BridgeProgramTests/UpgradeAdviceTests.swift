@@ -49,7 +49,9 @@ import Testing
         circumstances.farewells[1]?.departure = .died
         let lost = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
         #expect(lost.problems.count == 1 && lost.problems[0].hasPrefix("the bridge hears nobody any more: node1 fell silent, "))
-        #expect(lost.nextStep.hasPrefix("look at the network of the bridge's host first"))
+        #expect(
+            lost.nextStep.hasPrefix("check the network of the bridge's host first") && lost.nextStep.contains("`cman_tool join` on node1")
+        )
     }
 
     @Test func aNodeThatIsKnownToBeKeptOutIsNotJustDown() {

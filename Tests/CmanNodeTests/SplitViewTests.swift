@@ -200,9 +200,9 @@ import WireFormat
         #expect(flags == [1] + Array(repeating: 0, count: max(0, lists.count - 2)) + [2])
         #expect(view.map { $0.header.flags.contains(.replyExpected) } == flags.map { $0 == 2 })
         let sizes = lists.map { $0.entries.reduce(2) { $0 + $1.length } }
-        #expect(sizes.allSatisfy { $0 <= CmanNode.maximumPayload })
+        #expect(sizes.allSatisfy { $0 < CmanNode.unsafePayloads.lowerBound })
         for (index, list) in lists.enumerated().dropFirst() {
-            #expect(sizes[index - 1] + (list.entries.first?.length ?? 0) > CmanNode.maximumPayload)
+            #expect(sizes[index - 1] + (list.entries.first?.length ?? 0) >= CmanNode.unsafePayloads.lowerBound)
         }
         // Everybody who was ever a member, with the two dead ones.
         #expect(Set(lists.flatMap(\.entries).map(\.nodeID)) == Set((1...32).map { UInt32($0) } + [100]))

@@ -34,14 +34,15 @@ enum ReplayPage {
         (try? FileManager.default.contentsOfDirectory(atPath: ReplayTable.folder).map { String($0.dropLast(".tsv".count)) }.sorted()) ?? []
 
     @Test func thereAreTables() {
-        #expect(Self.dialects == ["cman-5", "corosync-1", "corosync-2", "corosync-3", "openais-0.80", "totem-2005"])
+        #expect(Self.dialects == ["cman-5", "cman-kernel", "corosync-1", "corosync-2", "corosync-3", "openais-0.80", "totem-2005"])
     }
 
     @Test(arguments: dialects) func aTableIsAsItIsWritten(_ dialect: String) throws {
         let table = try ReplayTable(dialect: dialect)
         #expect(try table.text == String(contentsOfFile: table.file, encoding: .utf8))
         // A recording that is not played any more would keep its results for ever.
-        #expect(table.names.map { "\(dialect)/\($0)" } == ReplayTests.names.filter { $0.hasPrefix("\(dialect)/") })
+        let played = dialect == KernelReplayTests.table ? KernelReplayTests.names.map { "\(dialect)/\($0)" } : ReplayTests.names
+        #expect(table.names.map { "\(dialect)/\($0)" } == played.filter { $0.hasPrefix("\(dialect)/") })
     }
 
     @Test(arguments: dialects) func thePageHasTheTotals(_ dialect: String) throws {

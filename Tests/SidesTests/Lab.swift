@@ -59,6 +59,8 @@ final class Lab {
     private(set) var alarms: [BridgeAlarm] = []
     private(set) var refusedPackets: [String] = []
     private(set) var addressClashes: [String] = []
+    /// Membership messages that legacy proxies sent, except HELLO.
+    private(set) var proxyMessages: [(time: Instant, packet: CmanPacket)] = []
 
     /// - Parameter isUDPU: whether Totem multicasts go to every address one by one.
     /// - Parameter generation: whose protocol the ring speaks; with cman above it before corosync 2.
@@ -118,6 +120,11 @@ final class Lab {
         bridgeHost.sendObserver = { [unowned self] proxy, side in
             if !held[side].contains(proxy) { addressClashes.append("proxy \(proxy) sends on \(side) without its address") }
         }
+        bridgeHost.legacyObserver = { [unowned self] datagram in
+            guard datagram[0] == CmanPort.membership, let packet = try? CmanPacket(reading: datagram) else { return }
+            if case .hello = packet.body { return }
+            proxyMessages.append((now, packet))
+        }
         // Nobody has to be asked for an address here.
         bridgeHost.answer = { [unowned self] node, side, _ in
             wanted.append((node, side))
@@ -168,7 +175,33 @@ final class Lab {
         }
     }
 
-    /// The same on the ring's side.
+    /// The same for some members, and for one direction or both.
+    func cutLegacy(_ isCut: Bool, _ ids: [UInt32], toBridge: Bool = true, fromBridge: Bool = true) {
+        for member in ids.map({ legacyCluster.hosts[host($0)] }) {
+            if toBridge { network.setBlocked(isCut, from: member.number, to: bridgeHost.number) }
+            if fromBridge { network.setBlocked(isCut, from: bridgeHost.number, to: member.number) }
+        }
+    }
+
+    /// The process is stopped while `body` runs, and then reads what its sockets have kept.
+    func pauseBridge(during body: () -> Void) {
+        network.pause(bridgeHost.number)
+        body()
+        network.resume(bridgeHost.number)
+    }
+
+    /// Native legacy member `id` receives `body` from `sender`, outside the sequence of that node's messages.
+    func tell(_ id: UInt32, _ body: CmanBody, from sender: UInt32) throws {
+        var packet = CmanPacket()
+        packet.header.cluster = cmanClusterNumber(Self.clusterName.utf8)
+        packet.header.targetPort = body.kind?.port ?? 0
+        packet.header.flags = .noAck
+        packet.header.sourceID = Int32(sender)
+        packet.body = body
+        legacyCluster.deliver(try packet.bytes(), from: Self.legacyAddress(sender), to: host(id), viaGroup: true)
+    }
+
+    /// Like `cutLegacy`, on the ring's side.
     func cutTotem(_ isCut: Bool) {
         for member in totemCluster.hosts {
             network.setBlocked(isCut, from: member.number, to: bridgeHost.number)
@@ -361,6 +394,17 @@ final class Lab {
 
     func enterBarrier(_ name: String, count: Int = 4, onLegacy id: UInt32) {
         command(legacy: id) { node, now, effects in node.enterBarrier(name: name, count: count, timeout: nil, at: now, into: &effects) }
+    }
+
+    /// Whether legacy proxies have sent NODEDOWN or KILL for any of `nodes`.
+    func hasAccused(_ nodes: [UInt32]) -> Bool {
+        proxyMessages.contains { _, packet in
+            switch packet.body {
+            case .nodeDown(let message): nodes.contains(message.nodeID)
+            case .kill: nodes.contains(UInt32(bitPattern: packet.header.targetID))
+            default: false
+            }
+        }
     }
 
     func enterBarrier(_ name: String, count: Int = 4, onTotem id: UInt32) {

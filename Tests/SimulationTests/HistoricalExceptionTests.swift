@@ -42,6 +42,13 @@ import Testing
         #expect(result.violations.isEmpty)
     }
 
+    /// The seeds of docs/known-defects.md break one promise only, by a rule that ends healthy real daemons too (`RecordedCmanTests`).
+    @Test(arguments: [19, 64, 73, 79, 136] as [UInt64]) func proxiesAreDisallowedAlongWithAMember(seed: UInt64) throws {
+        let result = try #require(BridgedFamilies.all.first { $0.name == "bridge-openais-0.80-everything" }).run(seed: seed)
+        #expect(Set(result.violations.map(\.invariant)) == ["nobody else loses its membership"])
+        #expect(result.trace.contains { $0.contains("proxyLost") && $0.contains("sees disallowed nodes") })
+    }
+
     /// Nothing is excused where nothing goes wrong, nor where there is no original.
     @Test(arguments: LegacyFamilies.all + LegacyFamilies.mixed.prefix(1)) func nothingElseIsExcused(scenario: LegacyScenario) {
         guard scenario.hosts.upperBound <= 8 else { return }

@@ -83,6 +83,9 @@ import Testing
         try check("bridge-moves", [183])
     }
 
+    @Test("A message for a node that had just died was refused before earlier ones were settled, and its sender's queue stuck for good")
+    func refusalsKeepTheirTurn() throws { try check("bridge-kernel-everything", [303]) }
+
     @Test("On corosync 1 what a program gave to cman while the services were synchronised overtook what it had given before")
     func programsOfCmanKeepTheirOrder() throws { try check("bridge-corosync-1-moves", [70]) }
 }

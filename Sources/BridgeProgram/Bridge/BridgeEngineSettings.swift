@@ -29,6 +29,7 @@ extension BridgeSettings {
         engine.legacy.twoNode = clusterConf.twoNode
         engine.legacy.timers = legacyTimers
         engine.legacy.obeysStrangers = legacyObeysStrangers
+        engine.legacy.allowsUnsafeSizes = legacyAllowsUnsafeSizes
         engine.totem = totemSettings
         engine.totem.storedRingSequences = state.all(.ringSequence)
         engine.reliableSequences = state.all(.reliableSequence).mapValues { UInt16(truncatingIfNeeded: $0) }

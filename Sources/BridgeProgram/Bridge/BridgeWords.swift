@@ -43,7 +43,9 @@ enum BridgeWords {
         case .unicastOnRawPort: "; give its port the mapping cman, so that a message can be for one node"
         case .unmappedPort: "; ports below 3 belong to cman itself"
         case .queueFull: "; more is sent than the other side takes: let the program send less"
-        case .barrier, .serviceGroup: "; stop what needs it before its node moves, or run it on one side only"
+        case .unsafeSize:
+            "; a message of 731 to 1460 bytes can crash kernel cman: send 730 bytes or less, or set legacy.allowUnsafeSizes if no legacy node has that bug"
+        case .barrier: "; stop the program that uses the barrier before you upgrade its node, or run it on one side only"
         case .unknownNode: "; add it to cluster.conf, corosync.conf and bridge.yaml, and start the bridge again"
         case .reconfiguration: "; change the votes on the other side, too"
         case .noSuchTarget, .sourceNotMember, .sourceMismatch, .portMismatch, .malformed, .proxyLost, .senderGone: ""

@@ -138,7 +138,7 @@ struct UpgradeAdvice {
                 problem:
                     "the bridge hears nobody any more: \(names(silent)) fell silent, and without a legacy member it does not see the ring, whose members were \(names(ring))",
                 remedy:
-                    "look at the network of the bridge's host first; if that is well, start cman again on \(names(silent)), or corosync with the Totem address"
+                    "check the network of the bridge's host first. If it works, run `cman_tool join` on \(names(silent)), or start corosync with the Totem address. A node that was restarted too soon gives up joining after 16 s, so join again; reboot it only if `cman_tool status` still shows Joining after a minute"
             )
         }
         let last = rest.isEmpty ? "every node" : rest.map { "\($0.name) (\($0.totemAddress))" }.joined(separator: ", ")

@@ -93,7 +93,7 @@ extension UpgradeCircumstances {
         func name(_ id: UInt32) -> String { settings.nodes.first { $0.id == id }?.name ?? "node \(id)" }
         if let (nodes, time) = history.unadmitted(at: now), settings.nodes.contains(where: { isMember($0.id, .legacy) }) {
             troubles.append(
-                "the legacy members have not let in the proxies of \(nodes.map(name).joined(separator: ", ")) for \(time.milliseconds / 1000) s: if `cman_tool status` tells of a transition there, restart cman on the node that is its master"
+                "the legacy members have not let in the proxies of \(nodes.map(name).joined(separator: ", ")) for \(time.milliseconds / 1000) s: if `cman_tool status` there shows a transition that does not end, reboot the node whose state is Transition-Master; a kernel cannot leave during a transition"
             )
         }
         for id in history.restlessNodes(at: now) {

@@ -12,6 +12,14 @@ enum MessageTarget: Sendable, Hashable {
     case address(Endpoint)
 }
 
+/// When a message is discarded although it has not been acknowledged.
+enum MessageExpiry: Sendable {
+    case never
+    case at(Instant)
+    /// When its sender follows another master.
+    case withMastership
+}
+
 /// A reliable message that waits for its turn or for acknowledgements. Its bytes lie in a slot of `DatagramSlots`, with room for the
 /// header in front.
 struct OutgoingMessage: Sendable {
@@ -24,6 +32,7 @@ struct OutgoingMessage: Sendable {
     var tag: CmanTag?
     /// It asks a silent node whether it lives.
     var isQuestion = false
+    var expiry = MessageExpiry.never
     /// Counts up over both queues, to keep the order between them.
     var number: UInt64 = 0
 }

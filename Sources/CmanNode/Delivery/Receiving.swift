@@ -14,6 +14,8 @@ struct Sender: Sendable {
     var claimedID: UInt32 = 0
     /// Number of the message.
     var sequence: UInt16 = 0
+    /// When it was read.
+    var received = Instant.zero
 
     /// It belongs to no node of the cluster.
     var isStranger: Bool { node == nil }
@@ -67,12 +69,14 @@ extension CmanNode {
             return
         }
         if index == nil, configuration.addresses.contains(source) { return }
+        if sharedLink != nil, let index, table[index].endpoints.contains(source) { overhear(packet.body, from: index, into: &effects) }
         if header.targetID > 0, UInt32(bitPattern: header.targetID) != id { return }
         var sender = Sender(
             endpoint: source,
             arrival: arrival,
             claimedID: UInt32(bitPattern: header.sourceID),
-            sequence: header.sequence
+            sequence: header.sequence,
+            received: now
         )
         if let index {
             let hasAddress = table[index].endpoints.contains(source)
@@ -81,7 +85,7 @@ extension CmanNode {
                 return
             }
             if header.acknowledgement != 0 { takeAcknowledgement(header.acknowledgement, from: index, into: &effects) }
-            if hasAddress { noteWitness(index) }
+            if hasAddress, header.sourceID != 0 { table[index].lastHeard = now }
             if !header.flags.contains(.noAck), header.sequence == table[index].lastReceived {
                 acknowledgeDuplicate(header, from: index, sender, into: &effects)
                 return
@@ -166,7 +170,7 @@ extension CmanNode {
     /// that began to count anew is no case of this: it joins first, which takes longer than a copy can be late.
     private func isLateCopy(_ header: CmanHeader, from index: Int) -> Bool {
         guard !header.flags.contains(.noAck), table[index].lastReceived != 0 else { return false }
-        let lifetime = configuration.timers.retransmit * Int64(configuration.timers.maxRetries + 1)
+        let lifetime = configuration.timers.acknowledgementTimeout
         return table[index].lastReceived &- header.sequence <= Self.lateCopyWindow && now - table[index].lastReceivedAt < lifetime
     }
 
@@ -301,15 +305,26 @@ extension CmanNode {
             payload.count = CmanNode.maximumPayload
             effects.report(.refused(.unexpected(message: "data", detail: "cut to \(payload.count) bytes", from: sender.endpoint)))
         }
+        let bytes = UnsafeRawBufferPointer(rebasing: datagram[payload.range])
+        let isOverrun = rules.overrunsOnReceive && Self.unsafePayloads.contains(bytes.count)
+        if isOverrun, bytes.count >= Self.smallestFatalPayload { return become(.left, reason: .panic, sayingLeave: false, into: &effects) }
         let message = CmanUserMessage(
             source: sender.id,
             target: UInt32(bitPattern: header.targetID),
             sourcePort: header.sourcePort,
             targetPort: header.targetPort,
             sequence: header.sequence,
-            payload: effects.keep(UnsafeRawBufferPointer(rebasing: datagram[payload.range])),
+            payload: isOverrun ? Self.overrun(bytes).withUnsafeBytes { effects.keep($0) } : effects.keep(bytes),
             heldAcknowledgement: tag
         )
         effects.report(.message(message))
+    }
+
+    /// The smallest payload that was seen to crash a kernel. Below it, the outcome depends on what lies on the kernel's stack.
+    private static let smallestFatalPayload = 1000
+
+    /// What a kernel delivers of an unsafe payload: it copies as many bytes as its buffer has left, and takes the rest from elsewhere.
+    private static func overrun(_ payload: UnsafeRawBufferPointer) -> [UInt8] {
+        payload.enumerated().map { $0.offset < unsafePayloads.upperBound - payload.count ? $0.element : ~$0.element }
     }
 }

@@ -46,7 +46,8 @@ extension CmanNode {
             flags: flags,
             target: target,
             tag: nil,
-            isQuestion: isQuestion
+            isQuestion: isQuestion,
+            expiry: expiry(of: body)
         )
         guard flags.contains(.noAck) else { return sendOrQueue(message, into: &effects) }
         launch(message, into: &effects)
@@ -80,7 +81,9 @@ extension CmanNode {
 
     /// Sends what waits, as long as nothing is outstanding.
     mutating func sendQueued(into effects: inout CmanEffects) {
-        while outstanding == nil, let message = queues.takeNext(isBlocked: isBlocked) { launch(message, into: &effects) }
+        while outstanding == nil, let message = queues.takeNext(isBlocked: isBlocked) {
+            if hasExpired(message) { complete(message, into: &effects) } else { launch(message, into: &effects) }
+        }
     }
 
     /// Numbers a message and puts it on the wire.
@@ -113,7 +116,6 @@ extension CmanNode {
         header.flags.remove(.replyExpected)
         writeHeader(header, slot: message.slot)
         outstanding = OutstandingMessage(message: message, sequence: sequence, expected: expected, launched: now)
-        sharedLink?.witnessed = nil
         timers[.retransmit] = now + copyInterval
     }
 
@@ -177,12 +179,10 @@ extension CmanNode {
     mutating func retransmissionIsDue(into effects: inout CmanEffects) {
         guard var current = outstanding else { return }
         current.retries += 1
-        if current.retries > copyLimit {
-            switch verdict(on: current) {
-            case .dead: return giveUpWaiting(for: current, into: &effects)
-            case .cutOff: return become(.left, reason: .inconsistent, into: &effects)
-            case .unknown: break
-            }
+        if sharedLink != nil {
+            guard persists(with: current, into: &effects) else { return }
+        } else if current.retries > copyLimit {
+            return giveUpWaiting(for: current, into: &effects)
         }
         outstanding = current
         // The interface may be what is broken, so every copy goes out on the next one, to the group even if the first did not.

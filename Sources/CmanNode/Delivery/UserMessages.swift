@@ -7,10 +7,15 @@ extension CmanNode {
     /// The longest payload that a receiver reads (docs/protocol/cman.md#sizes).
     public static let maximumPayload = 1480
 
+    /// Payload sizes that arrive damaged at the kernel module of 2005, or crash it (docs/protocol/cman.md#sizes).
+    public static let unsafePayloads = 731...1460
+
     /// Sends a program's message from its port to port `to` of `node`, or of all other members when `node` is 0.
     ///
     /// It goes out when the messages before it are acknowledged; above port 9 also not before the cluster is quorate and no transition
     /// is under way. `CmanEvent.sent` or `sendFailed` tells the end of it. A message to the node itself is delivered at once.
+    ///
+    /// The profile `ringbridge` refuses `unsafePayloads` as `tooLarge`, unless `CmanConfiguration.allowsUnsafeSizes` is set.
     public mutating func send(
         _ payload: UnsafeRawBufferPointer,
         from sourcePort: UInt8,
@@ -20,6 +25,8 @@ extension CmanNode {
         into effects: inout CmanEffects
     ) throws(CmanSendError) -> CmanTag {
         guard payload.count <= Self.maximumPayload else { throw .tooLarge(payload.count) }
+        let isRestricted = configuration.profile == .ringbridge && !configuration.allowsUnsafeSizes && (node != id || id == 0)
+        if isRestricted, Self.unsafePayloads.contains(payload.count) { throw .tooLarge(payload.count) }
         return try send(payload, from: sourcePort, to: port, node: node, flags: [], at: now, into: &effects)
     }
 
@@ -31,12 +38,13 @@ extension CmanNode {
         to port: UInt8,
         node: UInt32,
         flags: CmanFlags,
+        lowestPort: UInt8 = CmanPort.serviceManager + 1,
         at now: Instant,
         into effects: inout CmanEffects
     ) throws(CmanSendError) -> CmanTag {
         self.now = now
         guard role.takesPart, id != 0 else { throw .notMember }
-        guard port > CmanPort.serviceManager else { throw .reservedPort(port) }
+        guard port >= lowestPort else { throw .reservedPort(port) }
         guard payload.count <= 1500 else { throw .tooLarge(payload.count) }
         let target: MessageTarget
         if node == 0 {

@@ -6,15 +6,16 @@ import WireFormat
 extension CmanNode {
     mutating func receiveJoinRequest(_ request: CmanJoinRequest, from sender: Sender, into effects: inout CmanEffects) {
         switch role {
-        case .master, .client:
+        // The last native member gets this answer too if it restarts: its proxies leave, and a kernel would wait for another one forever.
+        case .member where leavesAdmissionToOthers, .master, .client:
             answerJoin(.wait, to: sender, into: &effects)
             return
         case .member: break
         default: return
         }
         if rules.answerToIDZero == .address, let node = sender.node, table.index(ofID: node) == table.index(ofName: request.nodeName) {
-            // A member that restarted before its death was noticed. It asks again at every HELLO; NAK would end that, and WAIT bound it to
-            // less than a death takes to be noticed. The kernel cannot answer it either (docs/protocol/cman-membership.md#refusals).
+            // A member that restarted before its death was noticed asks again at every HELLO, and NAK would end that
+            // (docs/protocol/cman-membership.md#refusals).
             effects.report(.refused(.unexpected(message: "joinreq", detail: "from a member", from: sender.endpoint)))
             return
         }
@@ -103,6 +104,7 @@ extension CmanNode {
             table[index].lastAcknowledged = 0
             table[index].lastSent = 0
             table[index].held = nil
+            table[index].foreignView = nil
             table[index].incarnation += 1
             if table[index].addresses.isEmpty {
                 table[index].addresses = addresses

@@ -65,6 +65,8 @@ extension CmanNode {
         if reason == .newNode { takeJoiner(from: message, into: &effects) }
         transition.reason = reason == .newNode ? .newNode : transition.joiner == nil ? .removeNode : transition.reason
         transition.patience = 0
+        transition.heldVote = nil
+        table.forEach { $0.hasAnswered = false }
         enterTransition(.client(master: master, view: ViewComparison()), into: &effects)
         var answer = CmanStartAck()
         answer.generation = currentGeneration
@@ -122,6 +124,8 @@ extension CmanNode {
 
     mutating func receiveMasterView(_ list: CmanNodeList, from sender: Sender, into effects: inout CmanEffects) {
         guard case .client(let master, var view) = role, accepts("masterview", from: sender, into: &effects) else { return }
+        // A node that has just been admitted was not asked: this is a late copy, and to leave over it would hang the master.
+        if sharedLink != nil, master == nil { return }
         if list.sequenceFlags & CmanNodeList.firstFlag != 0 { view = ViewComparison() }
         for entry in list.entries {
             guard matches(entry) else {
@@ -138,9 +142,18 @@ extension CmanNode {
             become(.left, reason: .inconsistent, into: &effects)
             return
         }
+        if agrees, votesLast(for: sender.id) {
+            transition.heldVote = (sender.id, now)
+        } else {
+            vote(agrees, to: sender.id, into: &effects)
+        }
+    }
+
+    mutating func vote(_ agrees: Bool, to master: UInt32, into effects: inout CmanEffects) {
+        transition.heldVote = nil
         var answer = CmanViewAck()
         answer.opinion = agrees ? 1 : 0
-        send(.viewAck(answer), to: .node(sender.id), into: &effects)
+        send(.viewAck(answer), to: .node(master), into: &effects)
     }
 
     /// Whether a node of the master's view is known here in the same way; addresses and expected votes do not count.

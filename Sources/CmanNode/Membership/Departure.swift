@@ -45,7 +45,10 @@ extension CmanNode {
         }
         for index in table.records.indices { giveHeldAcknowledgement(to: index, into: &effects) }
         let isOwnWish = reason == .down || reason == .removed
-        if sayingLeave, id != 0, isOwnWish || rules.saysLeaveWhenKilled { sendLeave(reason, into: &effects) }
+        if sayingLeave, id != 0, isOwnWish || rules.saysLeaveWhenKilled {
+            sendLeave(reason == .killed && rules.saysDownWhenKilled ? .down : reason, into: &effects)
+        }
+        releaseJoiners(into: &effects)
         timers.removeAll()
         pendingLeave = nil
         discardOutgoing(into: &effects)
@@ -60,7 +63,7 @@ extension CmanNode {
 
     /// LEAVE goes to one node, which becomes master: told to all, everybody would want to be.
     private mutating func sendLeave(_ reason: CmanLeaveReason, into effects: inout CmanEffects) {
-        var target: UInt32?
+        var target = witness
         if case .client(let master?, _) = role { target = master }
         if target == nil {
             let records = table.positions(newestFirst: rules.listsNewestFirst).map { table[$0] }
@@ -80,6 +83,11 @@ extension CmanNode {
     mutating func receiveLeave(_ message: CmanLeave, from sender: Sender, into effects: inout CmanEffects) {
         guard role.takesPart, accepts("leave", from: sender, into: &effects), let index = table.index(ofID: sender.id), sender.id != 0
         else {
+            return
+        }
+        // Like a lost LEAVE, this becomes a death by silence.
+        guard !isStale(sender) else {
+            effects.report(.refused(.unexpected(message: "leave", detail: "it may be out of date", from: sender.endpoint)))
             return
         }
         table[index].leaveReason = message.reason

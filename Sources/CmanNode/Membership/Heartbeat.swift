@@ -18,9 +18,9 @@ extension CmanNode {
         }
         if !isSilent, id != 0 || rules.greetsWithoutID { sendHello(into: &effects) }
         checkQuorumDevice(into: &effects)
-        guard role.isMember else { return }
+        guard role.isMember, sharedLink == nil else { return }
         findSilentNode(into: &effects)
-        if rules.asksSilentNodes, sharedLink == nil, role.isMember { askSilentNodes(into: &effects) }
+        if rules.asksSilentNodes, role.isMember { askSilentNodes(into: &effects) }
     }
 
     /// Silence of the others counts only while this node runs: one that was stopped has heard nobody, and would kill them all.
@@ -84,15 +84,15 @@ extension CmanNode {
 
     private func isDeadlySilent(_ index: Int) -> Bool {
         let record = table[index]
-        return !record.isSelf && record.state != .dead && judgesSilence(of: record.id)
-            && hasPassed(configuration.timers.deadNode, since: record.lastHello)
+        return !record.isSelf && record.state != .dead && hasPassed(configuration.timers.deadNode, since: record.lastHello)
     }
 
     mutating func receiveHello(_ hello: CmanHello, from sender: Sender, into effects: inout CmanEffects) {
         switch role {
         case .starting, .newCluster, .joining, .joinWait:
             helloBeforeMembership(hello, from: sender, into: &effects)
-        case .member:
+        // On a shared link the other member starts the CHECK, since it sees the same difference.
+        case .member where sharedLink == nil:
             examine(hello, from: sender, into: &effects)
         case .client where hello.flags & CmanHello.masterFlag != 0:
             receiveMasterHello(from: sender, into: &effects)
@@ -105,7 +105,7 @@ extension CmanNode {
             // A member without an id is the joiner that was just let in; to answer id 0 would hit everybody
             // (docs/protocol/cman-membership.md#b1 and #b8).
             if sender.node != nil, rules.answerToIDZero != .broadcast { return }
-            if quorumNow.isQuorate, sharedLink == nil, let target = answerTarget(sender) {
+            if quorumNow.isQuorate, let target = answerTarget(sender) {
                 send(.kill, to: target, flags: .noAck, into: &effects)
             }
             return

@@ -75,9 +75,8 @@ extension CmanNode {
                 sendNewCluster(into: &effects)
             }
             formCluster(into: &effects)
-        case .joining, .joinAck:
-            timers[.membership] = now + configuration.timers.joinWait
-            change(to: .joinWait, into: &effects)
+        case .joining where rules.sleepsWhileJoining: break
+        case .joining, .joinAck: waitForHello(into: &effects)
         case .joinWait:
             if rules.joinsPersistently {
                 listen(into: &effects)
@@ -86,6 +85,16 @@ extension CmanNode {
             }
         default: break
         }
+    }
+
+    private mutating func waitForHello(into effects: inout CmanEffects) {
+        timers[.membership] = now + configuration.timers.joinWait
+        change(to: .joinWait, into: &effects)
+    }
+
+    /// A kernel in JOINING looks at the time only after a membership message (membership.c:373-377, 442-448@cman-kernel).
+    mutating func wakeFromJoining(into effects: inout CmanEffects) {
+        if case .joining(let askedAt) = role, now - askedAt > configuration.timers.join { waitForHello(into: &effects) }
     }
 
     private mutating func newClusterPhase(into effects: inout CmanEffects) {
@@ -196,8 +205,7 @@ extension CmanNode {
         case .nak, .wait:
             // A daemon says NAK to everybody when a node asks that it still takes for a member (docs/protocol/cman-membership.md#refusals):
             // that passes, and may be another node's.
-            timers[.membership] = now + configuration.timers.joinWait
-            change(to: .joinWait, into: &effects)
+            waitForHello(into: &effects)
         case nil:
             effects.report(.refused(.unexpected(message: "joinack", detail: "type \(message.type)", from: sender.endpoint)))
         }

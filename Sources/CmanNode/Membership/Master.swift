@@ -53,6 +53,7 @@ extension CmanNode {
         change(to: newRole, into: &effects)
         if !wasInTransition {
             transition.began = now
+            transition.firstGeneration = currentGeneration
             effects.report(.transitionBegan)
         }
     }
@@ -130,10 +131,9 @@ extension CmanNode {
         timers[.transition] = nil
         let members = table.records.filter { !$0.isSelf && $0.state == .member }
         let dissenters = members.filter { !$0.agrees }
-        // Who shares this node's link saw the same as it: only the others can tell that it is right.
-        let voters = members.filter { hasOwnLink($0.id) }
-        let opposed = voters.count { !$0.agrees }
-        guard voters.isEmpty && sharedLink != nil || voters.count - opposed > opposed else {
+        // On a shared link, this node's view is the doubtful one as soon as any member with a link of its own disagrees.
+        let isUpheld = sharedLink == nil ? members.count > 2 * dissenters.count : !dissenters.contains { hasOwnLink($0.id) }
+        guard isUpheld else {
             // In a minority: the rest of them can settle it among themselves.
             become(.left, reason: .inconsistent, into: &effects)
             return
@@ -198,10 +198,21 @@ extension CmanNode {
 
     // MARK: Views
 
+    /// The payload of JOINCONF or MASTERVIEW, in bytes, if one packet lists all of `nodes`.
+    package static func viewSize(of nodes: [(name: String, address: Endpoint)]) -> Int {
+        nodes.reduce(2) { size, node in
+            var entry = CmanNodeEntry()
+            entry.name = Array(node.name.utf8)
+            entry.addresses = [CmanSocketAddress(node.address)]
+            return size + entry.length
+        }
+    }
+
     /// The list of all members and dead nodes, in packets.
     private func view() -> [CmanNodeList] {
         // The original fills a packet before it looks, so that its packets can be longer than what a receiver reads.
-        let limit = rules.fitsViews ? CmanNode.maximumPayload : 1500
+        let safe = configuration.allowsUnsafeSizes ? Self.maximumPayload : Self.unsafePayloads.lowerBound - 1
+        let limit = rules.fitsViews ? safe : 1500
         var lists: [CmanNodeList] = []
         var list = CmanNodeList()
         list.sequenceFlags = CmanNodeList.firstFlag

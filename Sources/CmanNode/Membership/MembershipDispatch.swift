@@ -29,8 +29,10 @@ extension CmanNode {
     }
 
     mutating func receiveMembershipMessage(_ body: CmanBody, from sender: Sender, into effects: inout CmanEffects) {
+        if case .hello(let hello) = body { compareView(with: hello, of: sender, into: &effects) }
         guard case .completing(let outcome) = role else {
             handle(body, from: sender, into: &effects)
+            if rules.sleepsWhileJoining { wakeFromJoining(into: &effects) }
             return
         }
         if case .hello = body, !rules.keepsHellos { return }

@@ -92,6 +92,8 @@ struct TransitionRecord: Sendable {
     var joinerEndpoint: Endpoint?
     /// A STARTTRANS that told of another joiner, and came too late to be followed.
     var overheard: CmanTransitionStart?
+    /// The master for whom a node on a shared link holds back its VIEWACK, and since when.
+    var heldVote: (master: UInt32, since: Instant)?
     /// The node that leaves said "removed": quorum may decrease.
     var allowsDecrease = false
     /// Restarts in a row.
@@ -100,4 +102,6 @@ struct TransitionRecord: Sendable {
     var patience = 0
     /// When it began, for the silence of `isSilentWhileJoining`.
     var began = Instant.zero
+    /// The generation at that time.
+    var firstGeneration: UInt32 = 0
 }

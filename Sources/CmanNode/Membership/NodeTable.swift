@@ -17,6 +17,10 @@ struct NodeRecord: Sendable {
     /// How often the node came back; a joiner with 0 is forgotten when its join fails.
     var incarnation = 0
     var lastHello: Instant
+    /// When any datagram last came from it as a member.
+    var lastHeard: Instant?
+    /// What its latest HELLOs said, if that differs from this node's view. Kept only on a shared link.
+    var foreignView: ForeignView?
     /// It was asked whether it lives, and has not acknowledged yet.
     var isAsked = false
     /// Sequence number of the last reliable message from it; 0 before the first.
@@ -32,7 +36,7 @@ struct NodeRecord: Sendable {
     /// The last reliable message that it had to acknowledge.
     var lastSent: UInt16 = 0
     var held: HeldAcknowledgement?
-    /// It has answered the STARTTRANS or MASTERVIEW that is out.
+    /// It has answered the STARTTRANS or MASTERVIEW that is out; for a client, it was heard to vote.
     var hasAnswered = false
     var agrees = true
     /// ENDTRANS has made it a member: it stays in the table whatever becomes of it.

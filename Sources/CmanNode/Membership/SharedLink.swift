@@ -1,33 +1,36 @@
+import CmanWire
 import EngineKit
+import WireFormat
 
-/// What a node knows of its link when other members live on the same host, as the proxies of a bridge do.
+/// The state of a node that shares its host and its link with other members, as the proxies of a bridge do.
 ///
-/// The original takes whoever is silent for dead, tells him to leave, and tells all others that he is gone. It speaks for itself alone: if its
-/// own cable was pulled, the others have given it up and hear none of that. Behind one cable with many members it ends a healthy cluster, one
-/// member after the other. So such a node
+/// The original declares a silent member dead, and every receiver obeys NODEDOWN, even from a node that it has dropped. A node cannot tell a
+/// dead peer from a fault of its own link, so a bridge that followed the protocol could end a healthy cluster. A node on a shared link therefore
 ///
-/// - leaves it to members with a link of their own to notice silence, and never tells a stranger to leave;
-/// - takes a member that does not acknowledge for dead only while it hears another one; when it hears nobody, it leaves by itself;
-/// - leaves where its view differs from that of a member with a link of its own, instead of voting against it;
-/// - leaves it to such a member to master transitions when a quorum device has votes, which it does not see itself.
+/// - never declares a member dead, and never kills one by its own decision. It waits for the verdict of a member with a link of its own;
+/// - passes on a LEAVE or an administrator's kill only while the node cannot have rejoined yet;
+/// - hands over a transition that it cannot finish, and any transition while a quorum device has votes;
+/// - admits no node while another member can, and is the last to vote on a join;
+/// - leaves when its view differs from that of a member with a link of its own.
 struct SharedLink: Sendable {
     /// Ids of the other members on this host.
     var companions: Set<UInt32>
-    /// When members of other hosts, from which nothing is awaited, were heard first and last since the message that waits for acknowledgements
-    /// went out.
-    var witnessed: (first: Instant, last: Instant)?
+    /// When the process last resumed after a stall. Datagrams that it reads then can be of any age.
+    var resumed: Instant?
     /// Votes that the last master with a link of its own counted beyond those of the members: its quorum device's.
     var deviceVotes: UInt32 = 0
 }
 
-/// What follows from missing acknowledgements.
-enum SilenceVerdict {
-    /// Those who are silent are dead.
-    case dead
-    /// It cannot be told yet.
-    case unknown
-    /// It is this node that nobody hears.
-    case cutOff
+/// A cluster that a member's HELLOs describe, and that is not this node's.
+struct ForeignView: Sendable {
+    var members: UInt16
+    var generation: UInt32
+    var since: Instant
+}
+
+extension CmanTimers {
+    /// How long a sender waits for acknowledgements before it declares silent nodes dead.
+    package var acknowledgementTimeout: Interval { retransmit * Int64(maxRetries + 1) }
 }
 
 extension CmanNode {
@@ -39,32 +42,159 @@ extension CmanNode {
     /// Whether `node` has a link that this node has not.
     func hasOwnLink(_ node: UInt32) -> Bool { sharedLink.map { !$0.companions.contains(node) } ?? true }
 
-    /// Whether this node takes `node` for dead when it has said no HELLO for too long.
-    func judgesSilence(of node: UInt32) -> Bool { sharedLink == nil || !hasOwnLink(node) }
-
-    private func isAwaited(_ record: NodeRecord, for message: OutstandingMessage) -> Bool {
-        record.state != .dead && !record.isSelf && record.lastSent == message.sequence && record.lastAcknowledged != message.sequence
-    }
-
-    /// A datagram of the node at `index` has come: the link works.
-    mutating func noteWitness(_ index: Int) {
-        guard let link = sharedLink, let outstanding, !link.companions.contains(table[index].id), !isAwaited(table[index], for: outstanding)
-        else { return }
-        sharedLink?.witnessed = (link.witnessed?.first ?? now, now)
-    }
-
-    /// What it means that `message` has not been acknowledged by all for as long as a node may take.
-    func verdict(on message: OutstandingMessage) -> SilenceVerdict {
-        guard let sharedLink, !message.message.isQuestion,
-            table.records.contains(where: { isAwaited($0, for: message) && !sharedLink.companions.contains($0.id) })
-        else { return .dead }
-        let timers = configuration.timers
-        if let witnessed = sharedLink.witnessed, now - witnessed.last <= timers.retransmit,
-            now - witnessed.first >= timers.retransmit * Int64(timers.maxRetries) / 2
-        {
-            return .dead
+    /// The member with a link of its own that was heard last, if that was within a HELLO period and it owes no acknowledgement.
+    var witness: UInt32? {
+        guard sharedLink != nil else { return nil }
+        var best: (id: UInt32, heard: Instant)?
+        for record in table.records where record.state == .member && !record.isSelf && hasOwnLink(record.id) {
+            guard let heard = record.lastHeard, !isQuiet(record), best.map({ heard > $0.heard }) ?? true else { continue }
+            if let outstanding, record.lastSent == outstanding.sequence, record.lastAcknowledged != outstanding.sequence { continue }
+            best = (record.id, heard)
         }
-        return now - message.launched < timers.deadNode ? .unknown : .cutOff
+        return best?.id
+    }
+
+    private func isQuiet(_ record: NodeRecord) -> Bool {
+        record.lastHeard.map { now - $0 > configuration.timers.hello + configuration.timers.retransmit } ?? true
+    }
+
+    // MARK: Stale news
+
+    /// Notices a stall of the process by its overdue HELLO. Call it before anything else is done at `now`.
+    mutating func noteStall(at now: Instant) {
+        guard sharedLink != nil, role.takesPart, now - helloDue > configuration.timers.retransmit else { return }
+        sharedLink?.resumed = now
+    }
+
+    /// Whether a message may have waited, in a socket or behind the completion barrier, while its sender restarted and rejoined.
+    func isStale(_ sender: Sender) -> Bool {
+        guard let sharedLink else { return false }
+        let limit = configuration.timers.retransmit
+        return now - sender.received > limit || sharedLink.resumed.map { sender.received - $0 <= limit } ?? false
+    }
+
+    /// When a message that is sent now must no longer go out.
+    func expiry(of body: CmanBody) -> MessageExpiry {
+        guard sharedLink != nil else { return .never }
+        switch body {
+        // The node cannot rejoin without this one until the others have timed out waiting for it.
+        case .nodeDown, .kill: return .at(now + configuration.timers.acknowledgementTimeout)
+        case .startTrans, .masterView, .endTrans: return .withMastership
+        default: return .never
+        }
+    }
+
+    func hasExpired(_ message: OutgoingMessage) -> Bool {
+        switch message.expiry {
+        case .never: false
+        case .at(let deadline): now >= deadline
+        case .withMastership: if case .client = role { true } else { false }
+        }
+    }
+
+    // MARK: Missing acknowledgements
+
+    /// Decides whether to send `current` again.
+    mutating func persists(with current: OutstandingMessage, into effects: inout CmanEffects) -> Bool {
+        let timers = configuration.timers
+        let age = now - current.launched
+        // By now the others would have reported a dead node. They still hear it, so this node is the one that is cut off.
+        guard age < timers.deadNode + timers.hello + timers.acknowledgementTimeout else {
+            become(.left, reason: .inconsistent, into: &effects)
+            return false
+        }
+        if age >= timers.acknowledgementTimeout, case .master = role, let witness { handOver(to: witness, into: &effects) }
+        guard hasExpired(current.message) else { return true }
+        outstanding = nil
+        complete(current.message, into: &effects)
+        return false
+    }
+
+    /// Members do not watch for silence during a transition, so its master has to. The new one finds out whether the silent node is dead.
+    private mutating func handOver(to master: UInt32, into effects: inout CmanEffects) {
+        removeJoiner(tellingItToWait: true, into: &effects)
+        // The new master may have seen none of the generations that this node began.
+        currentGeneration = transition.firstGeneration
+        transition.reason = .check
+        transition.patience = 0
+        change(to: .client(master: master, view: ViewComparison()), into: &effects)
+        timers[.transition] = now + configuration.timers.transition
+        send(.nominate(Self.check), to: .node(master), flags: .noAck, into: &effects)
+    }
+
+    /// The body of a NOMINATE that asks for a CHECK transition. The receiver reads only the reason.
+    private static var check: CmanTransitionStart {
+        var message = CmanTransitionStart()
+        message.reason = CmanTransitionReason.check.rawValue
+        return message
+    }
+
+    // MARK: Joins
+
+    /// Kernels lose track of a joining node when its master dies, or when any member dies between ENDTRANS and the end of the barrier
+    /// (docs/protocol/cman-membership.md#b6). To them, a failure of the shared link is such a death. The joining node asks again at the next HELLO.
+    var leavesAdmissionToOthers: Bool {
+        sharedLink != nil && table.records.contains { $0.state == .member && !$0.isSelf && hasOwnLink($0.id) }
+    }
+
+    /// Whether the vote on a join should wait for those of other members. A kernel's vote takes a second (docs/protocol/cman.md#the-startack-delay),
+    /// and if the link failed in that second, the master would go on to ENDTRANS with a dead member. The last vote leaves only a round trip for that.
+    func votesLast(for master: UInt32) -> Bool {
+        guard sharedLink != nil, transition.reason == .newNode, let joiner = transition.joiner, hasOwnLink(joiner) else { return false }
+        return table.records.contains { $0.state == .member && !$0.isSelf && $0.id != master && hasOwnLink($0.id) && !$0.hasAnswered }
+    }
+
+    /// Sends a held vote when the others have voted. If one of their votes was missed, the master's next HELLO shows that the link works.
+    mutating func overhear(_ body: CmanBody, from index: Int, into effects: inout CmanEffects) {
+        guard sharedLink != nil, case .client(let master?, _) = role else { return }
+        switch body {
+        case .viewAck:
+            table[index].hasAnswered = true
+            if transition.heldVote?.master == master, !votesLast(for: master) { vote(true, to: master, into: &effects) }
+        case .hello where table[index].id == master:
+            guard let held = transition.heldVote, held.master == master, now - held.since > configuration.timers.retransmit * 2 else {
+                return
+            }
+            vote(true, to: master, into: &effects)
+        default: break
+        }
+    }
+
+    // MARK: Being dropped
+
+    /// Leaves after three equal HELLOs in which a member with a link of its own describes another cluster. Members without quorum do not tell a
+    /// node that they have dropped it (docs/protocol/cman-membership.md#hello-checks).
+    mutating func compareView(with hello: CmanHello, of sender: Sender, into effects: inout CmanEffects) {
+        guard sharedLink != nil, role.takesPart, id != 0, sender.id != 0, hasOwnLink(sender.id), let index = table.index(ofID: sender.id)
+        else { return }
+        guard Int(hello.members) != table.memberCount || hello.generation != currentGeneration else {
+            table[index].foreignView = nil
+            return
+        }
+        guard let view = table[index].foreignView, view.members == hello.members, view.generation == hello.generation else {
+            table[index].foreignView = ForeignView(members: hello.members, generation: hello.generation, since: now)
+            return
+        }
+        if now - view.since > configuration.timers.hello * 3 / 2 { become(.left, reason: .inconsistent, into: &effects) }
+    }
+
+    // MARK: Kernels that hang
+
+    /// Tells members that have fallen silent to wait, before this node leaves. One that restarted and asked to join would otherwise wait for an
+    /// answer until it is rebooted, if no other member is left (membership.c:373-377@cman-kernel). Any other node ignores it.
+    mutating func releaseJoiners(into effects: inout CmanEffects) {
+        guard sharedLink != nil else { return }
+        var message = CmanJoinAck()
+        message.type = CmanJoinAnswer.wait.rawValue
+        for record in table.records where record.state == .member && !record.isSelf && hasOwnLink(record.id) && isQuiet(record) {
+            if let endpoint = record.endpoints.first { send(.joinAck(message), to: .address(endpoint), flags: .noAck, into: &effects) }
+        }
+    }
+
+    /// Makes the member at `endpoint` master of a new transition. The originals obey a non-member too (docs/protocol/cman-membership.md#election).
+    package mutating func nominate(_ endpoint: Endpoint, at now: Instant, into effects: inout CmanEffects) {
+        self.now = now
+        send(.nominate(Self.check), to: .address(endpoint), flags: .noAck, into: &effects)
     }
 
     // MARK: Quorum devices

@@ -10,6 +10,14 @@ extension CmanNode {
         guard case .idle = role else { return }
         // The others know the predecessor's last number, and would take a message with the same one for a copy.
         sequence = UInt16(truncatingIfNeeded: random.next())
+        adoptTable(members)
+        enterTransition(.client(master: master, view: ViewComparison()), into: &effects)
+        timers[.transition] = now + configuration.timers.transition
+        startHellos()
+    }
+
+    /// Becomes a member among `members` without joining.
+    mutating func adoptTable(_ members: [CmanMember]) {
         table.setOwnID(configuration.wantedNodeID)
         table[0].state = .member
         for member in members where member.id != id && table.index(ofID: member.id) == nil {
@@ -19,15 +27,12 @@ extension CmanNode {
                     name: Array(member.name.utf8),
                     votes: member.votes,
                     expectedVotes: member.expectedVotes,
-                    state: .member,
+                    state: member.state,
                     addresses: member.addresses.map { CmanSocketAddress($0) },
                     endpoints: member.addresses,
                     lastHello: now
                 )
             )
         }
-        enterTransition(.client(master: master, view: ViewComparison()), into: &effects)
-        timers[.transition] = now + configuration.timers.transition
-        startHellos()
     }
 }

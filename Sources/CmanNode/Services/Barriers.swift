@@ -87,7 +87,9 @@ extension CmanNode {
         case .complete:
             barriers[index].completed += 1
             // Who says COMPLETE has seen all WAITs, so all are there even if this node missed some.
-            if !barriers[index].isComplete, barriers[index].waiting > 0 { barriers[index].waiting = expectedNodes(barriers[index]) }
+            if !barriers[index].isComplete, barriers[index].waiting > 0 {
+                barriers[index].waiting = rules.resetsOpenBarrier ? barriers[index].expected : expectedNodes(barriers[index])
+            }
         case nil:
             effects.report(.refused(.unexpected(message: "barrier", detail: "phase \(message.phase)", from: sender.endpoint)))
             return

@@ -14,8 +14,8 @@ final class RehearsedBridge: RehearsedCluster {
     private static let pid: UInt32 = 100
     /// Bytes of the header of cman on Totem (docs/protocol/cman-on-totem.md#header).
     private static let headerSize = 16
-    /// Most bytes of a message: both protocols carry it in one packet.
-    private static let longest = 1400
+    /// Most bytes of a message: both protocols carry it in one packet, and kernel cman safely.
+    private static let longest = CmanNode.unsafePayloads.lowerBound - 1
     /// A node that was fenced stays away for longer than it takes the others to notice.
     private static let reboot = Interval.seconds(45)
     /// When systemd starts a bridge again that was killed.

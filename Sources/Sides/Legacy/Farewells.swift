@@ -5,42 +5,39 @@ import WireFormat
 
 /// How proxies leave the legacy side: one after the other, and not before their last word is heard.
 ///
-/// LEAVE goes to one member, which masters a transition (docs/protocol/cman-membership.md#leaving). Two at the same moment, to two members, make
-/// two masters, and several seconds of election. Members also go on waiting for a node that has left without their knowledge, and send nothing
-/// else meanwhile: a proxy keeps its address until nothing of that kind comes any more, and acknowledges.
+/// LEAVE goes to one member, which masters a transition (docs/protocol/cman-membership.md#leaving). If another node leaves before that is over,
+/// the master waits for its answer until it times out. Members also go on waiting for a node that has left without their knowledge, and send
+/// nothing else meanwhile: a proxy keeps its address until nothing of that kind comes any more, and acknowledges.
 struct Farewells: Sendable {
-    /// Who has left last, and when.
-    var latest: (node: UInt32, at: Instant)?
+    /// Who has left last, when, and in which generation.
+    var latest: (node: UInt32, at: Instant, generation: UInt32)?
+    /// When a proxy last saw a transition end.
+    var transitionEnded: Instant?
 
     /// How much earlier than LEAVE the last acknowledgements go out.
     static let head = Interval.milliseconds(20)
+    /// Time after a transition for members to send what it held up. A broadcast that crosses a NODEDOWN costs its sender a timeout.
+    static let respite = Interval.milliseconds(100)
 }
 
 extension LegacySide {
-    /// The longest time between two departures, should the next proxy not hear of the one before.
-    private var longestPause: Interval { configuration.legacy.timers.retransmit }
-
     /// Members repeat what is not acknowledged once in this time.
     private var repetition: Interval { configuration.legacy.timers.retransmit + configuration.legacy.timers.retransmit / 4 }
 
     /// When `sayFarewells` or `removeEndedProxies` has something to do.
     var farewellDeadline: Instant? {
-        let end = proxies.lazy.compactMap(\.lingersUntil).min()
-        // Who is leaving ends that by itself.
-        guard var turn = proxies.lazy.compactMap(\.farewell?.notBefore).min(), !proxies.contains(where: { $0.isDeparting && $0.end == nil })
-        else {
-            return end
+        var earliest = proxies.lazy.compactMap(\.lingersUntil).min()
+        for index in proxies.indices {
+            if let turn = turn(of: index) { earliest = earliest.map { min($0, turn) } ?? turn }
         }
-        if let latest = farewells.latest { turn = max(turn, latest.at + longestPause) }
-        return end.map { min($0, turn) } ?? turn
+        return earliest
     }
 
     /// Lets the proxies leave that are to, as far as it is their turn.
     mutating func sayFarewells(at now: Instant, into effects: inout BridgeEffects) {
-        while let index = proxies.firstIndex(where: { $0.farewell.map { $0.notBefore <= now } ?? false }),
+        while let index = proxies.indices.first(where: { turn(of: $0).map { $0 <= now } ?? false }),
             let reason = proxies[index].farewell?.reason
         {
-            guard !proxies[index].isMember || isTurn(of: index, at: now) else { return }
             proxies[index].farewell = nil
             proxies[index].isDeparting = true
             run(index, at: now, into: &effects) { $0.leave(reason: reason, at: now, into: &$1) }
@@ -48,11 +45,20 @@ extension LegacySide {
         }
     }
 
-    private func isTurn(of index: Int, at now: Instant) -> Bool {
-        if proxies[index].hasLostAddress { return true }
-        if proxies.contains(where: { $0.isDeparting && $0.end == nil }) { return false }
-        guard let latest = farewells.latest, now < latest.at + longestPause else { return true }
-        return !proxies[index].node.members.contains { $0.id == latest.node && $0.state == .member }
+    /// When a proxy may leave, as things stand; nil if it is not to, or while another one is leaving.
+    private func turn(of index: Int) -> Instant? {
+        guard let notBefore = proxies[index].farewell?.notBefore else { return nil }
+        guard proxies[index].isMember, !proxies[index].hasLostAddress else { return notBefore }
+        guard !proxies.contains(where: { $0.isDeparting && $0.end == nil }) else { return nil }
+        guard let latest = farewells.latest else { return notBefore }
+        let timers = configuration.legacy.timers
+        // Without a NODEDOWN, the LEAVE was lost and there is no transition to wait for.
+        guard !proxies[index].node.isMember(latest.node) else { return max(notBefore, latest.at + timers.retransmit) }
+        let limit = latest.at + timers.acknowledgementTimeout + timers.retransmit * 2
+        guard proxies[index].node.generation != latest.generation, !proxies[index].node.isInTransition,
+            let ended = farewells.transitionEnded
+        else { return max(notBefore, limit) }
+        return max(notBefore, min(limit, ended + Farewells.respite))
     }
 
     /// Another host speaks from the address of `node`: its proxy must not answer in its name.
@@ -65,7 +71,7 @@ extension LegacySide {
         for index in proxies.indices where proxies[index].end != nil && proxies[index].isMember && proxies[index].isLeaving {
             proxies[index].isMember = false
             proxies[index].lingersUntil = proxies[index].hasLostAddress ? now : now + repetition
-            farewells.latest = (proxies[index].id, now)
+            farewells.latest = (proxies[index].id, now, proxies[index].node.generation)
             isStale = true
         }
     }

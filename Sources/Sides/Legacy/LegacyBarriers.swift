@@ -6,9 +6,13 @@ import EngineKit
 /// Barriers of programs. A proxy waits there for its node, and does not know for how many: it goes on when a member has seen them all, or when
 /// the other side has.
 extension LegacySide {
+    /// Whether a barrier belongs to membership or to the service manager. A service group's barriers count only its members, never a proxy
+    /// (docs/protocol/cman-services.md#joining-a-group).
+    private static func isInternal(_ name: [UInt8]) -> Bool { name.starts(with: "TRANSITION.".utf8) || name.starts(with: "sm.".utf8) }
+
     /// A native member says something at a barrier.
     mutating func noteBarrier(_ message: CmanBarrierMessage, _ header: CmanHeader, at now: Instant, into effects: inout BridgeEffects) {
-        guard let sender = UInt32(exactly: header.sourceID), natives[sender] != nil, !message.name.starts(with: "TRANSITION.".utf8),
+        guard let sender = UInt32(exactly: header.sourceID), natives[sender] != nil, !Self.isInternal(message.name),
             barrierSequences.updateValue(header.sequence, forKey: sender) != header.sequence
         else { return }
         let name = String(decoding: message.name, as: UTF8.self)

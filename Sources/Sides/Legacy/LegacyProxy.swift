@@ -31,7 +31,7 @@ struct LegacyProxy: Sendable {
     /// The native member whose administrator asked for its end.
     var killer: UInt32?
     /// What it was given to send.
-    var sent = SettledInOrder<CmanTag>()
+    var sent = SettledInOrder()
 
     var id: UInt32 { identity.id }
 
@@ -59,16 +59,28 @@ struct LegacyProxy: Sendable {
     }
 }
 
-/// What a proxy was given to send and has not settled, in order: the engine's names against the bridge's.
-struct SettledInOrder<EngineTag: Hashable & Sendable>: Sendable {
-    private var entries: [(engine: EngineTag, bridge: SendTag)] = []
+/// What a proxy was given to send and has not settled. The bridge expects the results in the order of sending, but an engine refuses a message
+/// at once, while earlier ones still wait for acknowledgements.
+struct SettledInOrder: Sendable {
+    private var entries: [(engine: CmanTag?, bridge: SendTag, refusal: Refusal?)] = []
 
-    mutating func append(_ engine: EngineTag, _ bridge: SendTag) { entries.append((engine, bridge)) }
+    /// The engine has accepted the message `bridge` as `engine`.
+    mutating func append(_ engine: CmanTag, _ bridge: SendTag) { entries.append((engine, bridge, nil)) }
 
-    /// The bridge's name of what the engine calls `engine`; it is settled now.
-    mutating func take(_ engine: EngineTag) -> SendTag? {
+    /// The engine has refused the message `bridge`.
+    mutating func append(_ bridge: SendTag, refusal: Refusal) { entries.append((nil, bridge, refusal)) }
+
+    /// The engine has sent its message `engine`, or has given it up.
+    mutating func settle(_ engine: CmanTag, refusal: Refusal?) {
         // The window is a few messages, and the first is nearly always the one.
-        guard let index = entries.firstIndex(where: { $0.engine == engine }) else { return nil }
-        return entries.remove(at: index).bridge
+        guard let index = entries.firstIndex(where: { $0.engine == engine }) else { return }
+        entries[index] = (nil, entries[index].bridge, refusal)
+    }
+
+    /// The result of the oldest message, if it has one.
+    mutating func takeReport(of proxy: UInt32) -> SideReport? {
+        guard let first = entries.first, first.engine == nil else { return nil }
+        entries.removeFirst()
+        return first.refusal.map { .sendFailed(from: proxy, first.bridge, $0) } ?? .ordered(from: proxy, first.bridge)
     }
 }

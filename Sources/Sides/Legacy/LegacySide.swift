@@ -25,9 +25,9 @@ struct LegacySide: EngineSide {
     var natives: [UInt32: NativeMember] = [:]
     /// Former proxies: members go on listing them until they have heard that they left, and a last datagram may come round.
     private var former: [UInt32: Instant] = [:]
-    /// When a native member's HELLO last told of the cluster that the proxies are in.
-    private var lastAgreement: Instant?
     var deadEnds = DeadEnds()
+    var deadlock = ElectionDeadlock()
+    private var linkQuality: LinkQuality
     var farewells = Farewells()
     var invitation = Invitation()
     /// The last join of a proxy, until all proxies have answered its ENDTRANS.
@@ -62,6 +62,7 @@ struct LegacySide: EngineSide {
             addresses: Dictionary(configuration.nodes.map { ($0.id, $0.legacyAddresses) }, uniquingKeysWith: { first, _ in first }),
             timers: configuration.legacy.timers
         )
+        linkQuality = LinkQuality(timers: configuration.legacy.timers)
         configVersion = configuration.legacy.configVersion
         received = ReceivedMessages(restoring: configuration.reliableSequences)
         prober = ListenerProber(ports: Set(configuration.ports.entries.keys))
@@ -92,7 +93,7 @@ struct LegacySide: EngineSide {
                 inspect(datagram, from: source, interface: interface, at: now, into: &effects)
             }
             if succession != nil { appointHeirs(datagram, from: source, at: now, into: &effects) }
-            let isMisleading = leadsIntoDeadEnd(datagram, at: now)
+            let isMisleading = leadsIntoDeadEnd(datagram, at: now) || invitesOverBadLink(datagram, at: now)
             if isMisleading { invitation = Invitation() }
             for index in proxies.indices where !proxies[index].addresses.contains(source) {
                 if isMisleading, !proxies[index].isMember { continue }
@@ -102,6 +103,12 @@ struct LegacySide: EngineSide {
             tellsRefusals = true
         }
         finishInput(at: now, into: &effects)
+    }
+
+    /// Whether a datagram is a HELLO that a proxy must not answer yet with a request to join.
+    private mutating func invitesOverBadLink(_ datagram: UnsafeRawBufferPointer, at now: Instant) -> Bool {
+        guard case .hello = CmanPacket(shapeOf: datagram).body else { return false }
+        return linkQuality.delaysJoins(at: now)
     }
 
     /// Gives a datagram to the proxy at `index`.
@@ -135,7 +142,7 @@ struct LegacySide: EngineSide {
         into effects: inout BridgeEffects
     ) {
         switch CmanPacket(shapeOf: datagram).body {
-        case .hello, .leave, .nodeDown, .kill, .barrier, .serviceManager, .reconfig: break
+        case .hello, .leave, .nodeDown, .kill, .barrier, .reconfig, .startTrans, .endTrans: break
         default: return
         }
         // What cannot be read is refused, and counted, by the engines.
@@ -160,36 +167,17 @@ struct LegacySide: EngineSide {
             guard natives[sender] != nil, message.parameter == CmanParameter.configVersion.rawValue else { return }
             configVersion = message.value
             reports.append(.configurationVersion(message.value, by: sender))
-        case .serviceManager(let message) where message.kind == .joinRequest:
-            // The proxies' engines answer NEG.
-            if natives[sender] != nil { reports.append(.refused(.serviceGroup, node: sender)) }
+        case .startTrans, .endTrans: deadlock.reset()
         default:
             if observer.receive(packet.body, from: sender, at: now) { isStale = true }
+            if case .leave = packet.body { linkQuality.forget(sender) }
+            if case .nodeDown(let message) = packet.body { linkQuality.forget(message.nodeID) }
             guard case .hello(let hello) = packet.body else { return }
+            linkQuality.hearHello(of: sender, at: now)
             invitation.keep(datagram, from: source, interface: interface, at: now)
-            compareViews(hello, of: sender, at: now, into: &effects)
+            if natives[sender] == nil { hearOutsider(hello, at: now, into: &effects) }
+            if hello.flags & CmanHello.masterFlag != 0 { hearWaitingClient(hello, packet.header, at: now, into: &effects) }
         }
-    }
-
-    /// Members that hold the proxies for dead, and are too few to be quorate, tell nobody, and go on as if they were alone; the proxies go
-    /// on too (docs/protocol/cman-membership.md#partition). There is no way back but to leave and to join again.
-    private mutating func compareViews(_ hello: CmanHello, of sender: UInt32, at now: Instant, into effects: inout BridgeEffects) {
-        guard let authority else {
-            lastAgreement = nil
-            return
-        }
-        guard natives[sender] != nil else {
-            hearOutsider(hello, at: now, into: &effects)
-            return
-        }
-        let members = proxies[authority].node.members.count { $0.state == .member }
-        guard Int(hello.members) != members || hello.generation != proxies[authority].node.generation, let lastAgreement else {
-            lastAgreement = now
-            return
-        }
-        guard now - lastAgreement > longestDisagreement else { return }
-        self.lastAgreement = nil
-        abandon(Array(proxies.indices), at: now, into: &effects)
     }
 
     /// An administrator's KILL is acknowledged traffic outside a transition. Members also send KILL to whom they have not heard of for too
@@ -259,6 +247,7 @@ struct LegacySide: EngineSide {
         engineConfiguration.configVersion = configVersion
         engineConfiguration.twoNode = configuration.legacy.twoNode
         engineConfiguration.obeysStrangers = configuration.legacy.obeysStrangers
+        engineConfiguration.allowsUnsafeSizes = configuration.legacy.allowsUnsafeSizes
         engineConfiguration.mayFormCluster = false
         engineConfiguration.timers = configuration.legacy.timers
         engineConfiguration.listeningPorts = identity.openPorts

@@ -27,6 +27,7 @@ extension LegacySide {
         case .transitionEnded:
             isStale = true
             invitation.isOpen = true
+            farewells.transitionEnded = now
             if isAuthority { prober.hurry(at: now) }
         case .quorum:
             isStale = true
@@ -45,11 +46,11 @@ extension LegacySide {
             }
             reports.append(isMapped ? .unheard(node: source) : .refused(.unmappedPort, node: source))
         case .sent(let tag):
-            guard let bridgeTag = proxies[index].sent.take(tag) else { return }
-            reports.append(.ordered(from: proxy, bridgeTag))
+            proxies[index].sent.settle(tag, refusal: nil)
+            reportSettled(of: index)
         case .sendFailed(let tag, let error):
-            guard let bridgeTag = proxies[index].sent.take(tag) else { return }
-            reports.append(.sendFailed(from: proxy, bridgeTag, Refusal(error)))
+            proxies[index].sent.settle(tag, refusal: Refusal(error))
+            reportSettled(of: index)
         case .portClosed(let node, let port):
             guard isAuthority, natives[node] != nil else { return }
             reports.append(.listening(node: node, port: port, false))
@@ -83,7 +84,7 @@ extension LegacySide {
         if proxies[index].isLeaving { return }
         // Of another proxy: from the other side, where it has been ordered.
         if self.index(of: message.source) != nil { return acknowledge(message.heldAcknowledgement, of: index, at: now) }
-        guard natives[message.source] != nil || isMember(message.source, of: index) else {
+        guard natives[message.source] != nil || proxies[index].node.isMember(message.source) else {
             reports.append(.refused(.sourceNotMember, node: message.source))
             return acknowledge(message.heldAcknowledgement, of: index, at: now)
         }
@@ -114,8 +115,9 @@ extension LegacySide {
         }
     }
 
-    private func isMember(_ node: UInt32, of index: Int) -> Bool {
-        proxies[index].node.members.contains { $0.id == node && $0.state == .member }
+    mutating func reportSettled(of index: Int) {
+        let proxy = proxies[index].id
+        while let report = proxies[index].sent.takeReport(of: proxy) { reports.append(report) }
     }
 
     private mutating func acknowledge(_ tag: CmanTag?, of index: Int, at now: Instant) {

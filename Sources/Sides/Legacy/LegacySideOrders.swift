@@ -18,6 +18,8 @@ extension LegacySide {
             proxies[index].farewell = (CmanLeaveReason(departure), isHurried ? now : now + Farewells.head)
             run(index, at: now, into: &effects) { $0.stopHolding(at: now, into: &$1) }
         case .drop(let node):
+            // A member's turn comes, and its engine limits the wait for a transition. To vanish would cost the others a timeout.
+            if let index = index(of: node), proxies[index].isMember, proxies[index].isLeaving, !proxies[index].hasLostAddress { return }
             removeProxies(at: now) { $0.id == node }
             gone(node)
         case .send(let message, let tag):
@@ -77,7 +79,7 @@ extension LegacySide {
         }
         var failure: CmanSendError?
         var engineTag: CmanTag?
-        run(index, at: now, into: &effects) { node, engineEffects in
+        call(index) { node, engineEffects in
             message.payload.withUnsafeBytes { payload in
                 do throws(CmanSendError) {
                     engineTag = try node.send(
@@ -94,7 +96,10 @@ extension LegacySide {
             }
         }
         if let engineTag { proxies[index].sent.append(engineTag, tag) }
-        if let failure { reports.append(.sendFailed(from: message.source, tag, Refusal(failure))) }
+        if let failure { proxies[index].sent.append(tag, refusal: Refusal(failure)) }
+        // Only now that the message is known: the engine may have reported it as sent already.
+        run(index, at: now, into: &effects) { _, _ in }
+        reportSettled(of: index)
     }
 }
 

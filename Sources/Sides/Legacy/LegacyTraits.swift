@@ -10,6 +10,7 @@ extension LegacySide {
             readmission: configuration.legacy.timers.duplicateJoin + .seconds(1),
             sendWindow: 2,
             largestPayload: BridgeEngine.largestPayload,
+            unsafePayloads: configuration.legacy.allowsUnsafeSizes ? nil : CmanNode.unsafePayloads,
             abilities: [.barriers, .configurationVersion]
         )
     }

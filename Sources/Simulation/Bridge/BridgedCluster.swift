@@ -33,6 +33,7 @@ package final class BridgedCluster {
     private enum Task {
         case script(Script<BridgedCommand>.Action)
         case finishProbing(UInt32, SideID)
+        case checkJoin(generation: UInt32)
         case startNode(Int, wasLegacy: Bool, since: Instant)
     }
 
@@ -42,7 +43,14 @@ package final class BridgedCluster {
     let count: Int
     private(set) var history: LegacyHistory
     var ringHistory: RingHistory
-    private(set) var violations: [Violation] = []
+    var violations: [Violation] = []
+    /// Native legacy members that ran, and lost their membership, in order of time.
+    var expulsions: [Violation] = []
+    /// Whether a native master has begun to admit a node, and no transition has ended since.
+    var isJoinOpen = false
+    /// Set once a member has died during a join. Kernels then disagree about the joining node, whoever it was that died
+    /// (docs/protocol/cman-membership.md#b6).
+    var afterBrokenJoin: HistoricalException?
     private(set) var legacyHosts: [EngineHost<LegacyPart>] = []
     private(set) var totemHosts: [EngineHost<TotemPart>] = []
     /// Whether each node lives on the legacy side.
@@ -78,7 +86,7 @@ package final class BridgedCluster {
         let ids = (0..<UInt32(count)).map { $0 + 1 }
         nodeIDs = ids + ids
         isLegacy = (0..<count).map { $0 < legacy }
-        history = LegacyHistory(nodeIDs: nodeIDs)
+        history = LegacyHistory(nodeIDs: nodeIDs, profiles: ids.map { _ in profile } + ids.map { _ in .ringbridge })
         ringHistory = RingHistory(nodeIDs: nodeIDs)
         let transport = RingTransport(kind: kind, nodeIDs: ids)
         let parts = (legacy: LegacyPart(cluster: self), totem: TotemPart(cluster: self, transport: transport, generation: generation))
@@ -110,6 +118,7 @@ package final class BridgedCluster {
             }
         )
         configuration.totem = BridgeEngineConfiguration.Totem(nodes: count, generation: generation)
+        configuration.legacy.allowsUnsafeSizes = profile != .kernel
         if let program = parts?.totem.program, program.hasCman {
             configuration.totem.cman = BridgeEngineConfiguration.Cman(file: program.file)
         }
@@ -121,6 +130,7 @@ package final class BridgedCluster {
             default: break
             }
         }
+        bridge.legacyObserver = { [unowned self] in checkProxy(sending: $0) }
         bridgeHost = bridge
     }
 
@@ -148,6 +158,15 @@ package final class BridgedCluster {
         scheduleStart(of: machine, at: network.now + Self.reboot)
     }
 
+    /// Looks at the join that ends in `generation` shortly before a kernel would give up a member that has not answered.
+    func scheduleCheck(ofJoin generation: UInt32) { schedule(.checkJoin(generation: generation), at: network.now + .milliseconds(3900)) }
+
+    /// Makes the ring hold its token after two idle rotations instead of thirty, which spares runs about the legacy side most of their datagrams.
+    func quietenRing() {
+        bridgeHost?.configuration.totem.timers.sequenceUnchanged = 2
+        parts?.totem.timers = bridgeHost?.configuration.totem.timers
+    }
+
     private func schedule(_ task: Task, at time: Instant) {
         tasks.append(task)
         network.schedule(step: tasks.count - 1, at: time)
@@ -157,11 +176,18 @@ package final class BridgedCluster {
         network.run(until: network.now + interval, perform: perform)
     }
 
+    /// Runs until `condition` holds, which is checked once a second.
+    func run(atMost limit: Interval, until condition: (BridgedCluster) -> Bool) {
+        let end = network.now + limit
+        while network.now < end, !condition(self) { run(for: .seconds(1)) }
+    }
+
     func perform(_ number: Int) {
         switch tasks[number] {
         case .script(.fault(let fault)): apply(fault)
         case .script(.command(.send(let node, let target, let length))): send(length, from: node, to: target)
         case .script(.command(.move(let node))): move(node)
+        case .checkJoin(let generation): checkJoin(generation)
         case .finishProbing(let node, let side): bridgeHost?.finishProbing(node, side)
         case .startNode(let node, let wasLegacy, let since): startMoved(node, wasLegacy: wasLegacy, since: since)
         }
@@ -301,7 +327,9 @@ package final class BridgedCluster {
     private func send(_ length: Int, from node: Int, to target: Int?) {
         let process = isLegacy[node] ? legacyHosts[node].process : totemHosts[node].process
         let label = MessageLabel(host: process.host, incarnation: process.incarnation, number: sent[process, default: 0] + 1)
-        let payload = label.payload(length: length)
+        // Programs on the ring know nothing of the kernel's limit: the bridge has to refuse what they send.
+        let isUnsafe = profile == .kernel && CmanNode.unsafePayloads.contains(length)
+        let payload = label.payload(length: isUnsafe && isLegacy[node] ? MessageLabel.safeLength(length) : length)
         let targetID = target.map { nodeIDs[$0] } ?? 0
         guard target != node, let parts else { return }
         // Written down for the total order too; a processor that is alone delivers at once.
@@ -311,6 +339,7 @@ package final class BridgedCluster {
             ? parts.legacy.send(payload, label: label, to: targetID, from: legacyHosts[node])
             : parts.totem.send(payload, label: label, to: targetID, from: totemHosts[node])
         if isAccepted { sent[process, default: 0] += 1 }
+        if isAccepted, isUnsafe, !isLegacy[node] { note(.failed(label, .tooLarge(length)), of: process) }
     }
 }
 

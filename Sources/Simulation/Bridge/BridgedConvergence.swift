@@ -40,6 +40,11 @@ extension BridgedCluster {
         members(of: host).count + (host.engine?.quorum.isQuorate == true ? count : 0)
     }
 
+    /// Whether every node runs, and all are one cluster.
+    var isWhole: Bool {
+        (0..<count).allSatisfy { legacyHosts[$0].engine != nil || totemHosts[$0].engine != nil } && convergenceViolations().isEmpty
+    }
+
     /// What keeps the two sides from being one cluster of all nodes.
     func convergenceViolations() -> [Violation] {
         if let host = network.stalledHost { return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")] }

@@ -11,7 +11,29 @@ public enum BridgedFamilies {
     }
 
     /// Every family.
-    public static let all: [BridgedScenario] = withCorosync3 + withOthers
+    public static let all: [BridgedScenario] = withCorosync3 + withOthers + withKernels
+
+    /// Kernel nodes beside a bridge that suffers every fault: first while they stay up, then while they crash and move.
+    private static let withKernels: [BridgedScenario] = [("cuts", 0), ("everything", 2)].map { name, changes in
+        var scenario = BridgedScenario(
+            name: "bridge-kernel-\(name)",
+            legacy: 3,
+            totem: 2,
+            transport: .udp,
+            profile: .kernel,
+            mix: faults(changes) { $0.crashes = true },
+            moves: changes
+        )
+        scenario.bridgeFaults = faults(5) {
+            $0.crashes = true
+            $0.pauses = true
+            $0.partitions = true
+            $0.staggeredCuts = true
+            $0.loss = 0.3
+            $0.jitter = .milliseconds(10)
+        }
+        return scenario
+    }
 
     /// Each of the other rings that the bridge joins to a legacy cluster, first with nodes that move, then with everything that can go wrong. The
     /// first cman does not take a node back that was away for a moment.

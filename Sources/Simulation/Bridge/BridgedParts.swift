@@ -27,6 +27,7 @@ final class LegacyPart: EngineEnvironment {
         configuration.wantedNodeID = node
         configuration.expectedVotes = UInt32(cluster.count)
         configuration.profile = profile
+        configuration.allowsUnsafeSizes = profile != .kernel
         configuration.listeningPorts = [BridgedCluster.port]
         return CmanNode(configuration: configuration, seed: seed)
     }
@@ -62,6 +63,7 @@ final class LegacyPart: EngineEnvironment {
             case .group: BridgedCluster.legacyGroup
             case .endpoint(let endpoint, _): endpoint
             }
+        cluster.noteJoin(in: datagram)
         let source = BridgedCluster.legacyEndpoint(cluster.nodeIDs[host.number])
         cluster.network.transmit(datagram, from: source, host: host.number, to: target)
     }
@@ -77,11 +79,13 @@ final class LegacyPart: EngineEnvironment {
         case .joined(let id): cluster.note(.joined(id: id), of: process)
         case .left(let reason):
             cluster.note(.left(reason), of: process)
+            cluster.noteExit(of: host.number, reason)
             hasNewView = false
         case .memberUp(let member): cluster.note(.member(member.id, isUp: true), of: process)
         case .memberDown(let member, let reason):
             cluster.note(.member(member.id, isUp: false), of: process)
             cluster.note(.state("reason \(reason)"), of: process)
+            cluster.noteLoss(of: member.id, by: host.number, reason)
             hasNewView = false
         case .transitionEnded: hasNewView = true
         case .message(let message):
@@ -119,6 +123,8 @@ final class TotemPart: EngineEnvironment {
     unowned let cluster: BridgedCluster
     let transport: RingTransport
     let program: RingProgram
+    /// Nil for the defaults.
+    var timers: TotemTimers?
     private var storedRingSequences: [UInt32: UInt64] = [:]
 
     init(cluster: BridgedCluster, transport: RingTransport, generation: TotemGeneration) {
@@ -128,7 +134,7 @@ final class TotemPart: EngineEnvironment {
     }
 
     func engine(of node: UInt32, seed: UInt64) -> ClusterProcessor {
-        var configuration = program.configuration(of: node, at: cluster.network.now)
+        var configuration = program.configuration(of: node, timers: timers, at: cluster.network.now)
         configuration.totem.storedRingSequence = storedRingSequences[node] ?? 0
         return ClusterProcessor(of: program.generation, configuration: configuration, seed: seed)
     }

@@ -23,6 +23,8 @@ public struct BridgedScenario: Scenario {
     public var mix: FaultMix
     /// Whether faults hit the bridge too.
     public var disturbsBridge: Bool
+    /// What happens to the bridge alone. If this is set, no native legacy member may be lost while it runs, so `mix` should only crash nodes.
+    public var bridgeFaults: FaultMix?
     /// Most nodes that move to the other side.
     public var moves: Int
     /// Most messages of a run.
@@ -34,6 +36,8 @@ public struct BridgedScenario: Scenario {
     private static let aftermath = Interval.seconds(120)
     /// The longest time that the cluster may take to become whole again.
     private static let convergenceLimit = Interval.seconds(400)
+    /// How long a cluster that is whole again has to stay so.
+    private static let stability = Interval.seconds(30)
     /// Datagrams that a whole run may take; the busiest healthy one takes a fifth of it.
     private static let deliveryLimit = 2_000_000
 
@@ -70,7 +74,7 @@ public struct BridgedScenario: Scenario {
         var script = Script<BridgedCommand>()
         let start = Instant(nanoseconds: 1_000_000_000)
         for machine in 0...nodes { script.add(.restart(host: machine), at: start + random.interval(upTo: .seconds(3))) }
-        let begin = start + Self.formation
+        let begin = start + (bridgeFaults == nil ? Self.formation : Self.formation / 2)
         let span = mix.span + mix.duration.upperBound
         var time = begin
         for _ in 0..<random.below(messages + 1) {
@@ -85,6 +89,10 @@ public struct BridgedScenario: Scenario {
             script.add(.move(node: random.below(nodes)), at: begin + random.interval(upTo: span))
         }
         script.add(mix.schedule(hosts: 0..<(disturbsBridge ? nodes + 1 : nodes), from: begin, random: &faults))
+        if var mix = bridgeFaults {
+            mix.victim = nodes
+            script.add(mix.schedule(hosts: 0..<nodes + 1, from: begin, random: &faults))
+        }
         return script.sorted()
     }
 
@@ -98,12 +106,23 @@ public struct BridgedScenario: Scenario {
             seed: seed
         )
         cluster.network.tap = tap
+        if bridgeFaults != nil { cluster.quietenRing() }
         cluster.schedule(script)
         cluster.network.run(until: script.steps.last?.time ?? cluster.network.now, perform: cluster.perform)
         cluster.repair()
-        cluster.run(for: Self.aftermath)
-        cluster.fence()
-        cluster.run(for: Self.convergenceLimit)
+        if bridgeFaults == nil {
+            cluster.run(for: Self.aftermath)
+            cluster.fence()
+            cluster.run(for: Self.convergenceLimit)
+        } else {
+            // Nothing is decided before silent nodes have been noticed. A kernel master that cannot finish gives up after ten restarts.
+            cluster.run(for: Self.stability)
+            cluster.run(atMost: Self.aftermath * 2) { $0.isWhole }
+            cluster.noteHangingMembers()
+            cluster.fence()
+            cluster.run(atMost: Self.convergenceLimit) { $0.isWhole }
+            cluster.run(for: Self.stability)
+        }
         var violations = cluster.violations + cluster.convergenceViolations()
         let isWhole = violations.isEmpty
         if cluster.network.deliveries > Self.deliveryLimit {
@@ -111,11 +130,16 @@ public struct BridgedScenario: Scenario {
         }
         violations += cluster.messageViolations(expectsDelivery: isWhole && !cluster.hasBridgeCrashed)
         violations += cluster.membershipViolations()
+        // Later losses follow from the first.
+        if bridgeFaults != nil, let first = cluster.expulsions.first { violations.append(first) }
+        let exceptions = Set(violations.compactMap(\.exception))
+        violations.removeAll { $0.exception != nil }
         if let status = cluster.bridge?.status(at: cluster.network.now), !violations.isEmpty {
             cluster.note(.state("bridge: \(status.counters)"), of: ProcessID(host: 2 * nodes, incarnation: 1))
         }
         return RunResult(
             violations: violations,
+            exceptions: HistoricalException.allCases.filter(exceptions.contains),
             digest: cluster.network.digest,
             deliveries: cluster.network.deliveries,
             trace: violations.isEmpty ? [] : cluster.history.trace

@@ -25,6 +25,15 @@ public struct FaultMix: Sendable, Hashable {
     /// The worst part of datagrams that a bad link damages, 0...1.
     public var damage = 0.0
 
+    /// Whether a host loses the others one after another, in one direction or in both, and regains them in another order.
+    public var staggeredCuts = false
+
+    /// The host that every fault hits, so that the others keep their links to each other; nil for any host.
+    public var victim: Int?
+
+    /// How far apart the links of a staggered cut fail, and recover.
+    private static let stagger = Interval.milliseconds(1500)
+
     /// Faults of no kind yet.
     public init(count: Int, span: Interval, duration: ClosedRange<Interval>) {
         self.count = count
@@ -38,18 +47,27 @@ public struct FaultMix: Sendable, Hashable {
         if crashes { kinds.append(.crash) }
         if pauses { kinds.append(.pause) }
         if partitions { kinds += [.isolation, .oneWay] }
-        if loss > 0 || jitter > .zero || damage > 0 { kinds += [.badNetwork, .badLink] }
+        if loss > 0 || jitter > .zero || damage > 0 { kinds += victim == nil ? [.badNetwork, .badLink] : [.badLinks] }
         if networks > 1 { kinds.append(.cut) }
+        if staggeredCuts { kinds += [.staggeredCut, .staggeredCut] }
         guard !kinds.isEmpty, count > 0 else { return [] }
         let failing = networks > 1 ? random.below(networks) : 0
         var schedule: [(time: Instant, fault: Fault)] = []
         for _ in 0..<(1 + random.below(count)) {
             let begin = start + random.interval(upTo: span)
             let end = begin + random.interval(in: duration)
-            let host = hosts.lowerBound + random.below(hosts.count)
+            let host = victim ?? hosts.lowerBound + random.below(hosts.count)
             switch random.choice(kinds) {
             case .crash: schedule += [(begin, .crash(host: host)), (end, .restart(host: host))]
             case .pause: schedule += [(begin, .pause(host: host)), (end, .resume(host: host))]
+            case .staggeredCut: schedule += staggeredCut(of: host, from: hosts, during: begin...end, random: &random)
+            case .badLinks:
+                for other in hosts where other != host {
+                    schedule.append((begin, .link(badLink(&random), from: host, to: other)))
+                    schedule.append((begin, .link(badLink(&random), from: other, to: host)))
+                }
+                schedule.append((end, .heal))
+            case .isolation where victim != nil: schedule += [(begin, .isolate(hosts: [host])), (end, .heal)]
             case .isolation:
                 schedule += [(begin, .isolate(hosts: Set(hosts.filter { _ in random.chance(0.5) }))), (end, .heal)]
             case .oneWay:
@@ -65,7 +83,27 @@ public struct FaultMix: Sendable, Hashable {
     }
 
     private enum Kind {
-        case crash, pause, isolation, oneWay, cut, badNetwork, badLink
+        case crash, pause, isolation, oneWay, cut, badNetwork, badLink, badLinks, staggeredCut
+    }
+
+    /// Half of these cuts last about as long as a sender waits for acknowledgements, where the order of events matters most.
+    private func staggeredCut(
+        of host: Int,
+        from hosts: Range<Int>,
+        during time: ClosedRange<Instant>,
+        random: inout RandomSource
+    ) -> [(time: Instant, fault: Fault)] {
+        let end = random.chance(0.5) ? time.upperBound : time.lowerBound + random.interval(in: .seconds(2)...(.seconds(8)))
+        let (outward, inward) = random.choice([(true, true), (true, true), (true, false), (false, true)])
+        var schedule: [(time: Instant, fault: Fault)] = []
+        for other in hosts where other != host && random.chance(0.8) {
+            let cut = time.lowerBound + random.interval(upTo: Self.stagger)
+            let mended = max(cut, end) + random.interval(upTo: Self.stagger)
+            for (from, to, isCut) in [(host, other, outward), (other, host, inward)] where isCut {
+                schedule += [(cut, .link(LinkProfile(loss: 1), from: from, to: to)), (mended, .link(.local, from: from, to: to))]
+            }
+        }
+        return schedule
     }
 
     private func badLink(_ random: inout RandomSource) -> LinkProfile {

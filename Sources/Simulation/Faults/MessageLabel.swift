@@ -1,3 +1,4 @@
+import CmanNode
 import WireFormat
 
 /// Names a message of the workload: who sent it, in which of its lives, and the how manieth it was. It travels at the start of
@@ -31,6 +32,9 @@ public struct MessageLabel: Hashable, Sendable, Comparable {
         while bytes.count < length { bytes.append(filler(bytes.count)) }
         return bytes
     }
+
+    /// `length`, or a smaller one if a kernel would not survive it: a program in a cluster with kernels has to avoid those sizes.
+    static func safeLength(_ length: Int) -> Int { CmanNode.unsafePayloads.contains(length) ? length / 2 : length }
 
     /// The label of a received payload; nil when the payload is not one of the workload or is damaged.
     public init?(payload: UnsafeRawBufferPointer) {

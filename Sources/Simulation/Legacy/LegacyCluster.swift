@@ -80,6 +80,8 @@ final class LegacyCluster: EngineEnvironment {
         history.add(fact, of: process(host), at: network.now)
     }
 
+    private var hasKernels: Bool { history.profiles.contains(.kernel) }
+
     /// Whether the node of a host is a member outside any transition.
     func isSettled(_ host: EngineHost<LegacyCluster>) -> Bool { host.engine?.state == .member }
 
@@ -158,6 +160,7 @@ final class LegacyCluster: EngineEnvironment {
         configuration.wantedNodeID = history.nodeIDs[host.number]
         configuration.expectedVotes = UInt32(hosts.count)
         configuration.profile = history.profiles[host.number]
+        configuration.allowsUnsafeSizes = !hasKernels
         configuration.listeningPorts = Set(Self.ports)
         configuration.heldPorts = [Self.heldPort]
         host.start(CmanNode(configuration: configuration, seed: random.next()))
@@ -187,7 +190,7 @@ final class LegacyCluster: EngineEnvironment {
 
     private func send(_ length: Int, from host: EngineHost<LegacyCluster>, port: UInt8, to target: Int?) {
         let label = MessageLabel(host: host.number, incarnation: host.incarnation, number: sent[host.number] + 1)
-        let payload = label.payload(length: length)
+        let payload = label.payload(length: hasKernels ? MessageLabel.safeLength(length) : length)
         let node = target.map { history.nodeIDs[$0] } ?? 0
         let members = members(of: host)
         let isAccepted = host.command { engine, now, effects in

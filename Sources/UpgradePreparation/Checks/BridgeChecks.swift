@@ -6,7 +6,7 @@ extension UpgradeReport {
     /// What the files of a bridge say against an upgrade. That they go together was seen to when they were read.
     public init(bridge settings: BridgeSettings) {
         results = [.ok("\(settings.nodes.count) in both files, with the same ids, and an address on each side", about: "nodes")]
-        let cautions = UpgradeCautions.all(settings.clusterConf, settings.corosyncConf)
+        let cautions = UpgradeCautions.all(settings.clusterConf, settings.corosyncConf) + [UpgradeCautions.viewSize(of: settings)]
         let told = Set(cautions.map(UpgradeCautions.warning))
         results +=
             cautions + settings.warnings.filter { !told.contains($0) }.map { Finding(.warning, about: "files", at: $0.place, $0.message) }

@@ -21,6 +21,8 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
     case forgetsDeadNodes, sendsQueuedBeforeDeaths, actsOnNodeDown, resolvesStuckTransitions, checkLosesElection, abandonsBarrier
     case keepsHellos, excusesStaleHellos, excusesOwnPauses, joinsPersistently, leaveUnderWay, countsWholeSeconds
     case endTransSettlesJoiners, remembersOtherJoiners, guardsDecrease, completesFirst
+    // Bugs of the kernel module
+    case overrunsOnReceive, resetsOpenBarrier, saysDownWhenKilled, sleepsWhileJoining
 
     /// Makes the rule that of `daemon`.
     package func withhold(from rules: inout CmanProfileRules, as daemon: CmanProfileRules) {
@@ -72,6 +74,10 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
         case .remembersOtherJoiners: rules.remembersOtherJoiners = daemon.remembersOtherJoiners
         case .guardsDecrease: rules.guardsDecrease = daemon.guardsDecrease
         case .completesFirst: rules.completesFirst = daemon.completesFirst
+        case .overrunsOnReceive: rules.overrunsOnReceive = daemon.overrunsOnReceive
+        case .resetsOpenBarrier: rules.resetsOpenBarrier = daemon.resetsOpenBarrier
+        case .saysDownWhenKilled: rules.saysDownWhenKilled = daemon.saysDownWhenKilled
+        case .sleepsWhileJoining: rules.sleepsWhileJoining = daemon.sleepsWhileJoining
         }
     }
 

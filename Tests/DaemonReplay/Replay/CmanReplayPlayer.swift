@@ -62,6 +62,7 @@ struct CmanReplayPlayer {
         configuration.expectedVotes = life.join.expectedVotes
         configuration.configVersion = life.join.configVersion
         configuration.twoNode = life.join.twoNode
+        configuration.allowsUnsafeSizes = true
         configuration.timers.maxRetries = 5
         configuration.timers.joinWait = Self.joinWait(sent)
         configuration.timers.newCluster = Self.newCluster(sent) ?? configuration.timers.joinWait

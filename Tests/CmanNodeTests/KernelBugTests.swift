@@ -1,0 +1,68 @@
+import CmanNode
+import CmanWire
+import EngineKit
+import Testing
+
+/// Bugs of the kernel module that need no bridge, and what our node does about them.
+@Suite struct KernelBugTests {
+    private func text(_ size: Int) -> String { String(repeating: "x", count: size) }
+
+    /// Capture 12.
+    @Test(arguments: [730, 731, 1000, 1460, 1461]) func unsafeSizesDamageOrCrash(size: Int) throws {
+        let network = TestNetwork(2, profile: .kernel)
+        try #require(network.formCluster())
+        _ = try network.send(text(size), from: 0)
+        network.run(.milliseconds(10))
+        #expect((network.received[1] == [Array(text(size).utf8)]) == (size == 730 || size == 1461))
+        #expect((network.nodes[1].state == .left) == (size == 1000 || size == 1460))
+    }
+
+    @Test(arguments: [true, false]) func ourNodeSendsThemOnlyIfAllowed(isAllowed: Bool) throws {
+        let network = TestNetwork(2) { _, configuration in configuration.allowsUnsafeSizes = isAllowed }
+        try #require(network.formCluster())
+        for size in [730, 731, 1460, 1461] {
+            do throws(CmanSendError) { _ = try network.send(text(size), from: 0) } catch { #expect(error == .tooLarge(size)) }
+        }
+        network.run(.seconds(1))
+        #expect(network.received[1].map(\.count) == (isAllowed ? [730, 731, 1460, 1461] : [730, 1461]))
+    }
+
+    @Test func ourViewsStayBelowThem() throws {
+        let network = TestNetwork(18) { index, configuration in configuration.nodeName = "node\(index + 10).cluster.example" }
+        try #require(network.formCluster())
+        let sizes = network.log.compactMap { entry -> Int? in
+            switch entry.packet.body {
+            case .masterView(let list), .joinConf(let list): list.entries.reduce(2) { $0 + $1.length }
+            default: nil
+            }
+        }
+        #expect(sizes.max() == 2 + 14 * 51)
+    }
+
+    /// When a member dies just after it has voted on a join, the others disagree about the new node (docs/protocol/cman-membership.md#b6).
+    @Test func aKernelThatDiesAtTheEndOfAJoinCostsAnother() throws {
+        let network = TestNetwork(4, profile: .kernel)
+        for index in 0..<3 { network.join(index) }
+        try #require(network.run(until: { $0.agree([0, 1, 2]) }, atMost: .seconds(120)))
+        network.join(3)
+        try #require(network.run(until: { $0.nodes[3].state == .transition }, atMost: .seconds(10)))
+        let victim = try #require((0..<3).first { network.nodes[$0].state != .master })
+        network.stop(victim)
+        network.run(.seconds(300))
+        #expect(!network.agree((0..<4).filter { $0 != victim }), "\(network.description)")
+    }
+
+    /// A bridge that is killed while a proxy joins, and stays away, does to the master what any joining node does that dies at that moment
+    /// (docs/protocol/cman-membership.md#b6).
+    @Test func aJoiningKernelThatDiesAfterItsConfirmationHangsTheMaster() throws {
+        let network = TestNetwork(4, profile: .kernel)
+        for index in 0..<3 { network.join(index) }
+        try #require(network.run(until: { $0.agree([0, 1, 2]) }, atMost: .seconds(120)))
+        network.join(3)
+        try #require(network.run(until: { $0.nodes[3].state == .transition }, atMost: .seconds(10)))
+        network.stop(3)
+        network.run(.seconds(600))
+        #expect(network.nodes.prefix(3).allSatisfy { $0.isInTransition }, "\(network.description)")
+        #expect(network.nodes.prefix(3).count { $0.state == .master } == 1)
+    }
+}

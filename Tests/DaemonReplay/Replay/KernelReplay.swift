@@ -1,0 +1,120 @@
+import Captures
+import CmanNode
+import CmanWire
+import EngineKit
+import WireFormat
+
+/// `CmanNode` with the kernel's rules in the role of a recorded kernel (docs/replay.md#the-kernel-module).
+///
+/// In captures/kernel, node N is called nodeN and has the address 10.79.1.N, in the cluster alpha.
+public struct KernelReplay: Sendable {
+    /// One membership of a kernel: from the start of the capture or its first request, to its last packet.
+    public struct Life: Sendable {
+        /// Its node id.
+        public var node: UInt32
+        /// `running`, `started` or `started 2`, as in `ReplayResult.Role`.
+        public var name: String
+        var sent: [CmanRecording.Packet]
+    }
+
+    /// What the engine did in the place of a kernel.
+    public struct Outcome: Sendable {
+        /// The line for the table of results.
+        public var result: ReplayResult
+        /// What the engine reported.
+        public var events: [CmanEvent]
+        /// Its state at the end of the capture.
+        public var state: CmanState
+    }
+
+    let name: String
+    let recording: CmanRecording
+
+    /// A replay of the capture `name`.
+    public init(name: String, datagrams: [CapturedDatagram]) {
+        self.name = name
+        recording = CmanRecording(name: name, datagrams: datagrams.filter { $0.destination.port == Self.address(of: 1).port })
+    }
+
+    static func address(of node: UInt32) -> Endpoint { Endpoint(IPAddress(ipv4: 0x0A4F_0100 + node), 6809) }
+
+    /// The lives of `node`. A kernel's sequence numbers survive a leave, so a new life shows only by a request that follows an ending.
+    public func lives(of node: UInt32) -> [Life] {
+        var lives: [Life] = []
+        var hasEnded = true
+        for packet in recording.packets where packet.source == Self.address(of: node) {
+            switch packet.packet.body {
+            case .joinReq where hasEnded, .newCluster where hasEnded:
+                let number = lives.count { $0.name != "running" } + 1
+                lives.append(Life(node: node, name: number == 1 ? "started" : "started \(number)", sent: []))
+                hasEnded = false
+            case .portClosed(let message) where message.port == CmanPort.membership: hasEnded = true
+            default: if packet.packet.header.sourceID != 0 { hasEnded = true }
+            }
+            if lives.isEmpty { lives.append(Life(node: node, name: "running", sent: [])) }
+            lives[lives.count - 1].sent.append(packet)
+        }
+        return lives
+    }
+
+    /// Replays one life, and goes on to the time of frame `last` if that is later.
+    public func run(_ life: Life, until last: Int = 0) -> Outcome {
+        var player = KernelReplayPlayer(replay: self, life: life)
+        player.play(until: last)
+        return player.outcome
+    }
+
+    // MARK: The cluster at the start of the capture
+
+    private var views: [(source: Endpoint, entries: [CmanNodeEntry])] {
+        recording.packets.compactMap { packet in
+            switch packet.packet.body {
+            case .masterView(let list), .joinConf(let list): (packet.source, list.entries)
+            default: nil
+            }
+        }
+    }
+
+    /// Whether the first sign of `node` is that of a member; nil if there is none.
+    private func wasMember(_ node: UInt32) -> Bool? {
+        for packet in recording.packets {
+            if packet.source == Self.address(of: node) { return packet.packet.header.sourceID != 0 }
+            if case .nodeDown(let message) = packet.packet.body, message.nodeID == node { return true }
+        }
+        return nil
+    }
+
+    /// The nodes that `node` knew, oldest first, as far as views and packets show them.
+    func table(of node: UInt32) -> [CmanMember] {
+        let view = (views.first { $0.source == Self.address(of: node) } ?? views.first)?.entries ?? []
+        let members = (1...8 as ClosedRange<UInt32>).filter { wasMember($0) == true }
+        let listed = view.reversed().filter { members.contains($0.nodeID) || $0.state == CmanMember.State.dead.rawValue }.map(\.nodeID)
+        return (listed + members.filter { !listed.contains($0) }).map { id in
+            CmanMember(
+                id: id,
+                name: "node\(id)",
+                votes: 1,
+                expectedVotes: view.first?.expectedVotes ?? UInt32(members.count),
+                state: members.contains(id) ? .member : .dead,
+                addresses: [Self.address(of: id)]
+            )
+        }
+    }
+
+    /// The expected votes of the first node that tells them.
+    var expectedVotes: UInt32? {
+        for packet in recording.packets {
+            if case .joinReq(let request) = packet.packet.body { return request.expectedVotes }
+            if case .masterView(let list) = packet.packet.body { return list.entries.first?.expectedVotes }
+        }
+        return nil
+    }
+
+    var firstGeneration: UInt32 {
+        for packet in recording.packets {
+            if case .hello(let hello) = packet.packet.body { return hello.generation }
+            if case .startTrans(let start) = packet.packet.body { return start.generation &- 1 }
+        }
+        return 1
+    }
+}
