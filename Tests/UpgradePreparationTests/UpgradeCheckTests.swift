@@ -190,7 +190,7 @@ import Testing
 
     @Test(arguments: [("lowest", .passed), ("highest", .warning), ("2", .warning), ("1", .passed)] as [(String, Finding.Severity)])
     func looksAtTheTieBreaker(_ tieBreaker: String, _ verdict: Finding.Severity) throws {
-        let device = "device {\nmodel: net\nvotes: 1\nnet {\ntie_breaker: \(tieBreaker)\n}\n}\n"
+        let device = "device {\nmodel: net\nvotes: 1\nnet {\nhost: q\ntie_breaker: \(tieBreaker)\n}\n}\n"
         let add: (String) -> String = { $0.replacing("provider: corosync_votequorum\n", with: "provider: corosync_votequorum\n\(device)") }
         let report = try plan(old: add, new: add, nodes: OldConfiguration.nodes(2))
         #expect(report.results.first { $0.subject == "two nodes: tie-breaker" }?.severity == verdict, "\(report.text)")
