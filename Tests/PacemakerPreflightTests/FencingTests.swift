@@ -106,6 +106,7 @@ import Testing
         (pair(base), .passed, "node1 is fenced after 5 s and node2 after 0 s"),
         (pair([:]), .warning, "set pcmk_delay_base=5s on fence1"),
         (pair(base, ["delay": "15"]), .warning, "fence2 has delay=15"),
+        (pair(base, ["delay": "15"]), .warning, "rejoin; remove the delays against node2"),
         (pair(base, ["pcmk_delay_max": "30"]), .warning, "node2 after 0 to 30 s"),
         (pair(["pcmk_delay_base": "40", "pcmk_delay_max": "2"], ["delay": "3"]), .warning, "node1 is fenced after 2 s"),
         (pair(["delay": "15"]), .passed, "after 15 s"),

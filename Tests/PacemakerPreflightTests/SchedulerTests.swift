@@ -23,12 +23,13 @@ import Testing
         }
     }
 
-    static func plan(_ actions: [String], _ cib: String) -> PacemakerTools.Result {
+    static func plan(_ actions: [String], _ cib: String, graph: String = "<transition_graph/>") -> PacemakerTools.Result {
         let summary = actions.map { "  * \($0)\n" }.joined()
         return .init(
             status: 0,
             output: "Current cluster status:\n  * Stop\n\nTransition Summary:\n\(summary)\nRevised:\n  * Stop x\n",
-            saved: cib
+            saved: cib,
+            graph: graph
         )
     }
 
@@ -58,6 +59,36 @@ import Testing
         let found = try #require(try findings(old: old, new: new).first { $0.subject == "scheduler" })
         #expect(found.severity == .critical)
         #expect(found.details == ["Stop a:1 ( node1 )", "Move web ( node1 -> node2 )", "Fence (reboot) node3 'node is unclean'"])
+    }
+
+    @Test func acceptsAMoveOfWhatTheOldSchedulerStops() throws {
+        let old = try Self.tools("2.1.5") { Self.plan(["Stop web ( node3 )"], $1) }
+        for (node, severity) in [("node3", Finding.Severity.passed), ("node2", .critical)] {
+            let new = try Self.tools("3.0.0") { Self.plan(["Move web ( \(node) -> node1 )"], $1) }
+            #expect(try findings(old: old, new: new).worst("scheduler") == severity)
+        }
+    }
+
+    @Test(arguments: [
+        ("Fence (off) vm (resource: r) 'guest is unclean'", "Fence (reboot) vm (resource: r) 'guest is unclean'", 0),
+        ("Stop db:1 ( Promoted vm )", "Recover db:0 ( Promoted -> Unpromoted vm )", 0),
+        ("Move web ( node1 -> node2 )", "Stop web ( node1 )", 1),
+        ("Demote db:0 ( Promoted -> Unpromoted vm )", "Restart db:0 ( Promoted vm )", 1),
+    ])
+    func countsAnotherRecoveryOnlyIfItIsWorse(_ old: String, _ new: String, _ count: Int) throws {
+        let plans = [old, new].compactMap { Transition(output: Self.plan([$0], "").output, graph: "<g/>") }
+        #expect(plans[1].actions(beyond: plans[0]).count == count)
+    }
+
+    @Test func listsAStopThatOnlyTheGraphHas() throws {
+        let stops = ["web", "far"].map {
+            "<action_set><rsc_op operation='stop' on_node='node1'><primitive id='\($0)'/></rsc_op></action_set>"
+        }
+        let graph = "<g>\(stops.joined())<inputs><trigger><rsc_op operation='stop' on_node='node2'/></trigger></inputs></g>"
+        let new = try Self.tools("3.0.0") { Self.plan(["Move web ( node1 -> node2 )"], $1, graph: graph) }
+        #expect(
+            try findings(new: new).first { $0.subject == "scheduler" }?.details == ["Move web ( node1 -> node2 )", "Stop far ( node1 )"]
+        )
     }
 
     @Test func startsAllNodesOfACIBWithoutStatus() throws {
@@ -140,8 +171,8 @@ import Testing
         let words = ["Stop", "Start", "*", "(", ")", "(blocked)", "due", "'", "db:1", ":", "\t", "Master", "é"]
         let lines = (0..<30).map { _ in (0..<Int.random(in: 0...6, using: &random)).map { _ in words.randomElement(using: &random)! } }
             .map { $0.joined(separator: " ") }
-        let one = try #require(Transition(output: Self.plan(lines, "").output))
-        let other = try #require(Transition(output: Self.plan(lines.shuffled(using: &random), "").output))
+        let one = try #require(Transition(output: Self.plan(lines, "").output, graph: "<g/>"))
+        let other = try #require(Transition(output: Self.plan(lines.shuffled(using: &random), "").output, graph: "<g/>"))
         #expect(!one.actions.isEmpty && one.actions(beyond: other).isEmpty && one.actions.count <= lines.count)
     }
 }

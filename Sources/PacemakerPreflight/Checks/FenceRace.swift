@@ -60,7 +60,10 @@ struct FenceRace {
         }
         guard ofLast.least <= ofFirst.most else { return [.ok("\(found), so \(last), the old node, wins a fence race")] }
         let summary = "\(found), so \(last), the old node, can lose a fence race and could not rejoin"
-        return [.warn(place, summary, remedy: remedy(devices, last: last, hasOthers: ofFirst.most > 0)).listing(causes)]
+        let advice =
+            ofLast.least > 0
+            ? "remove the delays against \(first) for the upgrade" : remedy(devices, last: last, hasOthers: ofFirst.most > 0)
+        return [.warn(place, summary, remedy: advice).listing(causes)]
     }
 
     private func remedy(_ devices: [[Fencing.Device]], last: String, hasOthers: Bool) -> String {

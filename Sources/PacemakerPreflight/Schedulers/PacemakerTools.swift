@@ -11,12 +11,14 @@ struct PacemakerTools: Sendable {
         var errors = ""
         /// What it wrote to `outputFile`.
         var saved = ""
+        /// What it wrote to `graphFile`.
+        var graph = ""
     }
 
     /// Runs a command, which finds `input` in `inputFile`.
     typealias Runner = @Sendable (_ command: [String], _ input: String) throws(ClusterTool.Failure) -> Result
 
-    static let (inputFile, outputFile) = ("/proc/self/fd/3", "/proc/self/fd/4")
+    static let (inputFile, outputFile, graphFile) = ("/proc/self/fd/3", "/proc/self/fd/4", "/proc/self/fd/5")
 
     let version: PacemakerVersion
     /// Nil for this host.
@@ -50,13 +52,14 @@ struct PacemakerTools: Sendable {
 extension PacemakerTools.Result {
     /// How the tool failed, for a message.
     var failure: String {
-        "failed with exit status \(status)" + (errors.split(separator: "\n").first.map { ": \($0.prefix(200))" } ?? "")
+        guard let line = errors.split(separator: "\n").first?.prefix(200) else { return "failed with exit status \(status)" }
+        return "failed with exit status \(status): \(line.dropLast(line.hasSuffix(".") ? 1 : 0))"
     }
 }
 
 extension PacemakerTools {
     /// Opens the private files, and clears the environment, in which `CIB_file` or `CIB_shadow` would select another CIB.
-    private static let prepare = #"exec 3<>"$1" 4<>"$2" 2>"$3"; shift 3; exec env -i LC_ALL=C "$@""#
+    private static let prepare = #"exec 3<>"$1" 4<>"$2" 2>"$3" 5<>"$4"; shift 4; exec env -i LC_ALL=C "$@""#
 
     /// Runs in a mount namespace of its own. The root is read-only there, and /proc leads to the private files.
     private static let enter = """
@@ -76,7 +79,7 @@ extension PacemakerTools {
                 }
                 command[0] = path
             }
-            let files = [try PrivateFile(input), try PrivateFile(), try PrivateFile()]
+            let files = [try PrivateFile(input), try PrivateFile(), try PrivateFile(), try PrivateFile()]
             // The scheduler's time grows with the CIB.
             let timeout = Interval.seconds(60 + Int64(input.utf8.count / 50_000))
             let arguments = ["-c", prepare, "sh"] + files.map(\.path) + ["PATH=/usr/sbin:/usr/bin:/sbin:/bin"] + command
@@ -93,7 +96,8 @@ extension PacemakerTools {
                 status: answer.status,
                 output: answer.output,
                 errors: files[2].text(limit: 1 << 20),
-                saved: files[1].text(limit: 2 * PacemakerCIB.sizeLimit)
+                saved: files[1].text(limit: 2 * PacemakerCIB.sizeLimit),
+                graph: files[3].text(limit: 2 * PacemakerCIB.sizeLimit)
             )
         }
     }

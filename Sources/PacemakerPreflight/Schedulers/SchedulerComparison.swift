@@ -137,7 +137,10 @@ struct SchedulerComparison {
     }
 
     private func simulate(_ tools: PacemakerTools, _ input: String, _ options: [String]) throws(Failure) -> Simulation {
-        let command = ["crm_simulate", "--xml-file", PacemakerTools.inputFile, "--save-output", PacemakerTools.outputFile]
+        let command = [
+            "crm_simulate", "--xml-file", PacemakerTools.inputFile, "--save-output", PacemakerTools.outputFile, "--save-graph",
+            PacemakerTools.graphFile,
+        ]
         let (result, control): (PacemakerTools.Result, PacemakerTools.Result?)
         do {
             result = try tools.run(command + options, input)
@@ -152,7 +155,9 @@ struct SchedulerComparison {
             let reasons = messages.filter { $0.contains("Relax-NG validity error") || $0.hasPrefix("Cannot upgrade") }
             throw .rejected(tools, details: Self.distinct(reasons, limit: 10))
         }
-        guard let transition = Transition(output: result.output) else { throw .broken(tools, reason: "it printed no transition summary") }
+        guard let transition = Transition(output: result.output, graph: result.graph) else {
+            throw .broken(tools, reason: "its transition summary or graph is missing")
+        }
         let warnings = messages.filter { $0.hasPrefix("WARNING: ") }.map { $0.dropFirst("WARNING: ".count) }
         return Simulation(transition: transition, cib: result.saved, warnings: Self.distinct(warnings, limit: .max))
     }

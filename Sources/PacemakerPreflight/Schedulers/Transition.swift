@@ -1,4 +1,6 @@
-/// The actions that `crm_simulate` lists under "Transition Summary". That text is the one form that all versions since 1.1 print.
+import Configuration
+
+/// What `crm_simulate` plans: its "Transition Summary", which all versions since 1.1 print, and what only its transition graph shows.
 public struct Transition: Sendable {
     /// One line, e.g. `* Move  web  ( node1 -> node2 )  due to ...` or `* Fence (reboot) node3 'node is unclean'`.
     struct Action: Sendable {
@@ -8,13 +10,21 @@ public struct Transition: Sendable {
         var key: String
         /// It interrupts a resource or a node. A verb that is not known counts as that.
         var isDisruptive: Bool
+
+        /// The resource that it stops and the node where it does so, or the node that it fences.
+        var victim: String? {
+            let words = key.split(separator: " ").map(String.init).filter { !["Started", "Promoted", "Unpromoted", "->"].contains($0) }
+            guard words.count > 2 else { return nil }
+            if words[0] == "Fence" { return words[2] }
+            return ["Stop", "Move", "Restart", "Recover"].contains(words[0]) ? "\(words[1]) \(words[2])" : nil
+        }
     }
 
     /// Without those that are blocked, and so would not happen.
     var actions: [Action] = []
 
-    /// Nil if `output` has no summary.
-    public init?(output: String) {
+    /// Nil if `output` has no summary, or `graph` is not XML.
+    public init?(output: String, graph: String) {
         let lines = output.split(separator: "\n", omittingEmptySubsequences: false).drop { $0 != "Transition Summary:" }
         guard !lines.isEmpty else { return nil }
         for line in lines.dropFirst().prefix(while: { $0.first?.isWhitespace == true }) {
@@ -31,14 +41,31 @@ public struct Transition: Sendable {
                 )
             )
         }
+        // The summary leaves out some real operations, such as the stop on the source of an unfinished migration.
+        let operations = GraphOperations()
+        guard (try? XMLElements.read(graph, operations)) != nil else { return nil }
+        let listed = Set(actions.filter(\.isDisruptive).flatMap { $0.key.split(separator: " ").dropFirst().prefix(1) })
+        for (verb, resource, node) in operations.found where !listed.contains(Self.neutral(resource[...])) {
+            let key = "\(verb) \(Self.neutral(resource[...])) \(node)"
+            actions.append(Action(text: "\(verb) \(resource) ( \(node) )", key: key, isDisruptive: true))
+        }
     }
 
-    /// The actions that `other` does not have too.
+    /// The actions that `other` does not have too. If `other` already stops a resource on a node, or fences a node, a different way of
+    /// recovering from that does not count.
     func actions(beyond other: Transition) -> [Action] {
-        var expected = Dictionary(other.actions.map { ($0.key, 1) }, uniquingKeysWith: +)
-        return actions.filter { action in
-            expected[action.key, default: 0] -= 1
-            return expected[action.key, default: 0] < 0
+        var same = Dictionary(other.actions.map { ($0.key, 1) }, uniquingKeysWith: +)
+        var interrupted = Dictionary(other.actions.compactMap(\.victim).map { ($0, 1) }, uniquingKeysWith: +)
+        let different = actions.filter { action in
+            guard same[action.key, default: 0] > 0 else { return true }
+            same[action.key, default: 0] -= 1
+            if let victim = action.victim { interrupted[victim, default: 0] -= 1 }
+            return false
+        }
+        return different.filter { action in
+            guard !action.key.hasPrefix("Stop "), let victim = action.victim, interrupted[victim, default: 0] > 0 else { return true }
+            interrupted[victim, default: 0] -= 1
+            return false
         }
     }
 
@@ -46,4 +73,24 @@ public struct Transition: Sendable {
     private static func neutral(_ word: Substring) -> Substring {
         word == "Master" ? "Promoted" : word == "Slave" ? "Unpromoted" : word.prefix { $0 != ":" }
     }
+}
+
+/// Collects the operations of a transition graph that interrupt a resource.
+private final class GraphOperations: XMLElementHandler {
+    private(set) var found: [(verb: String, resource: String, node: String)] = []
+    /// Of the latest `<rsc_op>`. Only one that is carried out has a `<primitive>`; one that is merely waited for has none.
+    private var current: (verb: String, node: String)?
+
+    private static let verbs = ["stop": "Stop", "demote": "Demote", "migrate_to": "Migrate"]
+
+    func begin(_ element: String, attributes: [String: String], line: Int) -> Bool {
+        if element == "rsc_op" {
+            current = attributes["operation"].flatMap { Self.verbs[$0] }.map { ($0, attributes["on_node"] ?? "") }
+        } else if element == "primitive", let current, let id = attributes["id"] {
+            found.append((current.verb, id, current.node))
+        }
+        return true
+    }
+
+    func end() {}
 }

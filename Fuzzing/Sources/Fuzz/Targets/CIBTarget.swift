@@ -5,7 +5,7 @@ import Reporting
 struct CIBTarget: FuzzTarget {
     func run(_ input: UnsafeRawBufferPointer) {
         let text = String(decoding: input, as: UTF8.self)
-        _ = Transition(output: "Transition Summary:\n" + text)
+        _ = Transition(output: "Transition Summary:\n" + text, graph: text)
         guard let cib = try? PacemakerCIB(text: text, file: "cib.xml") else { return }
         let members = cib.nodes.prefix(5).map { PacemakerUpgrade.Member(id: $0.id, name: $0.name, place: $0.place) }
         for version in [nil, PacemakerVersion("3")] {
