@@ -1,0 +1,1 @@
+"""Judges the Pacemaker findings of `ringbridge check` by the real tools of Pacemaker."""
