@@ -49,6 +49,12 @@ import UpgradeModel
         #expect(misspelt.margin.severity == .warning)
     }
 
+    @Test func waitForAllIsNamedWhereTheVotesSuffice() {
+        #expect(
+            schedule([1, 1], ["two_node": "1", "expected_votes": "3"]).margin.summary.contains("wait_for_all withholds quorum, because 3")
+        )
+    }
+
     @Test func theTieBreakerCannotLeaveAPair() {
         let pair = schedule([1, 1], ["auto_tie_breaker": "1"])
         #expect(pair.steps.map { $0.quorum[0].isQuorate } == [true, false] && pair.margin.summary.contains("node1 is the tie-breaker"))

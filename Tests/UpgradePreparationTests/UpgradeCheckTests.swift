@@ -197,6 +197,17 @@ import Testing
         #expect(report.results.first { $0.subject == "quorum device" }?.severity == .notice, "\(report.text)")
     }
 
+    @Test func pacemakerNeedsAQuorumProvider() throws {
+        let remove: (String) -> String = { $0.replacing("provider: corosync_votequorum\n", with: "") }
+        #expect(try plan(old: remove, new: remove).results.filter { $0.severity == .critical }.map(\.subject) == ["quorum"])
+        #expect(try !plan(old: remove, new: remove, cib: nil).hasFailed)
+    }
+
+    @Test func warnsOfAConsensusBelowTheMinimum() throws {
+        let report = try plan(old: adding("consensus: 1700"), new: adding("consensus: 1700"))
+        #expect(report.results.first { $0.subject == "consensus" }?.severity == .warning, "\(report.text)")
+    }
+
     @Test func saysTheSameAsJSON() throws {
         let report = try plan(new: { $0.replacing("token: 1000", with: "token: 30") })
         let document = try JSONSerialization.jsonObject(with: Data(try report.json().utf8)) as? [String: Any]

@@ -1,11 +1,16 @@
 import Reporting
 
-/// What runs beside corosync, by what docs/tested-configurations.md says of it. None of it is a fault, so these are notes.
+/// What runs beside corosync, by what docs/tested-configurations.md says of it. These are notes, unless the quorum settings do not suit it.
 extension PacemakerUpgrade {
     var sbd: [Finding] {
         let device = cib.resources.first { $0.agent == "stonith:fence_sbd" || $0.agent == "stonith:external/sbd" }
         guard device != nil || cib.properties[.haveWatchdog].boolean == true else { return [] }
-        return [
+        // sbd distrusts quorum when one of two nodes is left, and then needs a disk to keep running (sbd_cpg_membership_health_update).
+        guard device != nil || !isTwoNode else {
+            let summary = "with two_node, SBD without a disk resets the remaining node when the other one leaves"
+            return [.fail(cib.place, summary, remedy: "add an SBD disk with its fence device, or replace two_node with a quorum device")]
+        }
+        return (device == nil ? withoutQuorum("the watchdog does not reset a node that is cut off", needs: "stop") : []) + [
             .note(
                 device?.place ?? cib.place,
                 device == nil
@@ -18,7 +23,7 @@ extension PacemakerUpgrade {
 
     var dlm: [Finding] {
         guard let place = cib.whereDLMIs else { return [] }
-        return [
+        return withoutQuorum("Pacemaker keeps managing resources whose locks are frozen", needs: "freeze") + [
             .note(
                 place,
                 "the cluster uses the DLM, which was tested through a whole upgrade with GFS2, lvmlockd and SBD, but not with power fencing",
@@ -26,6 +31,12 @@ extension PacemakerUpgrade {
                     "copy /etc/dlm/dlm.conf to each upgraded node, and install the drop-ins (docs/shared-storage.md#dlm-gfs2-and-lvmlockd)"
             )
         ]
+    }
+
+    private func withoutQuorum(_ consequence: String, needs policy: String) -> [Finding] {
+        guard cib.noQuorumPolicy == "ignore", !isTwoNode else { return [] }
+        let remedy = "run `crm_attribute --name no-quorum-policy --update \(policy)`"
+        return [.warn(cib.place, "no-quorum-policy is ignore, so without quorum \(consequence)", remedy: remedy)]
     }
 
     var untested: [Finding] {

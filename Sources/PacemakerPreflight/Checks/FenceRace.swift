@@ -105,7 +105,10 @@ struct FenceRace {
         func seconds(_ name: Attributes.Name) throws(Unknown) -> Int? {
             let setting = resource.parameters[name]
             guard setting != .conditional else { throw Unknown(reason: "a rule decides \(name.rawValue) of \(resource.id)") }
-            guard let written = setting.value, let value = name == .delayBase ? baseDelay(written, against: node) : written else {
+            guard let written = setting.value else { return nil }
+            guard let value = name == .delayBase ? baseDelay(written, against: node) : written else {
+                let reason = hasDelayMaps ? "has no value for \(node)" : "Pacemaker before \(Self.delayMaps) ignores"
+                causes.append("\(resource.id) has \(name.rawValue)=\(written), which \(reason)")
                 return nil
             }
             guard let seconds = CIBValue.seconds(value) else {
@@ -116,7 +119,11 @@ struct FenceRace {
         }
         let (base, limit) = (try seconds(.delayBase) ?? 0, try seconds(.delayMax) ?? 0)
         var own = try seconds(.delay) ?? 0
-        if resource.type == "fence_kdump" { own += try seconds(.timeout) ?? Self.kdumpTimeout }
+        if resource.type == "fence_kdump" {
+            let timeout = try seconds(.timeout)
+            if timeout == nil { causes.append("\(resource.id) waits for a crash dump for \(Self.kdumpTimeout) s, its default timeout") }
+            own += timeout ?? Self.kdumpTimeout
+        }
         let most = limit > 0 ? limit : base
         return Delay(least: min(base, most) + own, most: most + own, causes: causes)
     }

@@ -25,7 +25,10 @@ struct Fencing {
         var abilities: [Ability]
 
         /// It only reports something, and cuts off no node.
-        var isPassive: Bool { ["fence_kdump", "external/kdumpcheck", "fence_heuristics_ping"].contains(resource.type) }
+        var isPassive: Bool { isKdump || resource.type == "fence_heuristics_ping" }
+
+        /// It succeeds only while the node writes a crash dump.
+        var isKdump: Bool { ["fence_kdump", "external/kdumpcheck"].contains(resource.type) }
 
         var isWatchdog: Bool { resource.type == "fence_watchdog" }
     }
@@ -158,6 +161,10 @@ struct Fencing {
                         : .no(reason: "\(id) is not allowed to run on any other node")
                 )
             }
+            let others = upgrade.nodes.indices.filter { $0 != index }.map { upgrade.status(of: upgrade.nodes[$0]) }
+            if !others.isEmpty, others.allSatisfy({ $0?.failedResources.contains(id) == true }) {
+                conditions.append(.unknown(reason: "\(id) has failed on every other node"))
+            }
             return conditions.min() ?? .yes
         }
         return device
@@ -223,7 +230,9 @@ struct Fencing {
             let problem = byID[missing] == nil ? "does not exist" : "does not list this node"
             return Attempt(devices: [], ability: .no(reason: "fencing level \(level.index) needs \(missing), which \(problem)"))
         }
-        return Method(attempts: attempts, hasTopology: true, ability: attempts.map(\.ability).max() ?? .yes)
+        let best = attempts.map(\.ability).max() ?? .yes
+        let reasons = attempts.compactMap(\.ability.reason).joined(separator: "; ")
+        return Method(attempts: attempts, hasTopology: true, ability: best.isPossible ? best : .no(reason: reasons))
     }
 
     /// All of `devices` must succeed, and one of them must cut the node off.
@@ -231,6 +240,11 @@ struct Fencing {
         guard devices.contains(where: { !$0.isPassive }) else {
             let names = devices.isEmpty ? "an empty fencing level" : Phrase.list(devices.map(\.resource.label))
             return Attempt(devices: devices, ability: .no(reason: "\(names) cannot power off or cut off a node"))
+        }
+        if let kdump = devices.first(where: \.isKdump) {
+            let reason =
+                "\(kdump.resource.id) fails unless the node has crashed, and with it its whole fencing level; give it a level of its own"
+            return Attempt(devices: devices, ability: .no(reason: reason))
         }
         return Attempt(devices: devices, ability: devices.map { $0.abilities[index] }.min() ?? .yes)
     }

@@ -23,6 +23,8 @@ public struct PacemakerUpgrade {
     let nodes: [PacemakerCIB.Node]
     /// With its nodes in the same order.
     let placement: Placement
+    /// Whether corosync.conf has `two_node`.
+    public var isTwoNode = false
 
     /// `members` are in the order of their upgrade. `clusterName` is corosync's.
     public init(cib: PacemakerCIB, members: [Member], clusterName: String?, target: PacemakerTarget) {

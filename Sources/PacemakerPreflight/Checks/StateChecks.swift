@@ -16,7 +16,7 @@ extension PacemakerUpgrade {
         return findings.isEmpty ? [.ok("all nodes are online, none is in standby or maintenance, and no resource has failed")] : findings
     }
 
-    private func status(of node: PacemakerCIB.Node) -> PacemakerCIB.NodeState? {
+    func status(of node: PacemakerCIB.Node) -> PacemakerCIB.NodeState? {
         let name = node.name.lowercased()
         return cib.nodeStates.first { $0.name.lowercased() == name }
     }
@@ -74,7 +74,8 @@ extension PacemakerUpgrade {
                 .warn(
                     first.place,
                     "unmanaged resources do not move when their node is upgraded: \(Phrase.list(unmanaged.map(\.id)))",
-                    remedy: "remove is-managed=false and maintenance=true from them, or stop them"
+                    remedy:
+                        "remove is-managed=false and maintenance=true from them and from the defaults (is-managed-default), or stop them"
                 )
             )
         }
@@ -120,11 +121,11 @@ extension PacemakerUpgrade {
         // Those resources can also run on nodes that corosync does not know.
         let hasRemoteNodes = cib.resources.contains { $0.isRemoteNode || $0.isGuestNode }
         var (stranded, pinned): ([String], [String]) = ([], [])
-        for resource in cib.resources where resource.isService && nodes.count > 1 && !hasRemoteNodes {
+        for resource in cib.resources where resource.isService && nodes.count > 1 {
             let preferences = placement.preferences(of: resource)
             let allowed = nodes.indices.filter { placement.permits(preferences[$0]) != false }
             guard allowed.count == 1 else { continue }
-            let line = "\(resource.id) can run only on \(nodes[allowed[0]].name)"
+            let line = "\(resource.id) can run only on \(nodes[allowed[0]].name)\(hasRemoteNodes ? ", unless a remote node takes it" : "")"
             if preferences.contains(where: \.isBannedByCommand) { stranded.append(line) } else { pinned.append(line) }
         }
         var findings: [Finding] = []
@@ -133,14 +134,14 @@ extension PacemakerUpgrade {
             let summary = "constraints are left over from `crm_resource --move` or `--ban`: \(Phrase.list(leftovers.map(\.id)))"
             let remedy = "remove each with `crm_resource --clear --resource RESOURCE`"
             findings.append(
-                stranded.isEmpty
-                    ? .warn(first.place, summary, remedy: remedy)
+                stranded.isEmpty || hasRemoteNodes
+                    ? .warn(first.place, summary, remedy: remedy).listing(stranded)
                     : .fail(first.place, "\(summary), and would stop \(Phrase.count(stranded.count, "resource"))", remedy: remedy).listing(
                         stranded
                     )
             )
         }
-        if !pinned.isEmpty {
+        if !pinned.isEmpty, !hasRemoteNodes {
             let summary =
                 "location constraints tie \(Phrase.count(pinned.count, "resource")) to one node, whose upgrade means downtime for them"
             findings.append(.note(cib.place, summary).listing(pinned))

@@ -11,7 +11,10 @@ extension Partition {
     package func shortage(without node: UInt32, called name: String) -> Shortage? {
         let rest = stopping(node)
         guard !rest.isSafe else { return nil }
-        let count = "without \(name), the others have \(rest.margin.total) of the \(rest.margin.needed) votes that they need"
+        let count =
+            rest.margin.total >= rest.margin.needed
+            ? "wait_for_all withholds quorum"
+            : "without \(name), the others have \(rest.margin.total) of the \(rest.margin.needed) votes that they need"
         let all = rules.nodeVotes + (rules.device?.votes ?? 0)
         if rest.margin.isQuorate {
             let cause = "without \(name), the others depend on the quorum device, and wait_for_all can block them while lms decides"
@@ -36,9 +39,9 @@ extension Partition {
                 return Shortage(cause: "\(count), because corosync ignores the key \(key)", remedy: "spell it two_node: 1", key: key)
             }
             guard rules.tieBreaker != nil else {
-                return Shortage(cause: count, remedy: "add a quorum device, or set two_node: 1 with fencing that works")
+                return Shortage(cause: count, remedy: "add a quorum device, or set two_node: 1 with power fencing or an SBD disk")
             }
-            let remedy = "replace auto_tie_breaker with a quorum device, or with two_node: 1 and fencing that works"
+            let remedy = "replace auto_tie_breaker with a quorum device, or with two_node: 1 and power fencing or an SBD disk"
             return Shortage(cause: "\(count), and \(name) is the tie-breaker", remedy: remedy, key: "auto_tie_breaker")
         }
         return Shortage(

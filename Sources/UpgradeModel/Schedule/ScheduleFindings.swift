@@ -13,6 +13,7 @@ extension UpgradeSchedule {
     /// The first step that costs quorum, or else the first at which one more loss would.
     package var margin: Finding {
         if let finding = steps.indices.lazy.compactMap(shortage(in:)).first { return finding }
+        guard !sides.isEmpty else { return .ok("there is no quorum provider, so no step depends on votes", about: "margin") }
         guard let step = steps.first(where: { !$0.indispensable.isEmpty }) else {
             return .ok("every step keeps quorum, even if one more node fails", about: "margin")
         }

@@ -1,3 +1,4 @@
+import ClusterServices
 import Configuration
 import EngineKit
 import PacemakerPreflight
@@ -12,12 +13,14 @@ extension UpgradePlan {
         let order = schedule.steps.map { schedule.nodes[$0.node].id }
         let members = order.compactMap { id in new.nodes.first { $0.id == id } ?? old.nodes.first { $0.id == id } }
         let upgrade = pacemaker.map { cib in
-            PacemakerUpgrade(
+            var upgrade = PacemakerUpgrade(
                 cib: cib,
                 members: members.map { PacemakerUpgrade.Member(id: $0.id, name: $0.pacemakerName, place: $0.place) },
                 clusterName: old["totem.cluster_name"]?.value,
                 target: pacemakerTarget
             )
+            upgrade.isTwoNode = old.quorumOptions.twoNode
+            return upgrade
         }
         return (upgrade?.findings() ?? [PacemakerUpgrade.missingCIB]) + (members.count == 2 ? [guardReminder] : [])
     }

@@ -17,6 +17,10 @@ enum QuorumComparison {
 
     static func results(_ plan: UpgradePlan) -> [Finding] {
         let (old, new) = (plan.old.quorumSection, plan.new.quorumSection)
+        guard plan.pacemaker == nil || old["provider"] != nil || new["provider"] != nil else {
+            let remedy = "set provider: corosync_votequorum in the quorum section of both files"
+            return [.fail(plan.old.file, "there is no quorum provider, and Pacemaker needs one", remedy: remedy)]
+        }
         let results = Set(old.keys).union(new.keys).sorted().filter { value(of: $0, in: old) != value(of: $0, in: new) }.map { option in
             decisive.contains(option)
                 ? plan.difference(in: "quorum.\(option)", .critical, "old and upgraded nodes would disagree about quorum")

@@ -81,7 +81,12 @@ extension UpgradeCheck {
             return []
         }
         let (old, new) = (plan.old.timers.consensus.milliseconds, plan.new.timers.consensus.milliseconds)
-        guard old != new else { return [.ok("\(old) ms in both files")] }
+        guard old != new else {
+            let least = plan.old.timers.token.milliseconds * 6 / 5
+            guard old < least else { return [.ok("\(old) ms in both files")] }
+            let summary = "consensus is \(old) ms, but corosync.conf(5) requires at least 1.2 times the token timeout, \(least) ms"
+            return [.warn(plan.old.place(of: "totem.consensus"), summary, remedy: "remove consensus from both files, and reload corosync")]
+        }
         let summary = "the effective consensus timeout is \(new) ms, but \(old) ms on the old nodes"
         return [.fail(plan.new.place(of: "totem.consensus"), summary, remedy: "set consensus: \(old) in the new file")]
     }
