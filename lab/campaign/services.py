@@ -120,6 +120,10 @@ class Services:
 
     def start(self, name: str) -> bool:
         """`systemctl start`: whether the service is ready afterwards."""
+        # A start job waits for the jobs of the units that it is ordered after, such as the deferred stop of a relay.
+        for earlier in () if self.is_active(name) else self._related(name, "After"):
+            if (process := self._processes.get(earlier)) and process.is_stopping:
+                process.has_ended.wait(READY_PATIENCE)
         for wanted in self._related(name, "Wants"):
             self.start(wanted)
         if not all(self.start(required) for required in self._related(name, "Requires")):
