@@ -81,7 +81,8 @@ extension ProgramMetrics {
             "What a side's nodes asked for and the bridge refused, by reason.",
             sides.flatMap { side in
                 // Those that a later version has are there, too; those that have not happened are 0, so that the first one is an increase.
-                Set(Refusal.allCases.map(\.rawValue)).union(side.counters.refused.keys).sorted().map {
+                // Nothing is refused as `serviceGroup`, but released monitors have that series.
+                Set(Refusal.allCases.map(\.rawValue) + ["serviceGroup"]).union(side.counters.refused.keys).sorted().map {
                     reason -> (MetricsText.Labels, UInt64) in
                     (["side": side.name, "reason": reason], side.counters.refused[reason] ?? 0)
                 }
