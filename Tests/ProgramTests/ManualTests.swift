@@ -72,7 +72,11 @@ import Testing
 
     @Test func whatTheDiscussionTellsHasItsSection() throws {
         let text = try page("man1/ringbridge-status.1")
-        #expect(text.contains(".Sh EXIT STATUS\n.Bl -tag -width Ds\n.It \"\\&0\"\nall is well\n.It \"\\&1\"\nsomething needs attention\n"))
+        #expect(
+            text.contains(
+                ".Sh EXIT STATUS\n.Bl -tag -width Ds\n.It \"\\&0\"\nthe next step is safe now\n.It \"\\&1\"\nsomething needs attention"
+            )
+        )
         #expect(text.contains(".Sh FILES\n.Bl -tag -width Ds\n.It Pa \"\\&/run/ringbridge/*.sock\"\n"))
     }
 

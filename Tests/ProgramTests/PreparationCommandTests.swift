@@ -47,8 +47,8 @@ import Testing
         #expect(printed.status == 0 && printed.output.contains("transport: knet\n") && printed.errors.contains("To do:\n"))
         #expect(try run(["convert", "old.conf", "--udpu", "--cib", "cib.xml", "--output", "new.conf"]).status == 0)
         let checked = try run(["check", "--old", "old.conf", "--new", "new.conf", "--cib", "cib.xml"])
-        // Its cib.xml has no fencing device.
-        #expect(checked.status == 1 && checked.output.contains("\nDo not begin: 1 of "), "\(checked.output)\(checked.errors)")
+        // The cluster has no quorum provider and no fence device.
+        #expect(checked.status == 1 && checked.output.contains("\nDo not begin: 2 of "), "\(checked.output)\(checked.errors)")
     }
 
     @Test func keepsAFileThatIsThere() throws {
@@ -109,9 +109,9 @@ import Testing
 
     @Test(
         arguments: [
-            ([1, 1, 1, 1, 1], "", 0, "ok margin at every step"),
-            ([1, 1, 1], "", 0, "warn margin in step 1, while n3 is away, the loss of n1 or n2 would cost quorum"),
-            ([3, 1, 1], "", 1, "fail margin in step 3, while n1 is away, the others have no quorum"),
+            ([1, 1, 1, 1, 1], "", 0, "ok margin every step keeps quorum, even if one more node fails"),
+            ([1, 1, 1], "", 0, "ok margin every step keeps quorum; while n3 is away, n1, n2 must stay up"),
+            ([3, 1, 1], "", 1, "step 3 loses quorum: without n1, the others have 2 of the 3 votes"),
             ([1, 1], #"<cman two_node="1" expected_votes="1"/>"#, 1, "fail two nodes"),
             ([1, 1, 1], #"<fence_devices><device name="apc"/></fence_devices>"#, 1, "fail fencing"),
             ([1, 1, 1], #"<rm><resources><clusterfs name="data"/></resources></rm>"#, 0, "warn file systems"),
