@@ -124,8 +124,10 @@ def _pacemaker_trouble(answer: Answer, quorum: Quorum) -> str | None:
         return None
     if not pacemaker or not pacemaker.has_dc:
         return "Pacemaker does not answer, or has no DC"
-    if pacemaker.unsettled:
-        return f"Pacemaker does not have {pacemaker.unsettled[0]} online"
+    # A node that was removed from the nodelist stays offline in the CIB, and is no part of the cluster.
+    listed = {f"node{number}" for number in _nodelist(answer)}
+    if unsettled := [name for name in pacemaker.unsettled if name in listed or "unclean" in pacemaker.nodes[name]]:
+        return f"Pacemaker does not have {unsettled[0]} online"
     if pacemaker.nodes.keys() - pacemaker.not_online <= {f"node{answer.status.get('next', {}).get('node')}"}:
         return "every node that stays is in standby"
     if pacemaker.failures:
