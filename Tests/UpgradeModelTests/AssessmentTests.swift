@@ -63,6 +63,7 @@ import UpgradeModel
             (.guard, { $0.relay.hasGuard = false }), (.relay, { $0.relay.problems = ["blocked"] }),
             (.relay, { $0.relay.nodes[1].standing = .silent }), (.noProgress, { $0.corosync.tokenWait = 15_001 }),
             (.noProgress, { $0.corosync.isGathering = true }), (.noProgress, { $0.corosync.isRetransmitting = true }),
+            (.noProgress, { $0.corosync.quorum?.total = 2 }),
             (.noQuorum, { $0.corosync.quorum?.isQuorate = false }), (.nodeMissing, { $0.corosync.members.removeLast() }),
             (.nodeMissing, { $0.corosync.unidentified = ["a", "b"] }), (.quorumDevice, { $0.corosync.members[1].device = .notRunning }),
             (.quorumDevice, { $0.corosync.members[0].device = .notVoting }), (.pacemakerStopped, { $0.corosync.pacemakerNodes = [1, 2] }),
