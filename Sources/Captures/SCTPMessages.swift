@@ -5,7 +5,7 @@
 package struct SCTPMessages: Sendable {
     /// What a chunk did.
     package enum Arrival: Sendable, Hashable {
-        /// It is a message by itself.
+        /// It is a complete message.
         case whole
         /// It was the last missing fragment of this message.
         case completed([UInt8])

@@ -13,7 +13,7 @@ enum RelayRules {
             let problem = "the relay does not support transport: udp (multicast) on upgraded nodes"
             errors.append(ConfigurationError(conf.place(of: "totem.transport"), problem, remedy: "use knet or udpu"))
         }
-        // A single multicast ring finds its members by itself, and a ring on which no node has an address is left out.
+        // A single multicast ring discovers its members, and a ring on which no node has an address is left out.
         let counts = Set(conf.nodes.map { min($0.addresses.count, conf.networks.count) })
         let isEnough = conf.nodes.isEmpty ? conf.transport == .udp && conf.networks.count == 1 : counts.count == 1
         if !isEnough, let gap = conf.missingAddresses { errors.append(gap) }

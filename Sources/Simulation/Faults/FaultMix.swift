@@ -98,9 +98,9 @@ public struct FaultMix: Sendable, Hashable {
         var schedule: [(time: Instant, fault: Fault)] = []
         for other in hosts where other != host && random.chance(0.8) {
             let cut = time.lowerBound + random.interval(upTo: Self.stagger)
-            let mended = max(cut, end) + random.interval(upTo: Self.stagger)
+            let healed = max(cut, end) + random.interval(upTo: Self.stagger)
             for (from, to, isCut) in [(host, other, outward), (other, host, inward)] where isCut {
-                schedule += [(cut, .link(LinkProfile(loss: 1), from: from, to: to)), (mended, .link(.local, from: from, to: to))]
+                schedule += [(cut, .link(LinkProfile(loss: 1), from: from, to: to)), (healed, .link(.local, from: from, to: to))]
             }
         }
         return schedule

@@ -1,4 +1,4 @@
-/// The nodes that see each other, and what votequorum makes of them as nodes leave. Quorum depends on history: it never falls by itself, and a
+/// The nodes that see each other, and what votequorum makes of them as nodes leave. Quorum depends on history: it does not fall with them, and a
 /// tie-breaker looks at the last membership that had a majority (votequorum.c:1107@cs3, recalculate_quorum).
 package struct Partition: Sendable {
     package let rules: QuorumRules
