@@ -24,6 +24,15 @@ import UpgradeModel
         #expect(judge(alone, hearsOthers: true, after: 45) == .alone(reason: "corosync has no other member"))
     }
 
+    @Test func aNodeWhoseSynchronisationHasStalledStartsNothing() throws {
+        var stalled = try #require(joined.value)
+        stalled.quorum?.total = 1
+        #expect(judge(.running(stalled), hearsOthers: true, after: 44) == nil)
+        #expect(
+            judge(.running(stalled), hearsOthers: true, after: 45) == .alone(reason: "corosync has not received the other members' votes")
+        )
+    }
+
     @Test func theFirstNodeOfAClusterStartsAfterListening() {
         #expect(judge(alone, hearsOthers: false, after: 9) == nil)
         #expect(judge(alone, hearsOthers: false, after: 10) == .first)

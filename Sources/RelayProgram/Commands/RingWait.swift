@@ -34,7 +34,10 @@ public enum RingWait {
         guard let status, status.progress != .aside, let hearsOthers = status.hearsOthers else { return .go }
         let answer = corosync()
         if let ring = answer.value {
-            if ring.members.count > 1 { return .go }
+            if ring.members.count > 1 {
+                guard ring.lacksVotes else { return .go }
+                return waited >= patience ? .alone(reason: "corosync has not received the other members' votes") : nil
+            }
             if !hearsOthers, waited >= min(silence, patience) { return .first }
         }
         guard waited >= patience else { return nil }

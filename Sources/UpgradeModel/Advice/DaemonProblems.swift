@@ -10,7 +10,7 @@ extension CorosyncState {
             problems.append(
                 Problem(.noProgress, "the nodes cannot agree on a membership: check the network and the firewalls between them")
             )
-        } else if let quorum, quorum.total < members.reduce(0, { $0 + UInt64($1.votes) }) {
+        } else if lacksVotes {
             let text = "a node has joined, but corosync has not received its votes: wait, and check the network if that persists"
             problems.append(Problem(.noProgress, text))
         } else if isRetransmitting {

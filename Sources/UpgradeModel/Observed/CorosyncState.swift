@@ -64,6 +64,9 @@ public struct CorosyncState: Codable, Sendable, Equatable {
         return quorum.map { Partition(rules, members: Set(members.map(\.id)), margin: $0, hasDevice: isDeviceVoting == true) }
     }
 
+    /// Whether a member has joined whose votes corosync has not received: synchronisation is under way, or has stalled.
+    package var lacksVotes: Bool { quorum.map { $0.total < members.reduce(0) { $0 + UInt64($1.votes) } } ?? false }
+
     /// Whether the quorum device votes on every member; nil without one.
     package var isDeviceVoting: Bool? { members.contains { $0.device != nil } ? members.allSatisfy { $0.device == .voting } : nil }
 }
