@@ -18,14 +18,6 @@ struct Bench {
         let interfaces = [["10.83.0.\(number)/24"], ["10.83.1.\(number)/24", "fd83:1::\(number)/64"]]
         return try laboratory.addHost("node\(number)", number: number, interfaces: interfaces)
     }
-
-    /// Writes an executable script at a path below the temporary directory.
-    func writeScript(_ path: String, _ body: String) throws {
-        let file = URL(fileURLWithPath: folder.path + "/" + path)
-        try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
-        try "#!/bin/sh\n\(body)\n".write(to: file, atomically: false, encoding: .utf8)
-        try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: file.path)
-    }
 }
 
 extension Laboratory.Host.Access {

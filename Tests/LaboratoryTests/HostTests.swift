@@ -57,13 +57,13 @@ struct HostTests {
 
     @Test func aSystemIsMadeOfLayersAPrefixAndBinds() throws {
         let top = bench.folder.path
-        try bench.writeScript("lower layer/usr/bin/greet", "echo lower")
-        try bench.writeScript("lower layer/usr/bin/other", "echo other")
-        try bench.writeScript("upper/usr/bin/greet", "echo upper")
-        try bench.writeScript("prefix/sbin/uname", "echo prefix $LD_LIBRARY_PATH")
-        try bench.writeScript("bound/script", "echo bound")
-        try bench.writeScript("single/script", "echo single")
-        try bench.writeScript("single/hidden", "")
+        try bench.folder.writeScript("lower layer/usr/bin/greet", "echo lower")
+        try bench.folder.writeScript("lower layer/usr/bin/other", "echo other")
+        try bench.folder.writeScript("upper/usr/bin/greet", "echo upper")
+        try bench.folder.writeScript("prefix/sbin/uname", "echo prefix $LD_LIBRARY_PATH")
+        try bench.folder.writeScript("bound/script", "echo bound")
+        try bench.folder.writeScript("single/script", "echo single")
+        try bench.folder.writeScript("single/hidden", "")
         let system = Laboratory.System(
             prefix: top + "/prefix",
             layers: [top + "/lower layer", top + "/upper"],
@@ -83,7 +83,7 @@ struct HostTests {
         let noSystem = #expect(throws: LaboratoryError.self) { try host.boot(.init(root: bench.folder.path)) }
         #expect(noSystem?.description.contains("has no /bin/bash") == true)
         // A file cannot replace the directory /usr.
-        try bench.writeScript("layer/usr", "")
+        try bench.folder.writeScript("layer/usr", "")
         let badLayer = #expect(throws: LaboratoryError.self) { try host.boot(.init(layers: [bench.folder.path + "/layer"])) }
         #expect(badLayer?.description.hasPrefix("node1 does not boot: cp: ") == true)
         #expect(try host.boot().shell("uname -n") == "node1")
