@@ -15,8 +15,8 @@ NOT_IN_CHECK := Compatibility|Dissection|Sides
 
 RUN_TESTS := RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --skip-build
 
-.PHONY: help imports build build-tests demo check test test-long test-interop test-all test-faults campaign test-machines fuzz sanitize lint \
-	package bench bench-decode clean
+.PHONY: help imports build build-tests demo check test test-long test-interop test-all test-faults test-upgrade campaign test-machines fuzz sanitize \
+	lint package bench bench-decode clean
 # Suites must not overlap: those that compute take all processors, and real daemons have real-time priority. Beside either, programs miss
 # their timers.
 .NOTPARALLEL:
@@ -28,6 +28,7 @@ help:
 	@echo "make test-interop  real corosync and Pacemaker in namespaces (root)"
 	@echo "make test-all  test, test-long and test-interop"
 	@echo "make test-faults  named faults of relay, guard and status on real daemons (root); CASES=..., OPTIONS=..."
+	@echo "make test-upgrade  ringbridge upgrade over ssh on real daemons (root); CASES=... or SEEDS=a..b, OPTIONS=..."
 	@echo "make campaign  seeded faults on real daemons (root); SEEDS=a..b, OPTIONS=..."
 	@echo "make test-machines  the package on guests with SBD, the DLM and GFS2 (root); SCENARIOS=..."
 	@echo "make check  debug build of what changed, the quick unit tests, formatting"
@@ -79,6 +80,9 @@ test-all: test test-long test-interop
 
 test-faults: build-tests
 	python3 -m lab.regressions $(OPTIONS) $(foreach case,$(CASES),'$(case)')
+
+test-upgrade: build-tests
+	python3 -m lab.driver $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS) $(foreach case,$(CASES),'$(case)')
 
 campaign: build-tests
 	python3 -m lab.campaign $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS)

@@ -127,7 +127,8 @@ class Host:
         self.enter: list[str] = []
         """Runs a program of the host's own system on the host."""
         self._laboratory = laboratory
-        self._enter_network: list[str] = []
+        self.enter_network: list[str] = []
+        """Runs a program of this machine in the host's network namespace."""
         self._init = 0
 
     def _ask(self, operation: str, **arguments: object) -> dict[str, Any]:
@@ -137,7 +138,7 @@ class Host:
         """Boots `system`, after cutting the power if the host is on."""
         self.power_off()
         answer = self._ask("boot", root=system.root, prefix=system.prefix, layers=system.layers, binds=system.binds)
-        self._init, self.enter, self._enter_network = answer["init"], answer["enter"], answer["enterNetwork"]
+        self._init, self.enter, self.enter_network = answer["init"], answer["enter"], answer["enterNetwork"]
         self.is_on = True
 
     def power_off(self) -> None:
@@ -191,5 +192,5 @@ class Host:
 
     def configure_network(self, *arguments: str, given: str = "") -> None:
         """Runs `ip` or `nft` of this machine in the host's network namespace. It must succeed, unless the host loses power."""
-        if self.is_on and (output := run([*self._enter_network, *arguments], given)).code and self.is_on:
+        if self.is_on and (output := run([*self.enter_network, *arguments], given)).code and self.is_on:
             raise LaboratoryError(f"`{' '.join(arguments)}` failed on {self.name}: {output.errors.strip()}")

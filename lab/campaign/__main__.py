@@ -1,14 +1,12 @@
 """Runs upgrades of real clusters under faults that are drawn from seeds. See docs/laboratory.md."""
 
 import argparse
-import fcntl
 import io
 import os
 import re
 import shlex
 import signal
 import sys
-import tempfile
 import time
 from collections.abc import Iterator
 from concurrent.futures import BrokenExecutor
@@ -19,7 +17,7 @@ from lab.campaign.campaign import Job, Results
 from lab.campaign.cluster import Stack
 from lab.campaign.draw import draw
 from lab.campaign.installation import install, named_corosync2, named_release
-from lab.campaign.plan import ScriptError, parse
+from lab.campaign.plan import Plan, ScriptError, parse
 from lab.campaign.trial import Result, Trial
 from lab.harness import REPOSITORY, LaboratoryError
 
@@ -57,7 +55,7 @@ def _options() -> argparse.Namespace:
     return options
 
 
-def _jobs(options: argparse.Namespace) -> Iterator[Job]:
+def _jobs(options: argparse.Namespace) -> Iterator[Job[Plan]]:
     def stack(seed: int) -> Stack:
         choice = options.without_ringbridge or "ringbridge"
         return Stack(("knet", "old")[seed % 2] if choice == "both" else choice)
@@ -83,14 +81,9 @@ def _jobs(options: argparse.Namespace) -> Iterator[Job]:
 
 def _conduct(options: argparse.Namespace) -> dict[str, Result]:
     output: Path = options.output.resolve()
-    output.mkdir(parents=True, exist_ok=True)
     has_seeds = options.script is None and options.expected is None
-    with (output / "lock").open("w") as lock, tempfile.TemporaryDirectory(prefix="ringbridge-campaign-", dir="/var/tmp") as scratch:
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise LaboratoryError(f"another campaign is using {output}: wait for it, or pass another --output") from None
-        installation = install(Path(scratch), options.package)
+    with campaign.claim(output) as scratch:
+        installation = install(scratch, options.package)
         print(f"old nodes run {f'corosync 2 from {installation.corosync2}' if installation.corosync2 else 'corosync 3 over udpu or udp'}")
         budget = options.shrink if options.shrink is not None else 12 * has_seeds
         trial = Trial(installation, expected.load(), budget, options.keep)
@@ -98,7 +91,12 @@ def _conduct(options: argparse.Namespace) -> dict[str, Result]:
         words = [f"RINGBRIDGE_DAEMON={shlex.quote(str(installation.corosync2))}"] if installation.corosync2 else []
         words += [f"RINGBRIDGE_RELEASE={shlex.quote(str(named_release()))}"] * installation.has_release
         words += ["python3 -m lab.campaign", *([f"--package {shlex.quote(str(options.package))}"] if options.package else [])]
-        return campaign.conduct(_jobs(options), trial, options.lanes, output, results, " ".join(words))
+
+        def repetition(job: Job[Plan], result: Result) -> str:
+            stack = "" if job.stack is Stack.RINGBRIDGE else f" --without-ringbridge {job.stack.value}"
+            return f"{' '.join(words)}{stack} --script {shlex.quote(result.script or str(job.plan))}"
+
+        return campaign.conduct(_jobs(options), trial.conduct, options.lanes, output, results, repetition)
 
 
 def main() -> int:

@@ -2,32 +2,36 @@
 
 import contextlib
 import ctypes
+import fcntl
 import json
 import multiprocessing
-import shlex
 import signal
+import tempfile
 import time
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
 from dataclasses import asdict, dataclass
 from pathlib import Path
+from typing import Generic, TypeVar
 
 from lab.campaign.cluster import Stack
-from lab.campaign.plan import Plan
-from lab.campaign.trial import Outcome, Result, Trial
+from lab.campaign.trial import Outcome, Result
+from lab.harness import LaboratoryError
 
 PR_SET_PDEATHSIG = 1
 LANE_OFFSET = 0.7
 """Seconds between the starts of two plans: clusters that boot at the same moment starve each other."""
 
+AnyPlan = TypeVar("AnyPlan")
+
 
 @dataclass(frozen=True)
-class Job:
+class Job(Generic[AnyPlan]):
     """A plan with a name, such as `seed-7`."""
 
     name: str
-    plan: Plan
+    plan: AnyPlan
     stack: Stack
 
 
@@ -45,18 +49,30 @@ class Results:
             result = entry["result"]
             self._known[entry["key"]] = Result(**{**result, "outcome": Outcome(result["outcome"])})
 
-    def _key(self, job: Job) -> str:
+    def _key(self, job: Job[AnyPlan]) -> str:
         return f"{self._fingerprint} {job.name} {job.stack.value} {job.plan}"
 
-    def earlier(self, job: Job) -> Result | None:
+    def earlier(self, job: Job[AnyPlan]) -> Result | None:
         """The result of an earlier call."""
         result = self._known.get(self._key(job))
         return result if result and result.outcome is not Outcome.SPOILED else None
 
-    def add(self, job: Job, result: Result) -> None:
+    def add(self, job: Job[AnyPlan], result: Result) -> None:
         """Stores a result."""
         with self._path.open("a") as file:
             print(json.dumps({"key": self._key(job), "result": asdict(result)}), file=file)
+
+
+@contextlib.contextmanager
+def claim(output: Path) -> Iterator[Path]:
+    """Keeps other campaigns out of `output`, and provides a directory for the installation."""
+    output.mkdir(parents=True, exist_ok=True)
+    with (output / "lock").open("w") as lock, tempfile.TemporaryDirectory(prefix="ringbridge-campaign-", dir="/var/tmp") as scratch:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise LaboratoryError(f"another campaign is using {output}: wait for it, or pass another --output") from None
+        yield Path(scratch)
 
 
 @contextlib.contextmanager
@@ -77,17 +93,23 @@ def _end_with_parent() -> None:
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 
 
-def conduct(jobs: Iterable[Job], trial: Trial, lanes: int, output: Path, results: Results | None, command: str) -> dict[str, Result]:
-    """Prints each plan when it starts and each result when it is known. `command` is how a script is repeated."""
+def conduct(
+    jobs: Iterable[Job[AnyPlan]],
+    trial: Callable[[AnyPlan, Stack, Path], Result],
+    lanes: int,
+    output: Path,
+    results: Results | None,
+    repetition: Callable[[Job[AnyPlan], Result], str],
+) -> dict[str, Result]:
+    """Prints each plan when it starts and each result when it is known. `repetition` gives the command that repeats a run."""
     done: dict[str, Result] = {}
-    running: dict[Future[Result], tuple[Job, float]] = {}
+    running: dict[Future[Result], tuple[Job[AnyPlan], float]] = {}
 
-    def report(job: Job, result: Result, note: str) -> None:
+    def report(job: Job[AnyPlan], result: Result, note: str) -> None:
         done[job.name] = result
         print(f"{job.name}: {result.outcome} ({note})", *(f"    {line}" for line in result.lines), sep="\n")
         if result.needs_a_look:
-            stack = "" if job.stack is Stack.RINGBRIDGE else f" --without-ringbridge {job.stack.value}"
-            print(f"    evidence: {output / job.name}\n    repeat: {command}{stack} --script {shlex.quote(result.script or str(job.plan))}")
+            print(f"    evidence: {output / job.name}\n    repeat: {repetition(job, result)}")
 
     def collect() -> None:
         for future in wait(running, return_when=FIRST_COMPLETED).done:
@@ -104,7 +126,7 @@ def conduct(jobs: Iterable[Job], trial: Trial, lanes: int, output: Path, results
             if len(running) == lanes:
                 collect()
             print(f"{job.name}: {job.plan}")
-            running[executor.submit(trial.conduct, job.plan, job.stack, output / job.name)] = (job, time.monotonic())
+            running[executor.submit(trial, job.plan, job.stack, output / job.name)] = (job, time.monotonic())
             time.sleep(LANE_OFFSET)
         while running:
             collect()

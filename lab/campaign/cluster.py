@@ -129,6 +129,10 @@ class Cluster:
             self.boot(node)
         if self.stack is Stack.RINGBRIDGE:
             self._convert(plain)
+        self.start_quorum_server()
+
+    def start_quorum_server(self) -> None:
+        """Boots the host of corosync-qnetd, if the cluster has a quorum device."""
         if self.shape.qdevice:
             server = self._host(configuration.QUORUM_SERVER)
             server.host.boot(self.installation.system(upgraded=False, old_wire=False))
@@ -184,14 +188,14 @@ class Cluster:
         node.write("/etc/resolv.conf", "nameserver 127.0.0.1\n")
 
     @contextlib.contextmanager
-    def running(self, directory: Path) -> Iterator[None]:
-        """Captures every network into `directory`, and serves the fence agents."""
+    def running(self, directory: Path, networks: int | None = None) -> Iterator[None]:
+        """Captures the first `networks`, by default all, into `directory`, and serves the fence agents."""
         requests = self._laboratory.shared / "power"
         requests.mkdir(parents=True, exist_ok=True)
         is_over = threading.Event()
         switch = threading.Thread(target=self._serve_fencing, args=(requests, is_over), daemon=True)
         switch.start()
-        self.captures = [directory / f"network{network}.pcap" for network in range(self.shape.rings)]
+        self.captures = [directory / f"network{network}.pcap" for network in range(self.shape.rings if networks is None else networks)]
         recorders = [self._capture(network, path) for network, path in enumerate(self.captures)]
         try:
             yield
@@ -209,6 +213,10 @@ class Cluster:
         with path.open("wb") as file:
             return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.DEVNULL)
 
+    def powered(self, number: int) -> Node | None:
+        """The host at an outlet of the power switch."""
+        return self.nodes.get(number)
+
     def _serve_fencing(self, requests: Path, is_over: threading.Event) -> None:
         """Like a real power switch, it carries out a request even if the sender has lost power since."""
         while self.shape.pacemaker and not is_over.wait(0.2):
@@ -216,7 +224,7 @@ class Cluster:
                 sender, number = (int(name.removeprefix("node")) for name in request.name.split("-")[:2])
                 with self.power:
                     self.journal.record("fence", node=number, by=sender)
-                    if target := self.nodes.get(number):
+                    if target := self.powered(number):
                         target.impair(Excuse.UNTIL_RESTART)
                         target.power_off()
                 request.unlink()

@@ -71,9 +71,9 @@ def install(directory: Path, package: Path | None) -> Installation:
     shutil.copy(GUEST / "fence_lab", layer / "usr/sbin")
     shutil.copy(GUEST / "send-datagrams", layer / "usr/bin")
     shutil.copy(GUEST / "writer", layer / "usr/lib/ocf/resource.d/lab")
-    _must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/witness", GUEST / "witness.c", "-lcpg")
-    _must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/delay-exit", GUEST / "delay-exit.c")
-    _must("cc", "-shared", "-fPIC", "-o", layer / SHIM[1:], REPOSITORY / "lab" / "corosync2.c")
+    must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/witness", GUEST / "witness.c", "-lcpg")
+    must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/delay-exit", GUEST / "delay-exit.c")
+    must("cc", "-shared", "-fPIC", "-o", layer / SHIM[1:], REPOSITORY / "lab" / "corosync2.c")
     corosync2 = named_corosync2()
     return Installation(directory, corosync2, release is not None, _fingerprint(directory, corosync2))
 
@@ -84,7 +84,7 @@ def _install_product(directory: Path, package: Path | None) -> None:
         (layer / path).mkdir(parents=True)
     if package:
         unpacked = directory / "package"
-        _must("dpkg-deb", "--extract", package, unpacked)
+        must("dpkg-deb", "--extract", package, unpacked)
         program, units = unpacked / "usr/bin/ringbridge", unpacked
         # Release 3a82cd2 has its drop-ins among the documentation.
         drop_ins = unpacked / (DROP_INS if any((unpacked / DROP_INS).glob("*.conf")) else "usr/share/doc/ringbridge")
@@ -137,6 +137,7 @@ def _install_program(program: Path, directory: Path) -> Path:
     return launcher
 
 
-def _must(*arguments: str | Path) -> None:
+def must(*arguments: str | Path) -> None:
+    """Runs a program of this machine, which has to succeed."""
     if (output := run(list(map(str, arguments)))).code:
         raise LaboratoryError(f"{arguments[0]} failed: {output.errors.strip()}")

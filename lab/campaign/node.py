@@ -163,13 +163,14 @@ class Node:
             self.drop_in("pacemaker", "corosync2.conf", f"Environment=LD_PRELOAD={SHIM}\n")
         self.drop_in("pacemaker", "lab.conf", "Environment=PCMK_logfacility=none PCMK_logfile=/var/log/pacemaker/pacemaker.log\n")
         for unit in ("corosync", "pacemaker") if self.has_ringbridge else ():
-            self.drop_in(unit, "ringbridge.conf", self.host.path(f"/{DROP_INS}/{unit}-ringbridge.conf").read_text())
+            text = self.host.path(f"/{DROP_INS}/{unit}-ringbridge.conf").read_text()
+            self.write(f"/etc/systemd/system/{unit}.service.d/ringbridge.conf", text)
         self.write("/usr/lib/systemd/system/witness.service", f"ExecStart=/usr/bin/witness {self.number} {message_size}\n")
         self.services.start("witness")
 
     def drop_in(self, unit: str, name: str, text: str) -> None:
         """Installs a drop-in until the next boot."""
-        self.write(f"/etc/systemd/system/{unit}.service.d/{name}", text)
+        self.write(f"/run/systemd/system/{unit}.service.d/{name}", text)
 
     def power_off(self) -> None:
         """Cuts the power."""

@@ -23,6 +23,7 @@ from lab.harness import Host
 CLEAN_SIGNALS = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM, signal.SIGPIPE)
 TIMEOUT = 90
 """systemd's default for a start and for a stop, in seconds."""
+UNIT_PATH = ("/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system")
 READY_PATIENCE = 20
 """For how many seconds a start waits for a service's notice. The service may still send it later."""
 
@@ -99,11 +100,16 @@ class Services:
         self._is_over = True
         self.is_awake.set()
 
+    def unit_file(self, name: str) -> Path | None:
+        """The file that defines a service. That of a masked one is a link to /dev/null."""
+        return next((path for directory in UNIT_PATH if (path := self._host.path(f"{directory}/{name}.service")).exists()), None)
+
     def unit(self, name: str) -> Unit:
-        """The settings of a service, as they are installed now."""
+        """The settings of a service, as they are installed now. A masked one has none."""
         with contextlib.suppress(OSError):
-            drop_ins = sorted(self._host.path(f"/etc/systemd/system/{name}.service.d").glob("*.conf"))
-            return Unit(*(path.read_text() for path in [self._host.path(f"/usr/lib/systemd/system/{name}.service"), *drop_ins]))
+            if (file := self.unit_file(name)) and file.is_file():
+                drop_ins = [path for directory in UNIT_PATH for path in self._host.path(f"{directory}/{name}.service.d").glob("*.conf")]
+                return Unit(*(path.read_text() for path in [file, *sorted(drop_ins, key=lambda path: path.name)]))
         return Unit()
 
     def _related(self, name: str, key: str) -> list[str]:
@@ -115,8 +121,13 @@ class Services:
         process = self._processes.get(name)
         return process is not None and not process.has_ended.is_set() and not self._is_over
 
-    def _is_ready(self, name: str) -> bool:
+    def is_ready(self, name: str) -> bool:
+        """Whether the service has completed its start."""
         return self.is_active(name) and self._processes[name].is_ready
+
+    def is_stopping(self, name: str) -> bool:
+        """Whether a stop has begun and the service still has a process."""
+        return self.is_active(name) and self._processes[name].is_stopping
 
     def start(self, name: str) -> bool:
         """`systemctl start`: whether the service is ready afterwards."""
@@ -130,7 +141,7 @@ class Services:
             return False
         with self._starting[name]:
             if self.is_active(name):
-                return self._is_ready(name)
+                return self.is_ready(name)
             unit = self.unit(name)
             if self._is_over or not unit.lines("ExecStart"):
                 return False
@@ -153,7 +164,7 @@ class Services:
 
     def _execute(self, name: str, unit: Unit, line: str) -> bool:
         if asked := re.fullmatch(r"\S*systemctl is-active --quiet (\S+)\.service", line):
-            return self._is_ready(asked[1])
+            return self.is_ready(asked[1])
         output = self._host.run("env", *self._command(unit, line.lstrip("-+")), timeout=TIMEOUT)
         self._report(name, f"{line}: exit status {output.code} {(output.text + output.errors).strip()}")
         return output.code == 0 or line.startswith("-")
@@ -188,7 +199,7 @@ class Services:
         listener = threading.Thread(target=self._await_notice, args=(process, notices), daemon=True)
         listener.start()
         listener.join(READY_PATIENCE)
-        return self._is_ready(name)
+        return self.is_ready(name)
 
     def _await_notice(self, process: _Process, notices: socket.socket) -> None:
         with notices:

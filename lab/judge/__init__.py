@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from lab.judge import answers, availability, claims, fencing, messages
+from lab.judge import answers, availability, claims, fencing, leftovers, messages, outcomes, upgrade, wire
 from lab.judge.evidence import Evidence, Finding, Kind, Verdict, read
 
 __all__ = ["Finding", "Kind", "Verdict", "judge"]
@@ -13,19 +13,24 @@ def judge(directory: Path) -> Verdict:
     """The findings in the order in which they happened. Of those that differ only in numbers, each step keeps its first."""
     evidence = read(directory)
     findings = [finding for checks in (messages, fencing, availability, claims) for finding in checks.check(evidence)]
+    if is_driven := bool(evidence.events("command")):
+        findings += [finding for checks in (upgrade, outcomes, leftovers) for finding in checks.check(evidence)]
+        findings += wire.check(evidence, directory)
     first = {(re.sub(r"\d", "", str(f)), f.history): f for f in sorted(findings, key=lambda finding: finding.time, reverse=True)}
     given = [answer for series in answers.series(evidence) for answer in series if answer.status]
     unknown = sum("unknown" in answer.kinds for answer in given)
-    return Verdict(tuple(sorted(first.values(), key=lambda finding: finding.time)), _spoiled(evidence), len(given), unknown)
+    # No fault of the driver's runs depends on a timer, so overload only casts doubt on their findings.
+    spoiled = _spoiled(evidence, minds_load=bool(findings) or not is_driven)
+    return Verdict(tuple(sorted(first.values(), key=lambda finding: finding.time)), spoiled, len(given), unknown)
 
 
-def _spoiled(evidence: Evidence) -> str | None:
+def _spoiled(evidence: Evidence, minds_load: bool) -> str | None:
     for event in evidence.events("spoiled"):
         return str(event["text"])
     for event in evidence.events("service"):
         if event["unit"] == "witness" and event["text"] != "started":
             return f"the witness of node{event['node']} {event['text']}"
-    for event in evidence.events("late"):
+    for event in evidence.events("late") if minds_load else ():
         # The longest fault that a cluster must survive leaves a quarter of the token timeout.
         if event["seconds"] > evidence.token(event["time"]) / 4:
             return f"the machine was overloaded: a timer fired {event['seconds']} s late"

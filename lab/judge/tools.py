@@ -33,12 +33,13 @@ class Quorum(NamedTuple):
 def parse_quorum(text: str) -> Quorum | None:
     """Reads `corosync-quorumtool -s -i` of corosync 2 or 3; None if corosync did not answer."""
     fields = dict(re.findall(r"^([A-Z][\w ]+): +(\S+)", text, re.MULTILINE))
-    rows = re.findall(r"^ +([1-9]\d*) +(\d+) +(\S+)", text, re.MULTILINE)
+    # An id that corosync has made from an address ends with the node's number.
+    rows = [(int(node) % 256, count, flags) for node, count, flags in re.findall(r"^ +([1-9]\d*) +(\d+) +(\S+)", text, re.MULTILINE)]
     figures = [fields.get(name, "") for name in ("Expected votes", "Total votes", "Quorum")]
     if not (rows and {"Ring ID", "Quorate"} <= fields.keys() and all(map(str.isdecimal, figures))):
         return None
-    votes = {int(node): int(count) for node, count, _ in rows}
-    with_device = frozenset(int(node) for node, _, flags in rows if flags.startswith("A,V,"))
+    votes = {node: int(count) for node, count, _ in rows}
+    with_device = frozenset(node for node, _, flags in rows if flags.startswith("A,V,"))
     return Quorum(fields["Ring ID"], fields["Quorate"] == "Yes", votes, with_device, *map(int, figures))
 
 

@@ -6,6 +6,8 @@
 //   TIME group NODE,NODE            the members of the process group
 //   TIME message LIFE NUMBER        a delivery; `damaged` if its size or content is wrong
 //   TIME disconnected
+//
+// NODE is the last byte of a node id, so that a node keeps its number if corosync makes its id from its address.
 #include <corosync/cpg.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -15,7 +17,7 @@
 #include <string.h>
 #include <time.h>
 
-enum { PERIOD_MS = 250, RETRY_MS = 100, LIMIT = 100000 };
+enum { PERIOD_MS = 250, RETRY_MS = 100, LIMIT = 100000, NODE_MASK = 0xff };
 
 struct header {
     char life[32];
@@ -34,7 +36,7 @@ static void delivered(cpg_handle_t handle, const struct cpg_name *group, uint32_
     struct header header = {0};
     memcpy(&header, data, size < sizeof header ? size : sizeof header);
     header.life[sizeof header.life - 1] = 0;
-    int intact = size == header.size && strtoul(header.life, NULL, 10) == node && header.life[strspn(header.life, "0123456789.")] == 0;
+    int intact = size == header.size && strtoul(header.life, NULL, 10) == (node & NODE_MASK) && header.life[strspn(header.life, "0123456789.")] == 0;
     for (size_t offset = sizeof header; intact && offset < size; offset++)
         intact = ((unsigned char *)data)[offset] == filler(header.number, offset);
     if (intact)
@@ -46,13 +48,13 @@ static void delivered(cpg_handle_t handle, const struct cpg_name *group, uint32_
 static void group_changed(cpg_handle_t handle, const struct cpg_name *group, const struct cpg_address *members, size_t count,
                           const struct cpg_address *left, size_t left_count, const struct cpg_address *joined, size_t joined_count) {
     printf("%.3f group ", now());
-    for (size_t index = 0; index < count; index++) printf("%s%" PRIu32, index ? "," : "", members[index].nodeid);
+    for (size_t index = 0; index < count; index++) printf("%s%" PRIu32, index ? "," : "", members[index].nodeid & NODE_MASK);
     printf("\n");
 }
 
 static void ring_changed(cpg_handle_t handle, struct cpg_ring_id ring, uint32_t count, const uint32_t *members) {
     printf("%.3f ring %" PRIu64 " ", now(), (uint64_t)ring.seq);
-    for (size_t index = 0; index < count; index++) printf("%s%" PRIu32, index ? "," : "", members[index]);
+    for (size_t index = 0; index < count; index++) printf("%s%" PRIu32, index ? "," : "", members[index] & NODE_MASK);
     printf("\n");
 }
 

@@ -1,0 +1,185 @@
+"""The administrator, who types only `ringbridge upgrade`, does what it says, and repairs a fault once it has stopped the driver."""
+
+import itertools
+import threading
+import time
+from pathlib import Path
+
+from lab.campaign import configuration
+from lab.campaign.cluster import wait_until
+from lab.campaign.procedure import STOP_RELAYS
+from lab.driver import installation
+from lab.driver.command import Command, Line
+from lab.driver.faults import LASTING, Faults
+from lab.driver.hooks import Hooks
+from lab.driver.plan import Ending, Fault, Mishap
+from lab.driver.site import Site
+
+DIRECTORY = "/var/log/upgrade"
+"""The plan's directory, which is on the workstation's disk."""
+PATIENT, IMPATIENT = 180, 40
+"""--timeout: the short one is for a gate that a fault will keep closed."""
+HOOK_TIMEOUT = 5
+DURING = 0.15
+"""How many seconds after its start a step is hit."""
+MOST_COMMANDS = 300
+ROLLBACKS = {"first-node": Ending.FIRST_NODE, "point-of-no-return": Ending.LAST_OLD_NODE}
+
+
+class Administrator:
+    """Takes a site through its plan."""
+
+    def __init__(self, site: Site, directory: Path) -> None:
+        self.faults = Faults(site)
+        self.hooks = Hooks(site, self.faults, self._kill)
+        self.lines: list[Line] = []
+        """All that the driver has printed."""
+        self._site = site
+        self._plan = site.plan
+        self._directory = directory
+        self._numbers = itertools.count(1)
+        self._driver: Command | None = None
+        self._moments: set[tuple[object, ...]] = set()
+        self._visits = 0
+        self._timers: list[threading.Timer] = []
+
+    def plan_arguments(self) -> list[str]:
+        """The arguments of `ringbridge upgrade` that make the plan."""
+        plan, site = self._plan, self._site
+        words = ["plan", "--ssh", f"{installation.USER if plan.layout.sudo else 'root'}@node1", "--output", DIRECTORY, "--seeds", "1"]
+        words += [] if plan.no_hooks else ["--hooks", installation.HOOKS]
+        words += ["--release", "debian-13", *["--pacemaker", "3"] * plan.layout.pacemaker] if plan.changes_system else []
+        words += ["--program", str(installation.program(site.installation))] if plan.layout.bare else []
+        words += ["--keep-system"] * plan.keep_system + ["--encrypt"] * plan.encrypt + ["--new-key"] * plan.new_key
+        for number in site.nodes if plan.new_addresses else ():
+            words += ["--address", f"node{number}={configuration.address(plan.layout, number, plan.networks - 1)}"]
+        return words
+
+    def make_plan(self) -> bool:
+        """Whether `plan` has succeeded."""
+        return self._call(*self.plan_arguments())[0] == 0
+
+    def upgrade(self) -> str:
+        """Returns the last outcome."""
+        ending, verb, outcome, failures = self._plan.ending, "apply", "", 0
+        extra: list[str] = []
+        consent: list[str] = []
+        for _ in range(MOST_COMMANDS):
+            options = {"apply": consent, "finish": ["--restart"] * self._plan.restart}.get(verb, []) + self._timeouts(verb) + extra
+            result = self._call(verb, DIRECTORY, *options, is_driver=True)[1]
+            outcome, extra = result.get("outcome", ""), []
+            if self._driver and self._driver.was_killed:
+                continue
+            if outcome == "held":
+                consent = ["--no-way-back"] if result.get("reason") == "point-of-no-return" else consent
+                verb = "rollback" if ROLLBACKS.get(result.get("reason", "")) is ending else verb
+            elif outcome == "waiting":
+                self._change_system(result["node"], verb)
+                extra = ["--system-done"]
+            elif outcome == "upgraded":
+                verb = "rollback" if ending is Ending.UPGRADED else "finish"
+                if verb == "rollback":
+                    self._await_bypass()
+            elif outcome == "failed" and verb == "rollback" and result.get("gate") == "point-of-no-return":
+                verb, ending, consent = "apply", Ending.FINISH, ["--no-way-back"]
+                self.faults.repair()
+            elif (
+                outcome == "failed"
+                and (failures := failures + 1) <= 2 * (len(self._plan.faults) - len(self.faults.pending)) + self._is_hasty()
+            ):
+                self._repair(waits_for_hook=failures == 1)
+                verb = "rollback" if ending is Ending.FAILURE and verb == "apply" else verb
+            else:
+                break
+        self.faults.pending = []
+        self._repair(waits_for_hook=False)
+        self._call("status", DIRECTORY)
+        return outcome
+
+    def _is_hasty(self) -> bool:
+        """Whether hooks get so little time that any of them may exceed it."""
+        return bool(self.hooks.hanging) or any(fault.mishap is Mishap.HOOK_HANGS for fault in self.faults.pending)
+
+    def _timeouts(self, verb: str) -> list[str]:
+        is_doomed = any(fault.mishap in LASTING for fault in self.faults.pending) or bool(self.faults.repairs)
+        is_doomed = is_doomed or any(node.excuse for node in self._site.servers.values())
+        words = ["--settle", "1", "--timeout", str(IMPATIENT if is_doomed else PATIENT)]
+        return words + (["--hook-timeout", str(HOOK_TIMEOUT)] if self._is_hasty() and verb != "finish" else [])
+
+    def _repair(self, waits_for_hook: bool) -> None:
+        """A driver that resumes while a hook still hangs must not start it again."""
+        while self.hooks.hanging and not waits_for_hook:
+            self.hooks.hanging.pop().set()
+        self.faults.repair()
+
+    def _change_system(self, name: str, verb: str) -> None:
+        node = self._site.named(name)
+        if verb == "rollback":
+            self.hooks.restore(node)
+        elif not node.upgraded:
+            node.take_snapshot()
+            self.hooks.upgrade(node)
+
+    def _await_bypass(self) -> None:
+        program = str(installation.program(self._site.installation))
+        host = self._site.servers[1].host
+        is_bypassed = wait_until(lambda: STOP_RELAYS in host.run(program, "status", "--json", timeout=60).text, 60, period=2)
+        self._site.journal.record("bypass", value=is_bypassed)
+
+    def _call(self, *arguments: str, is_driver: bool = False, is_second: bool = False) -> tuple[int, Line]:
+        site, number, started = self._site, next(self._numbers), time.time()
+        words = [*arguments, *["--json"] * (arguments[0] != "pause")]
+        command = Command(site.workstation, words, self._directory / f"{number:03}-{arguments[0]}")
+        if is_driver:
+            self._driver = command
+        has_faults = self._plan.kill_everywhere or any(fault.when != "in" for fault in self.faults.pending)
+        code = command.follow(self._react if is_driver and has_faults else None)
+        while is_driver and self._timers:
+            self._timers.pop().join()
+        self.lines += command.lines
+        result = command.lines[-1] if command.lines else {}
+        site.journal.record(
+            "command", number=number, words=words, started=started, code=code, killed=command.was_killed, second=is_second, result=result
+        )
+        return code, result
+
+    def _kill(self) -> None:
+        if self._driver:
+            self._driver.kill()
+
+    def _react(self, line: Line) -> None:
+        if line.get("event") != "step" or line.get("state") not in ("started", "done"):
+            return
+        step, state = line["step"], line["state"]
+        self._visits += step in ("begin", "verify") and state == "done"
+        if self._plan.kill_everywhere and (moment := (self._visits, line.get("node"), step, state)) not in self._moments:
+            self._moments.add(moment)
+            self._strike(Fault(Mishap.KILL, state, step), line)
+        for fault in self.faults.due(step, *(("before", "during") if state == "started" else ("after",))):
+            if fault.when == "during":
+                self._timers.append(threading.Timer(DURING, self._strike, [fault, line]))
+                self._timers[-1].start()
+            else:
+                self._strike(fault, line)
+
+    def _strike(self, fault: Fault, line: Line) -> None:
+        site, mishap = self._site, fault.mishap
+        node = site.named(line["node"]) if line.get("node") else None
+        choice = fault.occurrence + len(fault.step)
+        if mishap in (Mishap.CUT_SSH, Mishap.BLOCK_SSH):
+            with site.power:
+                self.faults.cut_ssh(node or site.servers[1 + choice % len(site.servers)], mishap)
+            return
+        if mishap in (Mishap.CRASH, Mishap.BOUNCE):
+            self.faults.crash(node, mishap, choice)
+            return
+        self.faults.record(mishap, node)
+        if mishap is Mishap.KILL:
+            self._kill()
+        elif mishap is Mishap.PAUSE:
+            self._call("pause", DIRECTORY)
+        else:
+            self._call("apply", DIRECTORY, is_second=True)
+            # A copy of the directory has a lock file of its own, as on another workstation.
+            site.workstation.run("cp", "-a", DIRECTORY, "/tmp/copy")
+            self._call("apply", "/tmp/copy", is_second=True)

@@ -1,0 +1,34 @@
+"""The named cases."""
+
+from dataclasses import replace
+
+from lab.driver.plan import Ending, Fault, Layout, Mishap, Plan
+
+THREE = Layout(pacemaker=True)
+TWO = Layout(nodes=2, pacemaker=True)
+KNET = replace(THREE, knet=True)
+ENCRYPTED = replace(KNET, encrypted=True)
+
+CASES = {
+    "relay": Plan(THREE),
+    "relay-keep-system": Plan(replace(THREE, sudo=True), keep_system=True, restart=True),
+    "relay-corosync2": Plan(replace(THREE, corosync2=True, encrypted=True, promotable=True, sudo=True)),
+    "relay-reinstall": Plan(replace(TWO, delays=True, promotable=True), reinstall=True, late_reboot=True),
+    "quorum-device": Plan(replace(TWO, qdevice=True)),
+    "no-node-ids": Plan(replace(TWO, token=30_000, anonymous=True, delays=True)),
+    "rolling": Plan(replace(ENCRYPTED, promotable=True, sudo=True), late_reboot=True),
+    "reload-encrypt": Plan(KNET, encrypt=True),
+    "reload-new-key": Plan(ENCRYPTED, new_key=True),
+    "reload-addresses": Plan(ENCRYPTED, new_addresses=True),
+    "rollback-first-node": Plan(replace(TWO, delays=True), Ending.FIRST_NODE),
+    "rollback-last-old-node": Plan(THREE, Ending.LAST_OLD_NODE),
+    "rollback-after-bypass": Plan(Layout(), Ending.UPGRADED),
+    "rollback-too-late": Plan(TWO, Ending.UPGRADED),
+    "no-hooks": Plan(TWO, no_hooks=True),
+    "second-driver": Plan(Layout(nodes=2), faults=(Fault(Mishap.SECOND_DRIVER, "after", "stop"),)),
+    "pause": Plan(Layout(knet=True), faults=(Fault(Mishap.PAUSE, "after", "stop", 2),)),
+    "remote-nodes": Plan(replace(TWO, knet=True, remote=True)),
+    "upload": Plan(Layout(nodes=2, bare=True, sudo=True), reinstall=True),
+    "kill-everywhere": Plan(replace(TWO, delays=True), kill_everywhere=True),
+    "plan-16-nodes": Plan(Layout(nodes=16, token=10_000, pacemaker=True), Ending.PLAN),
+}

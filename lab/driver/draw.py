@@ -1,0 +1,107 @@
+"""Draws a plan from a seed. Clusters are small, and two in three have no Pacemaker, so that many seeds fit on a small machine."""
+
+import random
+from dataclasses import replace
+
+from lab.driver.plan import ANY_STEP, Ending, Fault, Layout, Mishap, Plan
+
+IN_HOOKS = {Mishap.HOOK_FAILS: 3, Mishap.HOOK_HANGS: 2, Mishap.KILL_IN_HOOK: 2, Mishap.OLD_SYSTEM: 2}
+AT_STEPS = {Mishap.KILL: 12, Mishap.CUT_SSH: 4, Mishap.BLOCK_SSH: 2, Mishap.CRASH: 2, Mishap.BOUNCE: 2, Mishap.PAUSE: 1}
+"""The weights of the mishaps."""
+ONLY_DONE = ("begin", "end", "remember", "hold")
+"""The steps that the driver only reports afterwards."""
+
+
+def draw(seed: int, has_corosync2: bool) -> Plan:
+    """Every third seed starts from corosync 2, if there is one."""
+    chance = random.Random(f"driver {seed}")
+    plan = _upgrade(chance, is_corosync2=has_corosync2 and seed % 3 == 0)
+    faults: list[Fault] = []
+    for _ in range(chance.choice((1, 2, 2, 3))):
+        fault = _fault(chance, plan)
+        # With two nodes lost, no procedure can keep a small cluster running.
+        if not any({fault.mishap, other.mishap} <= {Mishap.CRASH, Mishap.BOUNCE} for other in faults):
+            faults.append(fault)
+    return replace(plan, faults=tuple(faults))
+
+
+def _upgrade(chance: random.Random, is_corosync2: bool) -> Plan:
+    def maybe(probability: float) -> bool:
+        return chance.random() < probability
+
+    method = "relay" if is_corosync2 else chance.choices(("relay", "rolling", "reload"), (4, 3, 3))[0]
+    nodes, pacemaker = chance.choices((2, 3, 4), (11, 8, 1))[0], maybe(1 / 3)
+    layout = Layout(
+        nodes=nodes,
+        pacemaker=pacemaker,
+        qdevice=nodes == 2 and not is_corosync2 and maybe(0.2),
+        knet=method != "relay",
+        corosync2=is_corosync2,
+        encrypted=(is_corosync2 or method != "relay") and maybe(0.6),
+        multicast=method == "relay" and maybe(0.2),
+        anonymous=method == "relay" and nodes == 2 and maybe(0.2),
+        names=maybe(0.2),
+        sudo=maybe(0.3),
+        bare=maybe(0.2),
+        promotable=pacemaker and maybe(0.3),
+        delays=pacemaker and nodes == 2 and maybe(0.5),
+    )
+    if method == "reload":
+        moves = maybe(0.35)
+        changes_key = not moves or maybe(0.2)
+        ending = Ending.FAILURE if maybe(0.3) else Ending.FINISH
+        encrypt, new_key = changes_key and not layout.encrypted, changes_key and layout.encrypted
+        return Plan(layout, ending, encrypt=encrypt, new_key=new_key, new_addresses=moves)
+    endings = {
+        Ending.FINISH: 10,
+        Ending.FIRST_NODE: 3,
+        Ending.FAILURE: 3,
+        Ending.UPGRADED: method == "relay",
+        Ending.LAST_OLD_NODE: pacemaker,
+    }
+    keeps = not is_corosync2 and maybe(0.2)
+    return Plan(
+        layout,
+        chance.choices(list(endings), list(endings.values()))[0],
+        keep_system=keeps,
+        reinstall=not keeps and maybe(0.3),
+        late_reboot=not keeps and maybe(0.15),
+        no_hooks=not keeps and maybe(0.08),
+    )
+
+
+def _has_hooks(plan: Plan) -> bool:
+    return plan.changes_system and not plan.no_hooks
+
+
+def steps(plan: Plan) -> dict[str, int]:
+    """The steps that the driver takes if nothing goes wrong, and how often at least."""
+    layout, rolls_back = plan.layout, plan.ending is Ending.FIRST_NODE
+    counts = {"prepare": 1, "release": 1}
+    if plan.method == "reload":
+        return counts | dict.fromkeys(("write", "reload", "verify"), 2)
+    upgrades, visits = (1, 2) if rolls_back else (layout.nodes, layout.nodes)
+    counts |= dict.fromkeys(("begin", "stop", "stage", "start-corosync", "end"), visits) | {"hold": 1}
+    if layout.pacemaker:
+        counts |= dict.fromkeys(("standby", "start-pacemaker", "online"), visits) | {"remember": 1, "restore": 1}
+    if _has_hooks(plan):
+        counts |= dict.fromkeys(("snapshot", "upgrade-system", "after-node"), upgrades) | ({"restore-system": 1} if rolls_back else {})
+    if layout.anonymous:
+        counts |= dict.fromkeys(("renumber", "reload"), layout.nodes)
+    if plan.method == "relay" and not rolls_back:
+        counts |= {"reopen": 1} if plan.ending is Ending.UPGRADED and not layout.pacemaker else {"detach": 1, "retire": 1}
+    return counts
+
+
+def _fault(chance: random.Random, plan: Plan) -> Fault:
+    weights = AT_STEPS | (IN_HOOKS if _has_hooks(plan) else {})
+    mishap, counts = chance.choices(list(weights), list(weights.values()))[0], steps(plan)
+    if mishap in IN_HOOKS:
+        hooks = [name for name in ("snapshot", "upgrade-system", "upgrade-system", "restore-system", "after-node") if name in counts]
+        hook = "upgrade-system" if mishap is Mishap.OLD_SYSTEM else chance.choice(hooks + ["healthy"] * (mishap is Mishap.HOOK_FAILS))
+        return Fault(mishap, "in", hook, chance.randint(1, counts.get(hook, 2)))
+    # This also reaches the steps that only follow a fault.
+    counts[ANY_STEP] = sum(count for name, count in counts.items() if name not in ONLY_DONE)
+    step = chance.choices(list(counts), [count / 3 if name == ANY_STEP else count for name, count in counts.items()])[0]
+    when = "after" if step in ONLY_DONE else chance.choice(("before", "during", "after"))
+    return Fault(mishap, when, step, chance.randint(1, counts[step]))

@@ -1,0 +1,83 @@
+"""What the workstation's hooks ask of the laboratory: a snapshot, and a boot of the other system."""
+
+import itertools
+import threading
+import time
+from collections.abc import Callable
+
+from lab.driver.faults import Faults
+from lab.driver.plan import Ending, Mishap
+from lab.driver.requests import Answer
+from lab.driver.server import Server
+from lab.driver.site import Site
+
+REBOOT_DELAY = 2
+"""For how many seconds the old system still answers after a late upgrade-system has returned."""
+OUTLIVING = 4
+"""For how many seconds a hook goes on after the driver was killed in it."""
+
+
+class Hooks:
+    """The hooks of one run."""
+
+    def __init__(self, site: Site, faults: Faults, kill_driver: Callable[[], None]) -> None:
+        self.hanging: list[threading.Event] = []
+        """Setting one lets its hook go on."""
+        self._site = site
+        self._faults = faults
+        self._kill_driver = kill_driver
+        self._calls = itertools.count()
+
+    def answer(self, words: list[str]) -> Answer:
+        """Runs the hook that `words` name, for the node that they name."""
+        name, node, call = words[1], self._site.named(words[2]), next(self._calls)
+        self._site.journal.record("hook", name=name, node=node.number, call=call)
+        mishaps = [fault.mishap for fault in self._faults.due(name, "in")]
+        for mishap in mishaps:
+            if mishap is not Mishap.OLD_SYSTEM:
+                self._faults.record(mishap, node)
+        if Mishap.KILL_IN_HOOK in mishaps:
+            self._kill_driver()
+            time.sleep(OUTLIVING)
+        if Mishap.HOOK_HANGS in mishaps:
+            self.hanging.append(release := threading.Event())
+            release.wait()
+        if not (fails := Mishap.HOOK_FAILS in mishaps):
+            self._act(name, node, keeps_old_system=Mishap.OLD_SYSTEM in mishaps)
+        self._site.journal.record("hook-ended", name=name, node=node.number, call=call, failed=fails)
+        return (1, f"{name} fails as planned\n") if fails else (0, "")
+
+    def _act(self, name: str, node: Server, keeps_old_system: bool) -> None:
+        if name == "snapshot":
+            with self._site.power:
+                node.take_snapshot()
+        elif name == "restore-system":
+            self.restore(node)
+        elif name == "upgrade-system" and keeps_old_system:
+            self._faults.record(Mishap.OLD_SYSTEM, node)
+            self._site.switch_on(node)
+            self._faults.repairs.append(lambda: self._complete(node))
+        elif name == "upgrade-system" and self._site.plan.late_reboot:
+            threading.Timer(REBOOT_DELAY, self.upgrade, [node]).start()
+        elif name == "upgrade-system":
+            self.upgrade(node)
+
+    def _complete(self, node: Server) -> None:
+        """Upgrades the node by hand, unless the administrator rolls it back instead."""
+        if self._site.plan.ending is not Ending.FAILURE and not node.runs("corosync"):
+            self.upgrade(node)
+
+    def upgrade(self, node: Server) -> None:
+        """Boots Debian 13."""
+        with self._site.power:
+            if self._site.plan.reinstall:
+                node.erase()
+            node.upgraded = True
+            self._site.switch_on(node)
+
+    def restore(self, node: Server) -> None:
+        """Boots the snapshot."""
+        with self._site.power:
+            node.restore_snapshot()
+            node.upgraded = False
+            self._site.switch_on(node)

@@ -1,0 +1,56 @@
+"""What the hosts have installed beyond a campaign's: `systemctl`, the hooks, the guest's agent, and the settings of sshd and sudo."""
+
+import hashlib
+import shutil
+from dataclasses import replace
+from pathlib import Path
+
+from lab.campaign import installation as campaign
+from lab.campaign.installation import Installation
+from lab.driver.plan import Layout
+from lab.harness import LaboratoryError, System
+
+GUEST = Path(__file__).parent / "guest"
+HOOKS = "/etc/hooks"
+HOOK_NAMES = ("snapshot", "upgrade-system", "restore-system", "healthy", "after-node")
+USER = "admin"
+
+FILES = {
+    "etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files\n",
+    "etc/pam.d/sudo": "".join(f"{kind} required pam_permit.so\n" for kind in ("auth", "account", "session")),
+    "etc/pacemaker/authkey": "the key of Pacemaker Remote\n",
+    "root/.ssh/config": "StrictHostKeyChecking yes\nKexAlgorithms curve25519-sha256\n",
+    "usr/lib/systemd/system/sshd.service": "RuntimeDirectory=sshd\nKillMode=process\nExecStart=/usr/sbin/sshd -D -e\n",
+}
+
+
+def install(directory: Path, package: Path | None) -> Installation:
+    """Fills `directory` as a campaign does, and adds a layer."""
+    installation = campaign.install(directory, package)
+    for upgraded in (False, True):
+        if (root := installation.system(upgraded, old_wire=False).root) and not (root / "usr/sbin/sshd").exists():
+            raise LaboratoryError(f"{root} has no sshd: run `scripts/setup test`")
+    layer = directory / "driver"
+    hooks = {f"{HOOKS[1:]}/{name}": f'#!/bin/sh\nexec ask-laboratory {name} "$@"\n' for name in HOOK_NAMES}
+    for path, text in (FILES | hooks | {"usr/lib/ocf/resource.d/lab/guest": (GUEST / "guest").read_text()}).items():
+        (layer / path).parent.mkdir(parents=True, exist_ok=True)
+        (layer / path).write_text(text)
+        (layer / path).chmod(0o755 if text.startswith("#!") else 0o644)
+    (layer / "usr/bin").mkdir()
+    campaign.must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/ask-laboratory", GUEST / "ask-laboratory.c")
+    shutil.copy(layer / "usr/bin/ask-laboratory", layer / "usr/bin/systemctl")
+    sources = sorted([*GUEST.iterdir(), *GUEST.parent.glob("*.py")])
+    digest = hashlib.sha256(b"".join([installation.fingerprint.encode(), *(path.read_bytes() for path in sources)]))
+    return replace(installation, fingerprint=digest.hexdigest()[:12])
+
+
+def system(installation: Installation, layout: Layout, upgraded: bool) -> System:
+    """Debian 12 or Debian 13. A bare node lacks the product's files, but has the libraries that a dynamic build needs."""
+    base = installation.system(upgraded, old_wire=layout.corosync2 and not upgraded)
+    layers = base.layers[:1] if layout.bare else base.layers
+    return replace(base, layers=(*layers, installation.directory / "driver"), binds=base.binds[:1])
+
+
+def program(installation: Installation) -> Path:
+    """What starts the product on any host."""
+    return (installation.directory / "tested/layer/usr/bin/ringbridge").readlink()
