@@ -1,0 +1,43 @@
+---
+- name: Check the play
+  ansible.builtin.assert:
+    that:
+      - ansible_play_batch | length == 1
+      - ringbridge_upgrade_plan is defined
+      - ringbridge_upgrade_system_tasks is file
+    fail_msg: "The role needs `serial: 1`, ringbridge_upgrade_plan, and a task file in ringbridge_upgrade_system_tasks."
+    quiet: true
+  delegate_to: localhost
+
+# The site's tasks must not run on a node that is still in the cluster.
+- name: Refuse check mode
+  ansible.builtin.fail:
+    msg: The role has no check mode. `ringbridge upgrade plan` changes nothing, and shows what would happen.
+  when: ansible_check_mode
+  delegate_to: localhost
+
+- name: Take the node out of the cluster
+  ansible.builtin.include_tasks: apply.yml
+  vars:
+    ringbridge_upgrade_flags: []
+
+- name: Upgrade the node
+  when: ringbridge_upgrade_run.rc == 3
+  block:
+    - name: Run the site's tasks
+      ansible.builtin.include_tasks: "{{ ringbridge_upgrade_system_tasks }}"
+
+    - name: Return the node to the cluster
+      ansible.builtin.include_tasks: apply.yml
+      vars:
+        ringbridge_upgrade_flags: [--system-done]
+
+- name: Show the result
+  ansible.builtin.debug:
+    msg: "{{ [ringbridge_upgrade_result.summary, ringbridge_upgrade_result.remedy | default('')] | select | list }}"
+  when: ringbridge_upgrade_result.reason | default('') != 'limit'
+  delegate_to: localhost
+
+- name: Stop where the driver holds
+  ansible.builtin.meta: end_play
+  when: ringbridge_upgrade_result.outcome == 'held' and ringbridge_upgrade_result.reason != 'limit'
