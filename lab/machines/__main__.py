@@ -12,7 +12,7 @@ from lab.machines.errors import SetupError
 from lab.machines.plan import FIXED_SCENARIOS, FOLLOW_UPS, SEEDED_SCENARIO, Cue, Fault, Moment, Plan, Sbd, plan_of
 from lab.machines.run import Systems
 
-_PLAN_OPTIONS = ("nodes", "rings", "sbd", "fault", "relay_returns", "follow_up", "follow_up_at", "no_reset")
+_PLAN_OPTIONS = ("nodes", "rings", "sbd", "fault", "relay_returns", "follow_up", "follow_up_at", "no_reset", "reinstall", "no_ids")
 
 
 def moment(text: str) -> Moment:
@@ -35,6 +35,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m lab.machines", description=__doc__)
     parser.add_argument("scenarios", nargs="*", default=["upgrade"], metavar="SCENARIO", help=f"{', '.join(names)} (default: upgrade)")
     parser.add_argument("--package", type=Path, metavar="FILE", help="the Debian package to test (default: the one in dist/)")
+    parser.add_argument("--program", type=Path, metavar="FILE", help="the static executable that drives (default: dist/ringbridge)")
     parser.add_argument("--keep", action="store_true", help="keep the logs of a run that passes")
     parser.add_argument("--lanes", type=int, default=1, metavar="N", help="clusters at a time (default: 1)")
     parser.add_argument("--judge", type=Path, metavar="DIRECTORY", help="run nothing, and judge the kept logs of a run again")
@@ -48,6 +49,8 @@ def parse_arguments() -> argparse.Namespace:
     group.add_argument("--follow-up", choices=list(FOLLOW_UPS), help="what the operator types on the faulty node")
     group.add_argument("--follow-up-at", type=moment, metavar="WHEN", help="when the operator types it; values as for --relay-returns")
     group.add_argument("--no-reset", action="store_true", default=None, help="run the guard with --no-reset")
+    group.add_argument("--reinstall", action="store_true", default=None, help="the driver's nodes lose their files in the upgrade")
+    group.add_argument("--no-ids", action="store_true", default=None, help="the old corosync.conf has no node ids")
     arguments = parser.parse_args()
     if arguments.lanes < 1:
         parser.error("--lanes must be at least 1")
@@ -65,6 +68,13 @@ def find_package(named: Path | None) -> Path:
     if len(packages) != 1:
         raise SetupError(f"dist/ has {len(packages)} Debian packages instead of one; run `make package`, or name one with --package")
     return packages[0]
+
+
+def find_program(named: Path | None) -> Path:
+    program = named or REPOSITORY / "dist/ringbridge"
+    if not program.is_file():
+        raise SetupError(f"the program {program} does not exist; `make package` builds a static one in dist/")
+    return program
 
 
 def choose_plans(arguments: argparse.Namespace, has_corosync2: bool) -> list[tuple[str, Plan]]:
@@ -96,11 +106,12 @@ def judge_again(directory: Path) -> int:
 def run_scenarios(arguments: argparse.Namespace) -> int:
     corosync2 = Path(prefix).resolve() if (prefix := os.environ.get("RINGBRIDGE_DAEMON")) else None
     plans = choose_plans(arguments, corosync2 is not None)
-    package = find_package(arguments.package) if any(plan.upgrade != "none" for _, plan in plans) else None
+    package = find_package(arguments.package) if any(plan.upgrade != "none" and not plan.method for _, plan in plans) else None
+    program = find_program(arguments.program) if any(plan.method for _, plan in plans) else None
     harness_program()
     images.prepare_host()
     old, new = images.image(images.OLD_SUITE, corosync2), images.image(images.NEW_SUITE)
-    systems = Systems(old, corosync2 is not None, new, images.image(images.OLD_SUITE), package)
+    systems = Systems(old, corosync2 is not None, new, images.image(images.OLD_SUITE), package, program)
 
     trials = lanes.run_all(plans, systems, arguments.lanes, arguments.keep)
     if len(trials) > 1:

@@ -14,6 +14,8 @@ from lab.machines.judge import STREAMS, stream_of
 from lab.machines.machine import STEP_TIMEOUT, Machine
 from lab.machines.plan import Plan, Sbd
 
+RING_ID = "corosync-quorumtool | grep '^Ring ID:'"
+
 _DISK_SIZES = {"data.disk": 256 << 20, "sbd.disk": 2 << 20}
 
 
@@ -24,7 +26,8 @@ class Cluster:
         # Every guest sees this directory as /lab.
         self.share = directory / "share"
         self.share.mkdir()
-        self._directory = directory
+        self.directory = directory
+        self.switch = switch
         for name, size in _DISK_SIZES.items():
             with open(directory / name, "wb") as disk:
                 disk.truncate(size)
@@ -69,7 +72,10 @@ class Cluster:
     async def install_system(self, node: Machine, image: Image) -> None:
         """Boots a new installation, and gives it the node's addresses and SBD settings."""
         await node.boot(image)
-        script = "cat /lab/sbd >> /etc/default/sbd"
+        await self.connect(node, "cat /lab/sbd >> /etc/default/sbd")
+
+    async def connect(self, node: Machine, script: str = ":") -> None:
+        """Runs a script, then gives the node its addresses, which do not survive a reboot."""
         for ring in range(self.plan.rings):
             # The receiving guest would drop the oversized frames of TCP segmentation offload.
             script += f"; ip link set vec{ring} gso_max_segs 1 up"
@@ -125,7 +131,7 @@ class Cluster:
 
     async def inspect(self, image: Image) -> None:
         """Reads the records and checks the file system in a new guest, from a copy, so that no node's cache can hide a loss."""
-        with open(self._directory / "data.disk", "rb") as disk, open(self._directory / "inspected.disk", "wb") as copy:
+        with open(self.directory / "data.disk", "rb") as disk, open(self.directory / "inspected.disk", "wb") as copy:
             offset = configuration.LVM_OFFSET if self.plan.lvm else 0
             os.sendfile(copy.fileno(), disk.fileno(), offset, _DISK_SIZES["data.disk"] - offset)
         try:

@@ -2,7 +2,7 @@
 
 from xml.etree.ElementTree import Element, SubElement, tostring
 
-from lab.machines.plan import TOKEN, Plan, Sbd
+from lab.machines.plan import Method, Plan, Sbd
 
 CLUSTER_NAME = "lab"
 # Where the only logical volume starts on the data disk, in bytes.
@@ -14,15 +14,17 @@ def address(node: int, ring: int) -> str:
 
 
 def corosync_conf(plan: Plan, is_corosync2: bool) -> str:
-    totem = ["version: 2", f"cluster_name: {CLUSTER_NAME}", "transport: udpu", f"token: {TOKEN * 1000}", "token_coefficient: 0"]
+    is_knet = plan.method is Method.ROLLING
+    totem = ["version: 2", f"cluster_name: {CLUSTER_NAME}", f"transport: {'knet' if is_knet else 'udpu'}"]
+    totem += [f"token: {plan.token * 1000}", "token_coefficient: 0"]
     # corosync 3 cannot encrypt udpu.
-    totem += ["crypto_cipher: aes256", "crypto_hash: sha1"] if is_corosync2 else ["secauth: off"]
-    totem += ["rrp_mode: passive"] if plan.rings > 1 else []
+    totem += ["crypto_cipher: aes256", "crypto_hash: sha1"] if is_corosync2 or is_knet else ["secauth: off"]
+    totem += ["rrp_mode: passive"] if plan.rings > 1 and not is_knet else []
     quorum = ["provider: corosync_votequorum", *(["two_node: 1"] if plan.nodes == 2 else [])]
     nodes = []
     for node in range(1, plan.nodes + 1):
         addresses = [f"ring{ring}_addr: {address(node, ring)}" for ring in range(plan.rings)]
-        nodes += _section("node", [f"name: node{node}", f"nodeid: {node}", *addresses])
+        nodes += _section("node", [f"name: node{node}", *([] if plan.no_ids else [f"nodeid: {node}"]), *addresses])
     logging = ["to_syslog: yes", "to_stderr: no"]
     lines = [*_section("totem", totem), *_section("logging", logging), *_section("quorum", quorum), *_section("nodelist", nodes)]
     return "\n".join(lines) + "\n"

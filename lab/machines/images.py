@@ -21,12 +21,14 @@ COROSYNC2_DROP_IN = HERE / "corosync2.conf"
 
 OLD_SUITE = "bookworm"
 NEW_SUITE = "trixie"
+# ID and VERSION_ID in the os-release of NEW_SUITE.
+NEW_RELEASE = "debian-13"
 
-HOST_PACKAGES = ("mmdebstrap", "debian-archive-keyring", "e2fsprogs", "iproute2", "util-linux", "gcc", "libc6-dev")
+HOST_PACKAGES = ("mmdebstrap", "debian-archive-keyring", "e2fsprogs", "iproute2", "util-linux", "gcc", "libc6-dev", "openssh-client")
 GUEST_PACKAGES = (
     *("user-mode-linux", "systemd-sysv", "udev", "dbus", "kmod", "iproute2", "procps", "psmisc", "python3"),
     *("corosync", "pacemaker", "pacemaker-cli-utils", "pacemaker-resource-agents", "resource-agents"),
-    *("sbd", "dlm-controld", "gfs2-utils", "lvm2", "lvm2-lockd"),
+    *("sbd", "dlm-controld", "gfs2-utils", "lvm2", "lvm2-lockd", "openssh-server"),
 )
 FENCE_SBD_PACKAGE = {OLD_SUITE: "fence-agents", NEW_SUITE: "fence-agents-sbd"}
 EXCLUDED_PATHS = (
@@ -38,7 +40,7 @@ EXCLUDED_PATHS = (
 )
 
 # The scenarios start these. sbd stays enabled, as Debian ships it, and so starts with corosync.
-DISABLED_UNITS = ("corosync", "pacemaker", "dlm", "lvmlockd", "lvmlocks")
+DISABLED_UNITS = ("corosync", "pacemaker", "dlm", "lvmlockd", "lvmlocks", "ssh")
 # Starting a process is expensive under user-mode Linux, so nothing runs that the cluster does not need.
 MASKED_UNITS = (
     *("getty.target", "timers.target", "logd", "ldconfig", "lvm2-monitor", "blk-availability", "modprobe@", "kmod-static-nodes"),
@@ -122,7 +124,7 @@ def _make_disk(tree: Path, corosync2: Path | None, target: Path) -> None:
     _run("cp", "--archive", "--reflink=auto", tree, root)
     _run("cp", "--recursive", "--no-target-directory", HERE / "guest", root)
 
-    for pattern in ("etc/hostname", "etc/resolv.conf", "etc/init.d/*", "usr/lib/systemd/system-generators/*"):
+    for pattern in ("etc/hostname", "etc/resolv.conf", "etc/ssh/ssh_host_*", "etc/init.d/*", "usr/lib/systemd/system-generators/*"):
         for path in root.glob(pattern):
             path.unlink()
     # Without an id systemd assumes a first boot, and enables every unit again.

@@ -63,10 +63,11 @@ class Machine:
     def is_running(self) -> bool:
         return self._life is not None and not self._life.done()
 
-    async def boot(self, image: Image) -> None:
-        """Boots a fresh installation of the image, and returns when it accepts commands."""
+    async def boot(self, image: Image, keeps_disk: bool = False) -> None:
+        """Boots a fresh installation of the image, or the one that it ran before, and returns when it accepts commands."""
         root = self._directory / f"{self.name}.root"
-        root.unlink(missing_ok=True)
+        if not keeps_disk:
+            root.unlink(missing_ok=True)
         (console, console_out), (replies, replies_out), (records, records_out) = os.pipe(), os.pipe(), os.pipe()
         requests_in, self._requests = os.pipe()
         arguments = [

@@ -13,11 +13,20 @@ TOKEN = 10
 GUARD_DEADLINE = 1.4 * TOKEN
 # A relay that may start again within so many seconds is back before that deadline, even in a slow guest.
 IN_TIME = 0.8 * TOKEN
+# The token timeout of the cloud providers' guides for SAP, in seconds.
+CLOUD_TOKEN = 30
 
 
 class Sbd(StrEnum):
     DISK = "disk"
     WATCHDOG = "watchdog"
+
+
+class Method(StrEnum):
+    """The method that `ringbridge upgrade` must choose."""
+
+    RELAY = "relay"  # the old cluster uses udpu
+    ROLLING = "rolling"  # the old cluster uses knet
 
 
 class Fault(StrEnum):
@@ -65,6 +74,17 @@ class Plan:
     relay_returns: Moment = Cue.NEVER
     follow_up: str = "none"
     follow_up_at: Moment = Cue.GUARD
+    # With a method, `ringbridge upgrade` does the work instead of the runbook.
+    method: Method | None = None
+    # Under `ringbridge upgrade`, a node's new system keeps only its ssh host key, its addresses and its SBD settings.
+    reinstall: bool = False
+    # The old corosync.conf has no node ids, so corosync derives them from the addresses.
+    no_ids: bool = False
+
+    @property
+    def token(self) -> int:
+        """corosync's token timeout in seconds."""
+        return CLOUD_TOKEN if self.method else TOKEN
 
     @property
     def is_harmless(self) -> bool:
@@ -78,6 +98,8 @@ class Plan:
         A real host restarts the cluster stack within its watchdog timeout, and a stack that is back in time feeds the watchdog again.
         Without a disk that race decides the outcome, so the timeout must also be longer than the restart in a guest.
         """
+        if self.method:
+            return 2 * self.token
         return 15 if self.sbd is Sbd.DISK else 45
 
     @property
@@ -88,7 +110,7 @@ class Plan:
     @property
     def stall_limit(self) -> int:
         """Seconds that a writer may pause: enough for a lost token and the new membership after it."""
-        return 3 * TOKEN
+        return 3 * self.token
 
     @property
     def fencing_limit(self) -> int:
@@ -99,7 +121,13 @@ class Plan:
         """Raises SetupError if the plan cannot be run."""
         if self.sbd is Sbd.WATCHDOG and self.nodes < 3:
             raise SetupError("SBD without a disk needs real quorum; use --nodes 3 or --sbd disk")
-        if self.rings > 1 and not has_corosync2:
+        if self.method and (self.fault or self.no_reset):
+            raise SetupError("the driver's scenarios have no faults; use the scenario relay-failure")
+        if self.reinstall and not self.method:
+            raise SetupError("--reinstall needs `ringbridge upgrade`; use the scenario driver-relay or driver-rolling")
+        if self.no_ids and self.method is not Method.RELAY:
+            raise SetupError("--no-ids needs udpu and `ringbridge upgrade`; use the scenario driver-relay")
+        if self.rings > 1 and not has_corosync2 and self.method is not Method.ROLLING:
             raise SetupError("corosync 3 over udpu has one ring only; set RINGBRIDGE_DAEMON to the prefix of a corosync 2.4")
         relay_fails = self.fault not in (None, Fault.COROSYNC_KILLED)
         if relay_fails and (self.upgrade != "one" or self.rollback):
@@ -114,6 +142,8 @@ class Plan:
     def __str__(self) -> str:
         text = f"{self.nodes} nodes, {self.rings} ring{'s' * (self.rings > 1)}, SBD with a {self.sbd}, GFS2{' on lvmlockd' * self.lvm}"
         text += f"; nodes to upgrade: {self.upgrade}{', then a rollback' * self.rollback}{'; guard --no-reset' * self.no_reset}"
+        if self.method:
+            text += f"; by the driver's method {self.method}{', with reinstallation' * self.reinstall}{', without node ids' * self.no_ids}"
         if self.fault:
             text += f"; fault: {self.fault}, relay returns: {self.relay_returns}, follow-up: {self.follow_up}"
             text += f" at {self.follow_up_at}" * (self.follow_up != "none")
@@ -122,6 +152,8 @@ class Plan:
 
 FIXED_SCENARIOS = {
     "upgrade": Plan(nodes=3, upgrade="all", lvm=True),
+    "driver-relay": Plan(nodes=2, upgrade="all", method=Method.RELAY),
+    "driver-rolling": Plan(nodes=2, upgrade="all", method=Method.ROLLING),
     "two-rings": Plan(nodes=2, upgrade="one", rings=2),
     "rollback": Plan(nodes=3, upgrade="all", rollback=True),
     "early-rollback": Plan(nodes=2, upgrade="one", rollback=True),

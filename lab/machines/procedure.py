@@ -6,15 +6,13 @@ crm_attribute and cibadmin stand in for crmsh, which is slow to start in a guest
 import shutil
 from pathlib import Path
 
-from lab.machines.cluster import Cluster
+from lab.machines.cluster import RING_ID, Cluster
 from lab.machines.evidence import CLUSTER, Kind
 from lab.machines.images import Image
 from lab.machines.machine import Machine
-from lab.machines.plan import TOKEN
 
 _INSTALL = "dpkg --force-unsafe-io -i /lab/ringbridge.deb"
 _FILES = "--old /lab/upgrade/corosync-old.conf --new /lab/upgrade/corosync.conf"
-_RING_ID = "corosync-quorumtool | grep '^Ring ID:'"
 # Older packages have the drop-ins among their documentation.
 _INSTALL_DROP_INS = (
     "cd /usr/share/ringbridge || cd /usr/share/doc/ringbridge;"
@@ -88,14 +86,14 @@ async def roll_back(cluster: Cluster, node: Machine, image: Image) -> None:
 async def finish(cluster: Cluster) -> None:
     """Removes Ringbridge once the relays are bypassed, which must not change the membership."""
     cluster.recorder.event(CLUSTER, Kind.NOTE, "removing Ringbridge")
-    ring = (await cluster.nodes[0].run(_RING_ID)).strip()
+    ring = (await cluster.nodes[0].run(RING_ID)).strip()
     await cluster.on_all(lambda node: node.run("rm /etc/systemd/system/*.service.d/*-ringbridge.conf; systemctl daemon-reload"))
     await cluster.on_all(lambda node: node.run("systemctl disable --now ringbridge-guard; systemctl disable --now ringbridge-relay"))
     await cluster.on_all(lambda node: node.run("dpkg --purge ringbridge; rm /etc/corosync/corosync-old.conf"))
     await cluster.nodes[0].run("cibadmin --upgrade --force")
     # Had the relays still been needed, corosync would lose the token in this time.
-    await cluster.on_all(lambda node: cluster.wait_for_records(node, 2 * cluster.plan.stall_limit, count=TOKEN))
-    await cluster.nodes[0].run(f"{_RING_ID} | grep -Fx '{ring}'")
+    await cluster.on_all(lambda node: cluster.wait_for_records(node, 2 * cluster.plan.stall_limit, count=cluster.plan.token))
+    await cluster.nodes[0].run(f"{RING_ID} | grep -Fx '{ring}'")
 
 
 async def _leave(cluster: Cluster, node: Machine) -> None:

@@ -2,16 +2,18 @@
 
 import asyncio
 import shutil
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from lab.harness import Laboratory, LaboratoryError
 from lab.machines import faults, procedure
 from lab.machines.cluster import Cluster
+from lab.machines.driver import Driver
 from lab.machines.errors import StepError
 from lab.machines.evidence import CLUSTER, Evidence, Kind, Recorder
 from lab.machines.images import Image
-from lab.machines.plan import TOKEN, Plan
+from lab.machines.plan import TOKEN, Method, Plan
+from lab.machines.workstation import Workstation
 
 
 @dataclass(frozen=True)
@@ -21,8 +23,10 @@ class Systems:
     new: Image
     # corosync 3 with the old nodes' Pacemaker, which lets an old node return after the last one has left.
     new_with_old_pacemaker: Image
-    # None if no node is upgraded.
+    # None if no scenario follows the runbook.
     package: Path | None
+    # The static executable; None if no scenario uses the driver.
+    program: Path | None
 
 
 def run(plan: Plan, systems: Systems, directory: Path, is_quiet: bool) -> Evidence:
@@ -36,7 +40,12 @@ def run(plan: Plan, systems: Systems, directory: Path, is_quiet: bool) -> Eviden
     except LaboratoryError as error:
         recorder.event(CLUSTER, Kind.SPOILED, str(error))
     finally:
-        for path in (*directory.glob("*.root"), directory / "inspected.disk", directory / "share/ringbridge.deb"):
+        for path in (
+            *directory.glob("*.root"),
+            *directory.glob("share/*.tar"),
+            directory / "inspected.disk",
+            directory / "share/ringbridge.deb",
+        ):
             path.unlink(missing_ok=True)
         shutil.rmtree(directory / "uml", ignore_errors=True)
     return recorder.evidence
@@ -60,7 +69,11 @@ async def _run(cluster: Cluster, systems: Systems) -> None:
 
 async def _play(cluster: Cluster, systems: Systems) -> None:
     plan = cluster.plan
-    if not systems.package or plan.upgrade == "none":
+    if plan.method and systems.program:
+        is_relay = plan.method is Method.RELAY
+        await _start_old(cluster, systems if is_relay else replace(systems, old=systems.new_with_old_pacemaker, is_corosync2=False))
+        await Driver(cluster, Workstation(cluster), systems.program, systems.new).upgrade()
+    elif not systems.package or plan.upgrade == "none":
         await _start_old(cluster, systems)
     elif plan.fault and plan.upgrade == "one" and not plan.rollback:
         await _start_mixed(cluster, systems, systems.package)

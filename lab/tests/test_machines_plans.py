@@ -58,6 +58,9 @@ class PlanTests(unittest.TestCase):
             ("early-rollback", {"fault": Fault.RELAY_DIES}, "relay-failure"),
             ("control", {"no_reset": True}, "needs a guard"),
             ("upgrade", {"follow_up": "stop"}, "needs a fault"),
+            ("driver-relay", {"fault": Fault.COROSYNC_KILLED}, "relay-failure"),
+            ("upgrade", {"reinstall": True}, "driver-relay"),
+            ("driver-rolling", {"no_ids": True}, "driver-relay"),
         ):
             with self.subTest(scenario=scenario, overrides=overrides), self.assertRaisesRegex(SetupError, remedy):
                 plan_of(scenario, 1, overrides).check(has_corosync2=False)
