@@ -1,0 +1,1 @@
+"""Outages of real corosync clusters, drawn from seeds and recorded as administrators record them."""

@@ -1,0 +1,181 @@
+"""Draws a plan from a seed. The cause comes first, and then a cluster in which it can happen."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from random import Random
+from typing import TypeVar
+
+from lab.outages.plan import COROSYNC2, DEBIAN12, DEBIAN13, HEALTHY, MISMATCHES, Cause, LogStyle, Plan
+
+Choice = TypeVar("Choice")
+
+WIRES = {
+    (DEBIAN12, "knet"): 40,
+    (DEBIAN13, "knet"): 20,
+    (DEBIAN12, "udpu"): 8,
+    (DEBIAN12, "udp"): 4,
+    (COROSYNC2, "udpu"): 19,
+    (COROSYNC2, "udp"): 9,
+}
+SIZES = {2: 54.0, 3: 84.0, 4: 24.0, 5: 20.0, 6: 4.0, 7: 3.0, 8: 3.0} | dict.fromkeys(range(9, 16), 0.6) | {16: 3.0}
+FORMS = {"file": 30, "syslog": 20, "syslog-iso": 10, "journal": 15, "journal-iso": 5, "journal-precise": 5, "journal-json": 15}
+ZONES = ("Europe/Berlin", "America/New_York", "America/Los_Angeles", "Asia/Kolkata", "Australia/Sydney")
+NAMES = ("node{}", "pcmk-{}", "db{:02d}", "hv{}a")
+
+
+@dataclass(frozen=True)
+class Needs:
+    """How often a cause is drawn, and what it needs of the cluster and of the capture."""
+
+    weight: float
+    nodes: range = range(2, 17)
+    transports: tuple[str, ...] = ("knet", "udpu", "udp")
+    starts: tuple[str, ...] = ("before", "during", "after")
+    encryption: bool | None = None
+    links: int | None = None
+    traffic: bool | None = None
+
+
+EARLY = ("before",)
+PASSING = ("before", "during")
+SMALL = range(2, 6)
+"""For causes that keep the daemons busy."""
+NEEDS = {
+    Cause.NOTHING: Needs(7, starts=EARLY),
+    Cause.PLANNED_STOP: Needs(2, starts=EARLY),
+    Cause.PLANNED_RESTART: Needs(6, starts=EARLY),
+    Cause.ROLLING_RESTART: Needs(3, range(2, 5), starts=EARLY),
+    Cause.JOIN: Needs(2, range(3, 17), starts=EARLY),
+    Cause.RELOAD: Needs(1, starts=EARLY),
+    Cause.POWER_LOSS: Needs(7),
+    Cause.REBOOT: Needs(2, SMALL, starts=PASSING),
+    Cause.CRASH: Needs(5),
+    Cause.HANG: Needs(2),
+    Cause.PAUSE: Needs(4, starts=PASSING),
+    Cause.SHORT_PAUSE: Needs(2, starts=EARLY),
+    Cause.OVERLOAD: Needs(2, SMALL, starts=PASSING, traffic=True),
+    Cause.ISOLATION: Needs(6),
+    Cause.PARTITION: Needs(3, range(4, 17)),
+    Cause.DEAF: Needs(2, SMALL),
+    Cause.MUTE: Needs(2, SMALL),
+    Cause.PAIR: Needs(2, range(3, 6), ("knet", "udpu")),
+    Cause.FIREWALL_REJECT: Needs(2, SMALL),
+    Cause.FIREWALL_DROP: Needs(1, SMALL),
+    Cause.PACKET_LOSS: Needs(3, SMALL, starts=PASSING, links=1, traffic=True),
+    Cause.SLOW_LINK: Needs(3, SMALL, starts=PASSING, links=1),
+    Cause.MTU: Needs(2, range(2, 4), starts=EARLY, links=1, traffic=True),
+    Cause.MULTICAST: Needs(2, range(2, 4), ("udp",), EARLY, links=1, traffic=True),
+    Cause.DEAD_LINK: Needs(4, links=2),
+    Cause.FLAPPING_LINK: Needs(1, transports=("knet",), starts=PASSING, links=2),
+    Cause.KEY: Needs(2.5, encryption=True),
+    Cause.CIPHER: Needs(1.5, encryption=True),
+    Cause.HASH: Needs(1.5, encryption=True),
+    Cause.TRANSPORT: Needs(1.5, transports=("knet", "udpu"), links=1),
+    Cause.VERSION: Needs(1.5, SMALL, ("udpu", "udp"), encryption=False, links=1),
+    Cause.PORT: Needs(1.5, links=1),
+    Cause.CONFIG_VERSION: Needs(1.5, starts=EARLY),
+    Cause.UNLISTED_NODE: Needs(1, range(3, 17), ("knet", "udpu")),
+    Cause.SHORT_NODELIST: Needs(1, range(3, 6), ("knet", "udpu")),
+    Cause.TIMEOUTS: Needs(1.5, SMALL, starts=EARLY, traffic=False),
+    Cause.SECOND_CLUSTER: Needs(1.5, SMALL, ("udp",), links=1),
+    Cause.DUPLICATE_ADDRESS: Needs(1.5, SMALL, links=1),
+    Cause.DUPLICATE_ID: Needs(1, range(2, 4), ("udp",), EARLY, links=1),
+    Cause.QDEVICE: Needs(3, range(2, 3), starts=PASSING, links=1),
+    Cause.TOO_MANY_STOPPED: Needs(1, range(3, 6), starts=EARLY),
+}
+WITH_PACEMAKER = {Cause.NOTHING, Cause.POWER_LOSS, Cause.ISOLATION, Cause.PAUSE, Cause.CRASH}
+WITH_QDEVICE = {Cause.NOTHING, Cause.POWER_LOSS, Cause.ISOLATION, Cause.CRASH, Cause.HANG}
+RETRANSMITTING = {Cause.MTU, Cause.MULTICAST}
+"""A ring that misses messages never rests. Only a delay in its path keeps it from taking a whole core."""
+
+
+def _pick(random: Random, weights: Mapping[Choice, float]) -> Choice:
+    return random.choices(list(weights), list(weights.values()))[0]
+
+
+def _wire(random: Random, cause: Cause) -> tuple[str, str]:
+    needs = NEEDS[cause]
+
+    def fits(daemon: str, transport: str) -> bool:
+        # corosync 3 has encryption and a second link only with knet, and corosync 2 has no knet.
+        is_plain = daemon != COROSYNC2 and transport != "knet"
+        if is_plain and (needs.encryption or needs.links == 2):
+            return False
+        return transport in needs.transports and not (daemon == COROSYNC2 and cause in (Cause.TRANSPORT, Cause.QDEVICE))
+
+    return _pick(random, {wire: weight for wire, weight in WIRES.items() if fits(*wire)})
+
+
+def _victims(random: Random, cause: Cause, nodes: int) -> tuple[int, ...]:
+    if cause is Cause.TIMEOUTS:
+        # Only the ring's representative holds the token, so only its timeout can surprise the other nodes.
+        return (1,)
+    counts = {Cause.PARTITION: random.randint(2, max(2, nodes // 2)), Cause.PAIR: 2, Cause.SHORT_NODELIST: 2}
+    counts |= {Cause.ROLLING_RESTART: nodes, Cause.TOO_MANY_STOPPED: (nodes + 1) // 2}
+    return tuple(random.sample(range(1, nodes + 1), counts.get(cause, 1)))
+
+
+def _logs(random: Random, nodes: int, recorder: int) -> tuple[LogStyle, ...]:
+    form, zone = _pick(random, FORMS), random.choice(ZONES) if random.random() < 0.4 else "UTC"
+    mixes_forms, mixes_zones, has_offsets = (random.random() < share for share in (0.2, 0.15, 0.25))
+    return tuple(
+        LogStyle(
+            _pick(random, FORMS) if mixes_forms else form,
+            random.choice((*ZONES, "UTC")) if mixes_zones and random.random() < 0.6 else zone,
+            # The capture has the recorder's clock.
+            round(random.choice((-1, 1)) * 0.3 * 400 ** random.random(), 3) if has_offsets and node != recorder else 0.0,
+        )
+        for node in range(1, nodes + 1)
+    )
+
+
+def draw(seed: int) -> Plan:
+    """The same seed always gives the same plan."""
+    random = Random(f"outage {seed}")
+    cause = _pick(random, {cause: needs.weight for cause, needs in NEEDS.items()})
+    needs = NEEDS[cause]
+    daemon, transport = _wire(random, cause)
+    nodes = _pick(random, {size: weight for size, weight in SIZES.items() if size in needs.nodes})
+    is_plain = daemon != COROSYNC2 and transport != "knet"
+    is_encrypted = not is_plain and (random.random() < 0.75 if needs.encryption is None else needs.encryption)
+    links = needs.links or (2 if not is_plain and nodes <= 8 and random.random() < 0.25 else 1)
+    victims = _victims(random, cause, nodes)
+    # A host that loses power takes its capture with it.
+    loses_power = cause in (Cause.POWER_LOSS, Cause.REBOOT)
+    recorder = random.choice([node for node in range(1, nodes + 1) if not (loses_power and node in victims)])
+    has_traffic = (nodes <= 8 and random.random() < 0.4) if needs.traffic is None else needs.traffic
+    sender = random.choice([node for node in range(1, nodes + 1) if node != victims[0]])
+    qdevice = cause is Cause.QDEVICE or (cause in WITH_QDEVICE and nodes == 2 and daemon != COROSYNC2 and random.random() < 0.3)
+    is_remote = cause in HEALTHY and links == 1 and nodes <= 5 and random.random() < 0.2
+    start = _pick(random, {start: weight for start, weight in (("before", 6), ("during", 2), ("after", 2)) if start in needs.starts})
+    return Plan(
+        seed=seed,
+        cause=cause,
+        victims=victims,
+        variant=random.randrange(6),
+        strength=round(random.random(), 3),
+        daemon=daemon,
+        transport=transport,
+        nodes=nodes,
+        links=links,
+        ipv6=transport == "knet" and cause is not Cause.DUPLICATE_ADDRESS and random.random() < 0.12,
+        first_address=random.choice((1, 11, 37, 101)),
+        name_pattern=random.choice(NAMES),
+        port=5405 if random.random() < 0.9 else 5415,
+        cipher=random.choice(("aes256", "aes256", "aes128")) if is_encrypted else "none",
+        hash=("sha1" if daemon == COROSYNC2 else random.choice(("sha256", "sha256", "sha1"))) if is_encrypted else "none",
+        token=3000 if cause is Cause.TIMEOUTS else _pick(random, {3000: 8, 4000: 1, 5000: 1}),
+        coefficient=650 if nodes <= 4 and cause is not Cause.TIMEOUTS and random.random() < 0.7 else 0,
+        qdevice=qdevice,
+        pacemaker=cause in WITH_PACEMAKER and nodes <= 3 and daemon == DEBIAN12 and not qdevice and random.random() < 0.25,
+        senders=(sender,) if has_traffic else (),
+        distance=0.012 if cause in RETRANSMITTING else round(random.uniform(0.001, 0.005), 4) if is_remote else 0.0,
+        recorder=recorder,
+        start="after" if cause in MISMATCHES and start == "during" else start,
+        lead=round(random.uniform(2, 5), 2),
+        link_type=random.choice(("LINUX_SLL2", "LINUX_SLL2", "LINUX_SLL")),
+        has_key=is_encrypted and random.random() < 0.6,
+        has_config=random.random() < 0.5,
+        logs=_logs(random, nodes, recorder),
+        archive=_pick(random, {"": 7.0, "sosreport": 1.5, "crm_report": 1.5}),
+    )

@@ -1,0 +1,290 @@
+"""Makes each cause happen, and lets the cluster react to it."""
+
+import signal
+import time
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from random import Random
+
+from lab.outages import configuration
+from lab.outages.cluster import Cluster, SpoiledError
+from lab.outages.configuration import QUORUM_SERVER, STRANGERS
+from lab.outages.plan import MISMATCHES, Cause, Plan
+
+AFTERMATH = 6
+"""For how many seconds a recording goes on after the cluster has reacted."""
+
+
+def starts_late(plan: Plan) -> bool:
+    """Whether the victim is down at first. In the other mismatches it is a member, and is restarted with its mistake."""
+    always = plan.cause in (Cause.JOIN, Cause.VERSION, Cause.UNLISTED_NODE)
+    return always or (plan.cause in MISMATCHES and plan.variant % 3 == 0)
+
+
+class Fault:
+    """The course of one plan's cause."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._plan = plan = cluster.plan
+        self._others = [node for node in plan.members if node not in plan.victims]
+
+    def prepare(self) -> None:
+        """Starts the cluster, and boots every other host that the cause needs."""
+        cluster, plan = self._cluster, self._plan
+        if plan.cause is Cause.VERSION:
+            cluster.add(plan.victim, configuration.mistaken(plan))
+        if plan.cause is Cause.SECOND_CLUSTER:
+            for _, host in configuration.second_cluster(plan).nodelist:
+                cluster.add(host, configuration.second_cluster(plan))
+                cluster.install_key(host, "second")
+        if plan.cause in (Cause.DUPLICATE_ID, Cause.DUPLICATE_ADDRESS):
+            cluster.add(STRANGERS[0], configuration.clone(plan), is_addressed=plan.cause is Cause.DUPLICATE_ID)
+        cluster.bring_up([node for node in plan.members if node != plan.victim or not starts_late(plan)])
+
+    def happen(self) -> None:
+        """Returns when the recording should end."""
+        cause = self._plan.cause
+        course: Callable[[], None] = self._mismatch if cause in MISMATCHES else getattr(self, f"_{cause.name.lower()}")
+        course()
+
+    def _begin(self) -> None:
+        self._cluster.note("fault", *self._plan.victims)
+
+    def _linger(self) -> None:
+        time.sleep(self._plan.detection + AFTERMATH + 2)
+
+    def _lose_victims(self) -> None:
+        self._cluster.await_ring(self._others)
+        time.sleep(AFTERMATH + 2)
+
+    def _rejoin(self, node: int) -> None:
+        self._cluster.start(node)
+        self._cluster.await_ring(self._plan.members)
+
+    def _nothing(self) -> None:
+        self._begin()
+        time.sleep(self._plan.between(10, 18))
+
+    def _planned_stop(self) -> None:
+        self._begin()
+        self._cluster.stop(self._plan.victim)
+        self._lose_victims()
+
+    def _planned_restart(self) -> None:
+        self._begin()
+        for node in self._plan.victims:
+            self._cluster.stop(node)
+            self._cluster.await_ring(set(self._plan.members) - {node})
+            time.sleep(self._plan.between(0.5, 8) / len(self._plan.victims))
+            self._rejoin(node)
+            time.sleep(1.5)
+        time.sleep(3)
+
+    _rolling_restart = _planned_restart
+
+    def _join(self) -> None:
+        self._begin()
+        self._rejoin(self._plan.victim)
+        time.sleep(AFTERMATH)
+
+    def _reload(self) -> None:
+        self._begin()
+        for node, settings in list(self._cluster.settings.items()):
+            self._cluster.configure(node, replace(settings, config_version=settings.config_version + 1))
+        if (output := self._cluster.hosts[self._plan.victim].run("corosync-cfgtool", "-R")).code:
+            raise SpoiledError(f"the reload failed: {output.text}{output.errors}")
+        time.sleep(AFTERMATH + 2)
+
+    def _power_loss(self) -> None:
+        self._begin()
+        self._cluster.hosts[self._plan.victim].power_off()
+        self._lose_victims()
+
+    def _reboot(self) -> None:
+        cluster, victim = self._cluster, self._plan.victim
+        for _ in range(1 + self._plan.variant % 2):
+            self._begin()
+            cluster.hosts[victim].power_off()
+            cluster.await_ring(self._others)
+            time.sleep(self._plan.between(1, 3))
+            cluster.boot(victim)
+            time.sleep(1)
+            self._rejoin(victim)
+            time.sleep(2.5)
+
+    def _signal_victim(self, which: signal.Signals) -> Callable[[signal.Signals], None]:
+        send = self._cluster.signaller(self._plan.victim)
+        self._begin()
+        send(which)
+        return send
+
+    def _crash(self) -> None:
+        self._signal_victim(signal.SIGKILL)
+        self._lose_victims()
+
+    def _hang(self) -> None:
+        self._signal_victim(signal.SIGSTOP)
+        self._lose_victims()
+
+    def _pause(self) -> None:
+        send = self._signal_victim(signal.SIGSTOP)
+        self._cluster.await_ring(self._others)
+        time.sleep(self._plan.between(0.5, 4))
+        send(signal.SIGCONT)
+        self._cluster.note("resume", self._plan.victim)
+        time.sleep(AFTERMATH + 2)
+
+    def _short_pause(self) -> None:
+        send = self._signal_victim(signal.SIGSTOP)
+        time.sleep(self._plan.between(0.55, 0.85) * self._plan.timeout)
+        send(signal.SIGCONT)
+        self._cluster.note("resume", self._plan.victim)
+        time.sleep(AFTERMATH + 2)
+
+    def _overload(self) -> None:
+        send = self._signal_victim(signal.SIGSTOP)
+        random, end = Random(self._plan.seed), time.monotonic() + 14
+        while time.monotonic() < end:
+            send(signal.SIGSTOP)
+            time.sleep(random.uniform(0.3, 1) * self._plan.between(0.6, 1.4))
+            send(signal.SIGCONT)
+            time.sleep(0.05)
+
+    def _between(self, these: Iterable[int], those: Iterable[int], links: Iterable[int] | None = None) -> tuple[str, str]:
+        """The matches for frames from these to those, and back."""
+        here, there = self._cluster.ports(these, links), self._cluster.ports(those, links)
+        return f"iifname {here} oifname {there}", f"iifname {there} oifname {here}"
+
+    def _drop(self, *matches: str) -> None:
+        self._begin()
+        self._cluster.drop(*matches)
+
+    def _isolation(self) -> None:
+        plan = self._plan
+        self._drop(*self._between(plan.victims, set(self._cluster.hosts) - set(plan.victims)))
+        for link in range(plan.links if plan.variant < 2 and plan.cause is Cause.ISOLATION else 0):
+            self._cluster.note("unplug", plan.victim)
+            self._cluster.hosts[plan.victim].cable(link, plugged=False)
+        self._lose_victims()
+
+    _partition = _isolation
+
+    def _deaf(self) -> None:
+        self._drop(f"oifname {self._cluster.ports(self._plan.victims)}")
+        self._linger()
+
+    def _mute(self) -> None:
+        self._drop(f"iifname {self._cluster.ports(self._plan.victims)}")
+        self._linger()
+
+    def _pair(self) -> None:
+        self._drop(*self._between(self._plan.victims[:1], self._plan.victims[1:]))
+        self._linger()
+        time.sleep(4)
+
+    def _firewall(self, verdict: str) -> None:
+        port = self._plan.port
+        chain = f'chain input {{ type filter hook input priority 0; iifname != "lo" udp dport {port}-{port + 1} {verdict}; }}'
+        self._begin()
+        self._cluster.hosts[self._plan.victim].configure_network("nft", "-f", "-", given=f"table inet firewall {{\n{chain}\n}}\n")
+        self._linger()
+
+    def _firewall_reject(self) -> None:
+        self._firewall("reject with icmpx admin-prohibited")
+
+    def _firewall_drop(self) -> None:
+        self._firewall("drop")
+
+    def _packet_loss(self) -> None:
+        share = round(self._plan.between(8, 30))
+        self._drop(*(f"{match} numgen random mod 100 < {share}" for match in self._between(self._plan.victims, self._others)))
+        time.sleep(16)
+
+    def _slow_link(self) -> None:
+        self._begin()
+        self._cluster.delay(self._plan.between(0.15, 0.5))
+        time.sleep(16)
+
+    def _mtu(self) -> None:
+        limit = round(self._plan.between(1000, 1380))
+        self._drop(*(f"{match} meta length > {limit}" for match in self._between(self._plan.victims, self._others)))
+        time.sleep(AFTERMATH + 2)
+
+    def _multicast(self) -> None:
+        """As a switch does that snoops on IGMP without a querier: it forgets one port, or all."""
+        ports = self._cluster.ports(self._plan.victims if self._plan.variant % 2 else self._plan.members)
+        self._drop(f"oifname {ports} ip daddr 239.0.0.0/8")
+        time.sleep(AFTERMATH + 1)
+
+    def _one_link(self) -> tuple[str, str]:
+        return self._between(self._plan.victims, self._others, [self._plan.variant % 2])
+
+    def _dead_link(self) -> None:
+        self._drop(*self._one_link())
+        self._linger()
+
+    def _flapping_link(self) -> None:
+        for _ in range(3):
+            self._drop(*self._one_link())
+            time.sleep(0.9 * self._plan.timeout)
+            self._cluster.drop()
+            time.sleep(0.9 * self._plan.timeout)
+
+    def _mismatch(self) -> None:
+        cluster, plan = self._cluster, self._plan
+        if not starts_late(plan):
+            cluster.stop(plan.victim)
+            cluster.await_ring(set(plan.members) - {plan.victim})
+            time.sleep(1.5)
+        cluster.configure(plan.victim, configuration.mistaken(plan))
+        if plan.cause is Cause.KEY:
+            cluster.install_key(plan.victim, "wrong")
+        self._begin()
+        cluster.start(plan.victim)
+        time.sleep(26 if plan.cause is Cause.TIMEOUTS else plan.detection + AFTERMATH + 1)
+        # corosync 2 and 3 can abort on each other's packets.
+        if plan.cause is not Cause.VERSION and cluster.is_running(plan.victim) == (plan.cause is Cause.CONFIG_VERSION):
+            raise SpoiledError(f"corosync {'still runs' if cluster.is_running(plan.victim) else 'has ended'} on node {plan.victim}")
+
+    def _second_cluster(self) -> None:
+        self._begin()
+        for _, host in configuration.second_cluster(self._plan).nodelist:
+            self._cluster.start(host)
+        self._linger()
+
+    def _duplicate_id(self) -> None:
+        self._begin()
+        self._cluster.start(STRANGERS[0])
+        time.sleep(AFTERMATH + 2)
+
+    def _duplicate_address(self) -> None:
+        """The stranger sends each node a datagram now and then. Its ARP requests divert what the nodes send to the victim."""
+        plan, stranger = self._plan, self._cluster.hosts[STRANGERS[0]]
+        self._begin()
+        stranger.configure_network("ip", "address", "add", f"{plan.address(plan.victim)}/24", "dev", "eth0")
+        end = time.monotonic() + plan.detection + AFTERMATH + 2
+        while time.monotonic() < end:
+            stranger.configure_network("ip", "neigh", "flush", "all")
+            stranger.run("bash", "-c", 'for node; do echo > "/dev/udp/$node/9"; done', "bash", *map(plan.address, self._others))
+            time.sleep(plan.between(2, 4))
+
+    def _qdevice(self) -> None:
+        """In half of the variants a node is then stopped, which costs the other node its quorum."""
+        cluster, plan = self._cluster, self._plan
+        if plan.variant % 3:
+            self._drop(*self._between([QUORUM_SERVER], plan.members))
+        else:
+            self._begin()
+            cluster.signaller(QUORUM_SERVER, "corosync-qnetd")(signal.SIGKILL)
+        time.sleep(14)
+        if plan.variant >= 3:
+            cluster.stop(plan.victim)
+            self._lose_victims()
+
+    def _too_many_stopped(self) -> None:
+        self._begin()
+        for node in self._plan.victims:
+            self._cluster.stop(node)
+            time.sleep(self._plan.between(1, 3))
+        self._lose_victims()

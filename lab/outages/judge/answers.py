@@ -1,0 +1,123 @@
+"""Runs `ringbridge analyze` on a recording, and reads its findings."""
+
+import json
+import re
+import subprocess
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+TIMEOUT = 300
+SETTINGS = ("key", "cipher", "hash", "crypto", "transport", "version", "port", "config_version", "nodelist", "timeouts")
+
+RELEASED_KINDS = {
+    "node-paused": "node-paused",
+    "node-restarted": "host-down daemon-died",
+    "daemon-ended": "daemon-died",
+    "node-cut-off": "node-isolated",
+    "one-way-link": "one-way",
+    "node-lost": "host-down node-isolated node-paused daemon-died",
+    "node-left": "planned-leave",
+    "token-held": "node-paused",
+    "token-lost": "packet-loss",
+    "messages-lost": "packet-loss",
+    "large-packets-lost": "mtu",
+    "packets-too-big": "mtu",
+    "multicast-lost": "multicast-blocked",
+    "link-down": "link-down",
+    "firewall-closed": "firewall-reject",
+    "packets-refused": "firewall-reject",
+    "nobody-listens": "daemon-died config-mismatch:port",
+    "host-unreachable": "host-down node-isolated",
+    "separate-rings": "multicast-blocked config-mismatch:key",
+    "duplicate-node-id": "duplicate-node-id",
+    "encrypted": "recording",
+    "no-cluster": "recording",
+}
+"""The causes that the kinds of release 3a82cd2 stand for, by their wording. Its findings have no `cause`."""
+
+
+class AnalysisError(Exception):
+    """The program gave no usable answer."""
+
+
+@dataclass(frozen=True)
+class Finding:
+    """What one finding claims."""
+
+    severity: str
+    causes: frozenset[str]
+    """One cause, or the candidates. A mismatch has its setting after a colon."""
+    nodes: frozenset[int] = frozenset()
+    addresses: frozenset[str] = frozenset()
+    links: frozenset[int] = frozenset()
+    consequences: frozenset[str] = frozenset()
+    summary: str = ""
+    names_witnesses: bool = False
+    """Whether `nodes` and `addresses` are all that the summary mentions, and not just those at fault."""
+
+
+def _released(finding: dict[str, Any]) -> Finding:
+    summary = finding["summary"]
+    causes = "node-overloaded" if "is overloaded" in summary else RELEASED_KINDS.get(finding["kind"], finding["kind"])
+    nodes = frozenset(map(int, re.findall(r"node (\d+)", summary)))
+    addresses = frozenset(re.findall(r"\d+\.\d+\.\d+\.\d+|[\da-f:]+::[\da-f]+", summary))
+    return Finding(finding["severity"], frozenset(causes.split()), nodes, addresses, summary=summary, names_witnesses=True)
+
+
+def _finding(finding: dict[str, Any]) -> Finding:
+    if "cause" not in finding:
+        return _released(finding)
+    causes = set(finding["candidates"] if finding["cause"] == "undecided" else [finding["cause"]])
+    if "config-mismatch" in causes:
+        settings = [finding["setting"]] if "setting" in finding else finding.get("settings") or SETTINGS
+        causes = causes - {"config-mismatch"} | {f"config-mismatch:{setting}" for setting in settings}
+    return Finding(
+        finding["severity"],
+        frozenset(causes),
+        frozenset(finding.get("nodes", ())),
+        frozenset(finding.get("addresses", ())),
+        frozenset(finding.get("links", ())),
+        frozenset(consequence["kind"] for consequence in finding.get("consequences", ())),
+        finding["summary"],
+    )
+
+
+def parse(text: str) -> list[Finding]:
+    """The findings of `analyze --json`, in its order."""
+    try:
+        return list(map(_finding, json.loads(text)["findings"]))
+    except (ValueError, KeyError, TypeError) as error:
+        raise AnalysisError(f"its output is not a report: {error!r}") from error
+
+
+class Analyser:
+    """A build of the program. It is given only the options that it has."""
+
+    def __init__(self, program: Path) -> None:
+        self._program = program
+        usage = self._run("--help")
+        self.reads_logs = "--log" in usage
+        self._reads_config = "--config" in usage
+
+    def _run(self, *arguments: str | Path) -> str:
+        command = [self._program, "analyze", *arguments]
+        try:
+            done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", timeout=TIMEOUT)
+        except subprocess.TimeoutExpired as error:
+            raise AnalysisError(f"no answer within {TIMEOUT} s") from error
+        if done.returncode:
+            raise AnalysisError(f"exit status {done.returncode}: {done.stderr.strip()[:200]}")
+        return done.stdout
+
+    def report(self, directory: Path, source: str) -> str:
+        """What it prints about the `packets` or the `logs` of a recording. It is never told which node recorded."""
+        arguments: list[str | Path] = ["--json"]
+        if self._reads_config and (directory / "corosync.conf").exists():
+            arguments += ["--config", directory / "corosync.conf"]
+        if source == "logs":
+            files = sorted(path for path in (directory / "logs").rglob("*") if path.is_file())
+            return self._run(*arguments, *(word for path in files for word in ("--log", str(path))))
+        if (directory / "authkey").exists():
+            arguments += ["--key", directory / "authkey"]
+        return self._run(*arguments, directory / "capture.pcap.gz")

@@ -1,0 +1,115 @@
+"""What really happened in a recording: what was done, what the daemons logged, and what reached the capture."""
+
+import gzip
+import json
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from lab.outages.judge.traffic import Packet, packets
+
+HEALTHY = {"nothing", "planned-stop", "planned-restart", "rolling-restart", "join", "reload"}
+IN_FLIGHT = 0.7
+"""For how many seconds after a fault's time a packet may still pass, because setting the fault up takes time."""
+ROUTINE = re.compile(r"pmtud: (PMTUD link change|Global data MTU|Starting PMTUD)|Resetting MTU")
+MEMBERS = re.compile(r"\[QUORUM\] Members\[\d+\]:([ \d]*)")
+
+
+@dataclass(frozen=True)
+class Quorum:
+    """What votequorum has logged since the cluster was first disturbed."""
+
+    was_lost: bool
+    was_split: bool
+    """Whether two nodes had quorum at once, each without the other."""
+
+
+def quorum(log: Sequence[dict[str, Any]], since: float) -> Quorum:
+    """A node that starts has no quorum, so a node that never gets it counts as having lost it."""
+    quorate: dict[int, bool] = {}
+    members: dict[int, set[int]] = {}
+    was_lost = was_split = False
+    for entry in log:
+        host, text = entry["host"], entry["text"]
+        if "Using quorum provider" in text:
+            quorate[host], members[host] = False, set()
+        elif "This node is within the" in text:
+            quorate[host] = "non-primary" not in text
+            was_lost |= not quorate[host] and entry["time"] >= since
+        elif found := MEMBERS.search(text):
+            # votequorum logs the members after the change of quorum that they cause.
+            members[host] = set(map(int, found[1].split()))
+            rivals = [other for other, ring in members.items() if quorate.get(other) and ring and not ring & members[host]]
+            was_split |= quorate.get(host, False) and bool(rivals)
+    return Quorum(was_lost or not all(quorate.values()), was_split)
+
+
+class Truth:
+    """`document` is a recording's truth.json."""
+
+    def __init__(self, document: dict[str, Any], traffic: Sequence[Packet]) -> None:
+        plan = document["plan"]
+        self.seed: int = plan["seed"]
+        self.cause: str = plan["cause"]
+        self.variant: int = plan["variant"]
+        self.victim: int = plan["victims"][0]
+        self.victims: set[int] = set(plan["victims"])
+        self.nodes = set(range(1, plan["nodes"] + 1))
+        self.recorder: int = plan["recorder"]
+        self.start: str = plan["start"]
+        self.transport: str = plan["transport"]
+        self.is_corosync2: bool = plan["daemon"].startswith("2.")
+        self.is_encrypted: bool = plan["cipher"] != "none"
+        self.has_key: bool = plan["has_key"]
+        self.has_config: bool = plan["has_config"]
+        self.has_archive = bool(plan["archive"])
+        self.logs_show_boots: bool = plan["logs"][self.victim - 1]["form"].startswith("journal")
+        self.hosts: dict[str, int] = {address: int(number) for number, host in document["hosts"].items() for address in host["addresses"]}
+        self.strangers = {int(number) for number, host in document["hosts"].items() if host["role"] == "stranger"}
+        self.stopped: set[int] = {host for event in document["events"] if event["action"] == "stop" for host in event["hosts"]}
+        """The nodes that were stopped cleanly."""
+
+        fault = document["fault"]
+        log = [entry for entry in document["log"] if entry["host"] in self.nodes]
+        self.quorum = quorum(log, min([fault, *(event["time"] for event in document["events"] if event["action"] == "stop")]))
+        # corosync-qdevice has no log file of its own.
+        given = [entry for entry in log if "qdevice" not in entry["program"] or plan["logs"][entry["host"] - 1]["form"] != "file"]
+        self.lines: list[str] = [entry["text"] for entry in given if entry["time"] >= fault and not ROUTINE.search(entry["text"])]
+        """What the logs that are handed over say since the fault."""
+        self.aborted: set[int] = {entry["host"] for entry in log if "Can't store blackbox" in entry["text"]}
+        """The nodes whose corosync has aborted as a consequence of the fault. Its signal handler finds the blackbox switched off."""
+
+        self.far = self.nodes - self.victims if self.recorder in self.victims else self.victims
+        """The nodes on the other side of the fault, as seen from the recorder."""
+        self.has_traffic = any(packet.kind == "udp" for packet in traffic)
+        later = [packet for packet in traffic if packet.time > fault + IN_FLIGHT]
+        self.from_far = {packet.kind for packet in later if self.hosts.get(packet.source) in self.far}
+        self.to_far = {packet.kind for packet in later if self.hosts.get(packet.destination) in self.far}
+
+    @property
+    def is_healthy(self) -> bool:
+        """Whether nothing but planned work was done."""
+        return self.cause in HEALTHY
+
+    @property
+    def is_opaque(self) -> bool:
+        """Whether the capture shows only addresses, sizes and times."""
+        return self.is_encrypted and not self.has_key
+
+    def logged(self, text: str) -> bool:
+        """Whether a node has logged `text` since the fault."""
+        return any(text in line for line in self.lines)
+
+    def __str__(self) -> str:
+        victims = ",".join(map(str, sorted(self.victims)))
+        given = "opaque" if self.is_opaque else "readable"
+        cluster = f"{len(self.nodes)} nodes, {self.transport}{' (corosync 2)' * self.is_corosync2}"
+        return f"{self.cause} {victims}; {cluster}; on {self.recorder} from {self.start}, {given}{', config' * self.has_config}"
+
+
+def read(directory: Path) -> Truth:
+    """Reads a recording."""
+    capture = gzip.decompress((directory / "capture.pcap.gz").read_bytes())
+    return Truth(json.loads((directory / "truth.json").read_text()), list(packets(capture)))

@@ -1,0 +1,153 @@
+"""Compares the findings about one recording with its truth."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+
+from lab.outages.judge.answers import Finding
+from lab.outages.judge.truth import Truth
+from lab.outages.judge.twins import is_traceless, twins
+
+NAMES = {
+    "host-down": "power-loss reboot",
+    "daemon-died": "crash",
+    "node-paused": "hang pause short-pause",
+    "node-overloaded": "overload",
+    "node-isolated": "isolation",
+    "partition": "partition",
+    "one-way": "deaf mute firewall-drop",
+    "pair-blocked": "pair",
+    "firewall-reject": "firewall-reject",
+    "link-down": "dead-link flapping-link",
+    "slow-link": "slow-link",
+    "packet-loss": "packet-loss",
+    "mtu": "mtu",
+    "multicast-blocked": "multicast",
+    "config-mismatch:key": "key",
+    "config-mismatch:cipher": "cipher",
+    "config-mismatch:hash": "hash",
+    "config-mismatch:transport": "transport",
+    "config-mismatch:version": "version",
+    "config-mismatch:port": "port",
+    "config-mismatch:config_version": "config-version",
+    "config-mismatch:nodelist": "unlisted-node short-nodelist",
+    "config-mismatch:timeouts": "timeouts",
+    "foreign-cluster": "second-cluster",
+    "duplicate-address": "duplicate-address",
+    "duplicate-node-id": "duplicate-id",
+    "qdevice-lost": "qdevice",
+    "planned-leave": "too-many-stopped",
+}
+"""For each of the analyser's causes, the laboratory's causes that it is the name of."""
+
+ON_A_PATH = {"packet-loss", "slow-link", "mtu", "multicast", "dead-link", "flapping-link"}
+"""With two nodes, these need no node: there is only one path."""
+MUTUAL = ON_A_PATH | {"isolation", "deaf", "mute", "key", "cipher", "hash", "transport", "version", "port", "timeouts"}
+"""With two nodes, either is at fault as much as the other."""
+ANONYMOUS_IN_LOGS = {"packet-loss", "slow-link", "mtu", "multicast", "overload", "short-pause", "timeouts", "dead-link", "second-cluster"}
+"""Totem's messages about these name no node. knet's do."""
+
+
+class Outcome(StrEnum):
+    """How the first finding compares with the truth."""
+
+    NAMED = "named"
+    UNDECIDABLE = "rightly undecided"
+    TRACELESS = "rightly silent"
+    VAGUE = "needlessly undecided"
+    WRONG_NODE = "wrong node"
+    WRONG = "wrong cause"
+    MISSED = "missed"
+    FAILED = "no report"
+    QUIET = "quiet"
+    ALARM = "false alarm"
+
+
+RIGHT = (Outcome.NAMED, Outcome.UNDECIDABLE, Outcome.TRACELESS)
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """The result for one recording and one source of evidence."""
+
+    outcome: Outcome
+    false_criticals: tuple[Finding, ...] = ()
+    excluded: frozenset[str] = frozenset()
+    """The candidates of a rightly undecided finding that the evidence rules out."""
+
+
+def true_names(truth: Truth) -> set[str]:
+    """The names that are right for the cause."""
+    names = {name for name, causes in NAMES.items() if truth.cause in causes.split()}
+    if truth.cause == "isolation" and len(truth.nodes) == 2:
+        names |= {"partition", "pair-blocked"}
+    if truth.cause == "cipher" and truth.variant < 2:
+        names.add("config-mismatch:crypto")
+    return names
+
+
+def _blamed(finding: Finding, truth: Truth) -> set[int]:
+    """An unknown address counts as a host 0."""
+    return set(finding.nodes) | {truth.hosts.get(address, 0) for address in finding.addresses}
+
+
+def has_right_nodes(finding: Finding, truth: Truth, source: str) -> bool:
+    """Whether the finding blames the nodes at fault, and no other."""
+    cause, blamed = truth.cause, _blamed(finding, truth)
+    is_pair = len(truth.nodes) == 2
+    if cause in ("dead-link", "flapping-link") and not finding.links <= {truth.variant % 2}:
+        return False
+    if cause == "qdevice" or (cause == "multicast" and truth.variant % 2 == 0):
+        return True
+    if not blamed:
+        is_anonymous = source == "logs" and cause in ANONYMOUS_IN_LOGS and not truth.logged("[KNET  ] link:")
+        return is_anonymous or (is_pair and cause in ON_A_PATH)
+    if finding.names_witnesses:
+        return bool(blamed & (truth.nodes if is_pair and cause in MUTUAL else truth.strangers | truth.victims))
+    if cause == "second-cluster":
+        # The other cluster has node IDs of its own, which may be those of this one.
+        return {truth.hosts.get(address, 0) for address in finding.addresses} <= truth.strangers
+    if is_pair and cause in MUTUAL:
+        return blamed <= truth.nodes
+    if cause == "partition":
+        return blamed in (truth.victims, truth.nodes - truth.victims)
+    if cause == "too-many-stopped":
+        return blamed <= truth.victims
+    if cause == "short-nodelist":
+        return blamed == {truth.victim} or (blamed == truth.victims and len(finding.causes) > 1)
+    return blamed - truth.strangers == truth.victims
+
+
+def is_true(finding: Finding, truth: Truth, source: str) -> bool:
+    """Whether all that a finding claims has happened. It may be undecided, and it may name no node."""
+    happened = {"quorum-lost": truth.quorum.was_lost, "split-brain": truth.quorum.was_split, "node-fenced": False, "fencing-failed": False}
+    if truth.is_healthy or not all(happened.get(kind, True) for kind in finding.consequences):
+        return False
+    blamed = _blamed(finding, truth)
+    is_cause = bool(finding.causes & true_names(truth)) and (not blamed or has_right_nodes(finding, truth, source))
+    is_costly_stop = "planned-leave" in finding.causes and truth.quorum.was_lost and bool(blamed) and blamed <= truth.stopped
+    is_abort = "daemon-died" in finding.causes and bool(blamed) and blamed <= truth.aborted
+    return is_cause or is_costly_stop or is_abort or finding.causes == {"recording"}
+
+
+def _outcome(findings: Sequence[Finding], truth: Truth, source: str) -> Outcome:
+    warns = any(finding.severity != "notice" for finding in findings)
+    if truth.is_healthy:
+        return Outcome.ALARM if warns else Outcome.QUIET
+    names = true_names(truth)
+    if not findings or not findings[0].causes & names:
+        if all(finding.severity == "notice" or finding.causes == {"recording"} for finding in findings):
+            return Outcome.TRACELESS if is_traceless(truth, source) else Outcome.MISSED
+        return Outcome.WRONG
+    if not has_right_nodes(findings[0], truth, source):
+        return Outcome.WRONG_NODE
+    others = findings[0].causes - names
+    return Outcome.NAMED if not others else Outcome.UNDECIDABLE if others & twins(truth, source) else Outcome.VAGUE
+
+
+def judge(findings: Sequence[Finding], truth: Truth, source: str) -> Verdict:
+    """`source` is `packets` or `logs`."""
+    outcome = _outcome(findings, truth, source)
+    false = tuple(finding for finding in findings if finding.severity == "critical" and not is_true(finding, truth, source))
+    excluded = findings[0].causes - true_names(truth) - twins(truth, source) if outcome is Outcome.UNDECIDABLE else frozenset()
+    return Verdict(outcome, false, excluded)

@@ -1,0 +1,161 @@
+"""What a seed decides: the cluster, what happens to it, and what the administrator has afterwards."""
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+COROSYNC2 = "2.4.6"
+DEBIAN12 = "3.1.7"
+DEBIAN13 = "3.1.9"
+
+
+class Cause(StrEnum):
+    """What happens to the cluster. The judge knows these by their values."""
+
+    NOTHING = "nothing"
+    PLANNED_STOP = "planned-stop"
+    PLANNED_RESTART = "planned-restart"
+    ROLLING_RESTART = "rolling-restart"
+    JOIN = "join"
+    RELOAD = "reload"
+
+    POWER_LOSS = "power-loss"
+    REBOOT = "reboot"
+    CRASH = "crash"
+    HANG = "hang"
+    PAUSE = "pause"
+    SHORT_PAUSE = "short-pause"
+    OVERLOAD = "overload"
+
+    ISOLATION = "isolation"
+    PARTITION = "partition"
+    DEAF = "deaf"
+    MUTE = "mute"
+    PAIR = "pair"
+    FIREWALL_REJECT = "firewall-reject"
+    FIREWALL_DROP = "firewall-drop"
+    PACKET_LOSS = "packet-loss"
+    SLOW_LINK = "slow-link"
+    MTU = "mtu"
+    MULTICAST = "multicast"
+    DEAD_LINK = "dead-link"
+    FLAPPING_LINK = "flapping-link"
+
+    KEY = "key"
+    CIPHER = "cipher"
+    HASH = "hash"
+    TRANSPORT = "transport"
+    VERSION = "version"
+    PORT = "port"
+    CONFIG_VERSION = "config-version"
+    UNLISTED_NODE = "unlisted-node"
+    SHORT_NODELIST = "short-nodelist"
+    TIMEOUTS = "timeouts"
+
+    SECOND_CLUSTER = "second-cluster"
+    DUPLICATE_ADDRESS = "duplicate-address"
+    DUPLICATE_ID = "duplicate-id"
+    QDEVICE = "qdevice"
+    TOO_MANY_STOPPED = "too-many-stopped"
+
+
+HEALTHY = frozenset({Cause.NOTHING, Cause.PLANNED_STOP, Cause.PLANNED_RESTART, Cause.ROLLING_RESTART, Cause.JOIN, Cause.RELOAD})
+MISMATCHES = frozenset(
+    {Cause.KEY, Cause.CIPHER, Cause.HASH, Cause.TRANSPORT, Cause.VERSION, Cause.PORT}
+    | {Cause.CONFIG_VERSION, Cause.UNLISTED_NODE, Cause.SHORT_NODELIST, Cause.TIMEOUTS}
+)
+"""The victim starts with a configuration or a daemon of its own."""
+
+
+@dataclass(frozen=True)
+class LogStyle:
+    """The form in which one node's log is handed over."""
+
+    form: str
+    zone: str
+    offset: float
+    """By how many seconds the node's clock is ahead."""
+
+
+@dataclass(frozen=True)
+class Plan:
+    """One recording. Node IDs run from 1 to `nodes`."""
+
+    seed: int
+    cause: Cause
+    victims: tuple[int, ...]
+    """The nodes that the cause hits. Of a pair or a short nodelist, the first is at fault and the second is its peer."""
+    variant: int
+    """Chooses between the forms of a cause, from 0 to 5."""
+    strength: float
+    """Chooses a duration, a delay or a rate within the range of the cause, from 0 to 1."""
+
+    daemon: str
+    transport: str
+    nodes: int
+    links: int
+    ipv6: bool
+    first_address: int
+    name_pattern: str
+    port: int
+    cipher: str
+    hash: str
+    token: int
+    coefficient: int
+    qdevice: bool
+    pacemaker: bool
+    senders: tuple[int, ...]
+    """The nodes with a CPG client that sends four messages a second."""
+    distance: float
+    """The normal delay to and from the first victim, in seconds each way."""
+
+    recorder: int
+    start: str
+    """The capture begins `before` the fault, `during` the timeouts that follow it, or `after` them."""
+    lead: float
+    """How many seconds pass between a settled cluster and the fault."""
+    link_type: str
+    has_key: bool
+    has_config: bool
+    logs: tuple[LogStyle, ...]
+    archive: str
+    """`sosreport`, `crm_report`, or empty for loose files."""
+
+    @property
+    def members(self) -> range:
+        """The IDs of the cluster's nodes."""
+        return range(1, self.nodes + 1)
+
+    @property
+    def victim(self) -> int:
+        """The first victim."""
+        return self.victims[0]
+
+    @property
+    def timeout(self) -> float:
+        """The token timeout in seconds, as corosync computes it."""
+        return (self.token + self.coefficient * (self.nodes - 2)) / 1000
+
+    @property
+    def detection(self) -> float:
+        """How long the ring takes to drop a silent node: the token timeout, and the consensus timeout of 1.2 times that."""
+        return 2.2 * self.timeout
+
+    def between(self, low: float, high: float) -> float:
+        """The value that `strength` chooses."""
+        return low + self.strength * (high - low)
+
+    def name(self, host: int) -> str:
+        """A host's name."""
+        return self.name_pattern.format(host)
+
+    def address(self, host: int, link: int = 0) -> str:
+        """A host's address on one network."""
+        number = self.first_address + host - 1
+        return f"fd84:{link + 1}::{number}" if self.ipv6 else f"10.84.{link}.{number}"
+
+    def __str__(self) -> str:
+        features = {"links=2": self.links == 2, "ipv6": self.ipv6, self.cipher: self.cipher != "none", "qdevice": self.qdevice}
+        features |= {"pacemaker": self.pacemaker, "traffic": bool(self.senders), "key": self.has_key, "config": self.has_config}
+        words = " ".join(word for word, is_set in features.items() if is_set)
+        cluster = f"{self.daemon} {self.transport} nodes={self.nodes} {words}".strip()
+        return f"{self.cause} {','.join(map(str, self.victims))}; {cluster}; recorded on {self.recorder}, from {self.start}"

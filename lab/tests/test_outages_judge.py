@@ -1,0 +1,195 @@
+"""How the findings of `analyze` are compared with the truth of a recording."""
+
+import dataclasses
+import json
+import re
+import struct
+import unittest
+from ipaddress import ip_address
+from random import Random
+
+from lab.harness import REPOSITORY
+from lab.outages import plan as planning
+from lab.outages.draw import draw
+from lab.outages.judge import truth as truths
+from lab.outages.judge.answers import AnalysisError, Finding, parse
+from lab.outages.judge.figures import Figures
+from lab.outages.judge.traffic import Packet, packets
+from lab.outages.judge.twins import LOGS, PACKETS, twins
+from lab.outages.judge.verdict import NAMES, Outcome, Verdict, judge
+
+FAULT = 100.0
+PRIMARY = "[QUORUM] This node is within the primary component and will provide service."
+NOT_PRIMARY = "[QUORUM] This node is within the non-primary component and will NOT provide any services."
+PING = Packet(FAULT + 2, "udp", "10.0.0.1", "10.0.0.3")
+REFUSAL = Packet(FAULT + 2, "unreachable", "10.0.0.3", "10.0.0.1")
+
+
+def truth(cause, traffic=(PING,), log=(), stopped=(), **changes):
+    """Three nodes over knet, recorded on node 1 from before node 3 is hit."""
+    plan = dataclasses.asdict(draw(1)) | {"cause": cause, "nodes": 3, "victims": [3], "recorder": 1, "start": "before", "variant": 3}
+    plan |= {"daemon": "3.1.7", "transport": "knet", "cipher": "aes256", "has_key": True, "has_config": False, "archive": ""}
+    document = {
+        "plan": plan | {"logs": [{"form": "syslog"}] * 5} | changes,
+        "hosts": {str(host): {"addresses": [f"10.0.0.{host}"], "role": "node" if host < 20 else "stranger"} for host in (1, 2, 3, 4, 21)},
+        "fault": FAULT,
+        "events": [{"time": FAULT, "action": "stop", "hosts": stopped}],
+        "log": [{"time": FAULT + 1, "host": host, "program": "corosync", "text": text} for host, text in log],
+    }
+    return truths.Truth(document, traffic)
+
+
+def finding(causes, nodes=(3,), severity="critical", **sets):
+    return Finding(severity, frozenset(causes.split()), frozenset(nodes), **{key: frozenset(value) for key, value in sets.items()})
+
+
+def outcome(case, *findings, source="packets"):
+    return judge(findings, case, source).outcome
+
+
+class Tables(unittest.TestCase):
+    def test_the_judge_imports_nothing_else(self):
+        for path in (REPOSITORY / "lab/outages/judge").glob("*.py"):
+            self.assertEqual(re.findall(r"^(?:from|import) lab(?!\.outages\.judge).*", path.read_text(), re.MULTILINE), [])
+
+    def test_every_cause_is_healthy_or_has_one_name(self):
+        self.assertEqual(truths.HEALTHY, planning.HEALTHY)
+        self.assertCountEqual(" ".join(NAMES.values()).split(), set(planning.Cause) - planning.HEALTHY)
+
+    def test_the_twins_are_known_causes(self):
+        for row in PACKETS + LOGS:
+            self.assertLessEqual(set(row.causes.split()), set(planning.Cause))
+            self.assertLessEqual(set(row.others.split()), {*NAMES, "config-mismatch:crypto"})
+
+    def test_a_closed_port_decides_unless_the_capture_is_late(self):
+        self.assertEqual(twins(truth("crash", [PING, REFUSAL]), "packets"), set())
+        self.assertIn("planned-leave", twins(truth("crash", [PING, REFUSAL], start="after"), "packets"))
+        self.assertIn("host-down", twins(truth("crash", []), "packets"))
+        self.assertNotIn("daemon-died", twins(truth("power-loss"), "packets"))
+
+
+class FirstFinding(unittest.TestCase):
+    def test_cause_and_node_must_be_right(self):
+        case = truth("crash", [PING, REFUSAL])
+        self.assertIs(outcome(case, finding("daemon-died")), Outcome.NAMED)
+        self.assertIs(outcome(case, finding("daemon-died", (), addresses=["10.0.0.3"])), Outcome.NAMED)
+        for nodes in ((), (2,), (2, 3)):
+            self.assertIs(outcome(case, finding("daemon-died", nodes)), Outcome.WRONG_NODE)
+        self.assertIs(outcome(case, finding("host-down"), finding("daemon-died")), Outcome.WRONG)
+        self.assertIs(outcome(case), Outcome.MISSED)
+
+    def test_cannot_tell_needs_a_twin(self):
+        undecided = finding("host-down daemon-died node-isolated")
+        self.assertIs(outcome(truth("crash", [PING, REFUSAL]), undecided), Outcome.VAGUE)
+        self.assertEqual(judge([undecided], truth("power-loss"), "packets"), Verdict(Outcome.UNDECIDABLE, (), {"daemon-died"}))
+        self.assertIs(outcome(truth("hang"), undecided), Outcome.WRONG)
+
+    def test_a_confident_twin_is_wrong(self):
+        self.assertIs(outcome(truth("power-loss"), finding("node-isolated")), Outcome.WRONG)
+
+    def test_logs_decide_what_packets_cannot(self):
+        undecided = finding("host-down node-isolated")
+        self.assertIs(outcome(truth("isolation"), undecided), Outcome.UNDECIDABLE)
+        self.assertIs(outcome(truth("isolation"), undecided, source="logs"), Outcome.VAGUE)
+
+    def test_the_key_decides_between_key_and_cipher(self):
+        undecided = finding("config-mismatch:key config-mismatch:cipher")
+        self.assertIs(outcome(truth("key", has_key=False), undecided), Outcome.UNDECIDABLE)
+        self.assertIs(outcome(truth("key"), undecided), Outcome.VAGUE)
+
+    def test_of_two_nodes_either_may_be_blamed_only_for_a_mutual_fault(self):
+        self.assertIs(outcome(truth("deaf", nodes=2, victims=[2]), finding("one-way", [1])), Outcome.NAMED)
+        self.assertIs(outcome(truth("pause", nodes=2, victims=[2]), finding("node-paused", [1])), Outcome.WRONG_NODE)
+
+    def test_either_side_names_a_partition(self):
+        case = truth("partition", nodes=4, victims=[3, 4])
+        outcomes = [outcome(case, finding("partition", nodes)) for nodes in ((1, 2), (3, 4), (3,))]
+        self.assertEqual(outcomes, [Outcome.NAMED, Outcome.NAMED, Outcome.WRONG_NODE])
+
+    def test_the_link_must_be_right(self):
+        outcomes = [outcome(truth("dead-link"), finding("link-down", links=[link])) for link in (1, 0)]
+        self.assertEqual(outcomes, [Outcome.NAMED, Outcome.WRONG_NODE])
+
+    def test_silence_is_right_only_without_a_trace(self):
+        self.assertIs(outcome(truth("slow-link"), source="logs"), Outcome.TRACELESS)
+        self.assertIs(outcome(truth("slow-link"), finding("mtu"), source="logs"), Outcome.WRONG)
+        self.assertIs(outcome(truth("slow-link", log=[(1, "Token has not been received")]), source="logs"), Outcome.MISSED)
+        others = [Packet(FAULT + 9, "udp", "10.0.0.1", "10.0.0.2")]
+        self.assertIs(outcome(truth("crash", others, start="after")), Outcome.TRACELESS)
+        self.assertIs(outcome(truth("crash", others, start="after", has_config=True)), Outcome.MISSED)
+
+    def test_a_healthy_recording_may_have_notices_only(self):
+        case = truth("planned-restart")
+        self.assertIs(outcome(case, finding("planned-leave", severity="notice")), Outcome.QUIET)
+        self.assertIs(outcome(case, finding("planned-leave", severity="notice"), finding("recording", severity="warning")), Outcome.ALARM)
+
+
+class CriticalFindings(unittest.TestCase):
+    def is_false(self, case, claim):
+        return judge([finding("host-down"), claim], case, "packets").false_criticals == (claim,)
+
+    def test_a_later_finding_counts_too(self):
+        self.assertTrue(self.is_false(truth("power-loss"), finding("node-overloaded", [2])))
+        self.assertFalse(self.is_false(truth("power-loss"), finding("node-overloaded", [2], "warning")))
+
+    def test_consequences_must_be_in_the_logs(self):
+        split = [(1, PRIMARY), (3, PRIMARY), (1, "[QUORUM] Members[1]: 1"), (3, "[QUORUM] Members[1]: 3")]
+        minority = [*split[:3], (3, NOT_PRIMARY), split[3]]
+        for log, false in ((split, "quorum-lost"), (minority, "split-brain")):
+            for kind in ("quorum-lost", "split-brain"):
+                self.assertEqual(self.is_false(truth("power-loss", log=log), finding("host-down", consequences=[kind])), kind == false)
+
+    def test_a_stop_is_critical_only_if_it_cost_quorum(self):
+        self.assertFalse(self.is_false(truth("power-loss", log=[(1, NOT_PRIMARY)], stopped=[2]), finding("planned-leave", [2])))
+        self.assertTrue(self.is_false(truth("power-loss", stopped=[2]), finding("planned-leave", [2])))
+
+
+class Sums(unittest.TestCase):
+    def figures(self, wrong=1, alarms=1, false=()):
+        figures = Figures()
+        for verdict in [Verdict(Outcome.NAMED, false)] * 9 + [Verdict(Outcome.VAGUE)] * wrong:
+            figures.add(verdict, is_healthy=False)
+        for verdict in [Verdict(Outcome.QUIET)] * 49 + [Verdict(Outcome.FAILED)] * alarms:
+            figures.add(verdict, is_healthy=True)
+        return figures
+
+    def test_each_target(self):
+        self.assertTrue(self.figures().meets_targets)
+        self.assertIn("true cause first: 9 of 10 (90.0 %)", str(self.figures()))
+        for worse in ({"wrong": 2}, {"alarms": 2}, {"false": (finding("mtu"),)}):
+            self.assertFalse(self.figures(**worse).meets_targets)
+
+
+class Reading(unittest.TestCase):
+    def causes(self, **fields):
+        (found,) = parse(json.dumps({"findings": [{"severity": "critical", "kind": "daemon-ended", "summary": "node 3"} | fields]}))
+        return found.causes
+
+    def test_settings_and_candidates(self):
+        self.assertEqual(self.causes(cause="config-mismatch", setting="key"), {"config-mismatch:key"})
+        both = self.causes(cause="undecided", candidates=["mtu", "config-mismatch"], settings=["port"])
+        self.assertEqual(both, {"mtu", "config-mismatch:port"})
+        self.assertEqual(self.causes(), {"daemon-died"})
+
+    def test_other_output_is_an_error(self):
+        for text in ("", "[]", '{"findings": [{}]}', '{"findings": [1]}'):
+            self.assertRaises(AnalysisError, parse, text)
+
+    def test_captures_of_both_link_types_whole_or_cut(self):
+        random = Random(1)
+        for link_type, before, after in ((113, 14, 0), (276, 0, 18)):
+            capture, expected = b"\xd4\xc3\xb2\xa1" + bytes(16) + struct.pack("<I", link_type), []
+            for second in range(50):
+                size, kind = random.choice((4, 16)), random.choice(("udp", "unreachable", "other"))
+                source, destination = random.randbytes(size), random.randbytes(size)
+                protocol = {"udp": 17, "other": 6, "unreachable": 1 if size == 4 else 58}[kind]
+                head = b"\x45" + bytes(8) + bytes([protocol, 0, 0]) if size == 4 else bytes(6) + bytes([protocol, 0])
+                ip = head + source + destination + (b"\3" if size == 4 else b"\1")
+                frame = bytes(before) + (b"\x08\x00" if size == 4 else b"\x86\xdd") + bytes(after) + ip
+                capture += struct.pack("<IIII", second, 500000, len(frame), len(frame)) + frame
+                expected.append(Packet(second + 0.5, kind, str(ip_address(source)), str(ip_address(destination))))
+            self.assertEqual(list(packets(capture)), expected)
+            for _ in range(50):
+                found = list(packets(capture[: random.randrange(24, len(capture))]))[:-1]
+                self.assertEqual(found, expected[: len(found)])
+        self.assertRaises(ValueError, list, packets(b"not a capture"))

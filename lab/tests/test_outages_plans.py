@@ -1,0 +1,169 @@
+"""How outages are drawn and configured, and how their logs and captures are written."""
+
+import json
+import re
+import struct
+import tarfile
+import tempfile
+import unittest
+from collections import Counter
+from dataclasses import replace
+from datetime import UTC, datetime
+from pathlib import Path
+from random import Random
+
+from lab.outages import configuration, logs, syslog
+from lab.outages.draw import FORMS, NEEDS, draw
+from lab.outages.faults import Fault
+from lab.outages.plan import COROSYNC2, HEALTHY, MISMATCHES, Cause, LogStyle
+from lab.outages.record import trim, unplanned
+from lab.outages.syslog import Entry
+
+PLANS = [draw(seed) for seed in range(1, 2001)]
+NOON = datetime(2026, 7, 5, 12, tzinfo=UTC).timestamp()
+
+
+def plans(cause):
+    return [plan for plan in PLANS if plan.cause is cause]
+
+
+def entry(text, moment=NOON, host=1, boot=1):
+    return Entry(moment, host, boot, 29, "corosync", 32, text)
+
+
+class Drawing(unittest.TestCase):
+    def test_a_seed_gives_one_plan(self):
+        self.assertEqual(PLANS[:20], [draw(seed) for seed in range(1, 21)])
+
+    def test_every_cause_size_and_form_is_drawn(self):
+        self.assertEqual({plan.cause for plan in PLANS}, set(Cause))
+        self.assertEqual({plan.nodes for plan in PLANS}, set(range(2, 17)))
+        self.assertEqual({style.form for plan in PLANS for style in plan.logs}, set(FORMS))
+        self.assertEqual(len({(plan.start, plan.has_key, plan.has_config) for plan in PLANS}), 12)
+
+    def test_about_a_fifth_is_healthy(self):
+        self.assertAlmostEqual(Counter(plan.cause in HEALTHY for plan in PLANS)[True] / len(PLANS), 0.2, delta=0.03)
+
+    def test_every_cause_has_a_course(self):
+        for cause in set(Cause) - MISMATCHES:
+            self.assertTrue(callable(getattr(Fault, f"_{cause.name.lower()}")))
+
+    def test_clusters_are_ones_that_corosync_accepts_and_the_cause_needs(self):
+        for plan in PLANS:
+            needs = NEEDS[plan.cause]
+            self.assertIn(plan.nodes, needs.nodes)
+            self.assertIn(plan.transport, needs.transports)
+            self.assertLessEqual({*plan.victims, *plan.senders, plan.recorder}, set(plan.members))
+            self.assertFalse(plan.daemon == COROSYNC2 and plan.transport == "knet")
+            if plan.daemon != COROSYNC2 and plan.transport != "knet":
+                self.assertEqual((plan.cipher, plan.links), ("none", 1))
+            self.assertFalse(plan.distance and plan.links == 2)
+            self.assertEqual(plan.logs[plan.recorder - 1].offset, 0)
+
+    def test_the_recorder_keeps_its_power(self):
+        for plan in plans(Cause.POWER_LOSS) + plans(Cause.REBOOT):
+            self.assertNotIn(plan.recorder, plan.victims)
+
+    def test_stopping_too_many_leaves_no_majority(self):
+        for plan in plans(Cause.TOO_MANY_STOPPED):
+            self.assertLessEqual(2 * (plan.nodes - len(plan.victims)), plan.nodes)
+
+
+class Configurations(unittest.TestCase):
+    def test_a_mismatch_changes_its_own_setting(self):
+        keys = {
+            Cause.CIPHER: "crypto_cipher",
+            Cause.HASH: "crypto_hash",
+            Cause.TRANSPORT: "transport",
+            Cause.PORT: "mcastport",
+            Cause.CONFIG_VERSION: "config_version",
+            Cause.UNLISTED_NODE: "nodeid",
+            Cause.SHORT_NODELIST: "nodeid",
+            Cause.TIMEOUTS: "token",
+        }
+        for cause, key in keys.items():
+            for plan in plans(cause):
+                right, wrong = (re.findall(rf"\t{key}: .*", of(plan).text()) for of in (configuration.common, configuration.mistaken))
+                self.assertNotEqual(right, wrong, plan)
+
+    def test_a_wrong_key_leaves_the_file_alone(self):
+        for plan in plans(Cause.KEY):
+            self.assertEqual(configuration.common(plan), configuration.mistaken(plan))
+
+
+class Receiving(unittest.TestCase):
+    def test_a_datagram_of_libc(self):
+        self.assertEqual(syslog.parse(b"<29>Jul  5 12:00:00 corosync[32]:   [MAIN  ] a: b\n", NOON, 1, 1), entry("  [MAIN  ] a: b"))
+
+    def test_any_datagram_is_kept(self):
+        random = Random(1)
+        for _ in range(500):
+            datagram = bytearray(b"<29>Jul  5 12:00:00 corosync[32]: text")
+            datagram[random.randrange(len(datagram) - 4)] = random.randrange(256)
+            self.assertTrue(syslog.parse(bytes(datagram), NOON, 1, 1).text.endswith("text"))
+
+
+class Logs(unittest.TestCase):
+    def node(self, form):
+        entries = [entry("  [MAIN  ] one", NOON + 0.25), entry("  [MAIN  ] two", NOON + 9, boot=2)]
+        files = {"corosync.log": "Jul 05 12:00:00.250 [32] db1 corosync notice  [MAIN  ] one\n"}
+        return logs.NodeLogs("db1", LogStyle(form, "Asia/Kolkata", -1.5), entries, files, "totem {\n}\n")
+
+    def lines(self, form):
+        (text,) = logs.render(self.node(form), NOON + 10).values()
+        return text.splitlines()
+
+    def test_each_form_has_the_zone_and_the_offset(self):
+        stamps = {
+            "syslog": "Jul  5 17:29:58",
+            "syslog-iso": "2026-07-05T17:29:58.750000+05:30",
+            "journal": "Jul 05 17:29:58",
+            "journal-iso": "2026-07-05T17:29:58+0530",
+            "journal-precise": "Jul 05 17:29:58.750000",
+        }
+        for form, stamp in stamps.items():
+            self.assertEqual(self.lines(form)[0], f"{stamp} db1 corosync[32]:   [MAIN  ] one")
+        self.assertEqual(self.lines("file"), ["Jul 05 17:29:58.750 [32] db1 corosync notice  [MAIN  ] one"])
+
+    def test_the_journal_marks_a_boot(self):
+        first, second = map(json.loads, self.lines("journal-json"))
+        self.assertEqual((int(first["__REALTIME_TIMESTAMP"]), first["MESSAGE"]), ((NOON - 1.25) * 1e6, "[MAIN  ] one"))
+        self.assertNotEqual(first["_BOOT_ID"], second["_BOOT_ID"])
+        self.assertEqual(self.lines("journal")[1], f"-- Boot {second['_BOOT_ID']} --")
+        self.assertEqual(len(self.lines("syslog")), 2)
+
+    def test_a_file_across_new_year(self):
+        end = datetime(2027, 1, 1, 0, 0, 5, tzinfo=UTC).timestamp()
+        moved = logs.shift("Dec 31 23:59:59 a\nJan 01 00:00:01 b\n", LogStyle("file", "UTC", 2), end)
+        self.assertEqual(moved, "Jan 01 00:00:01 a\nJan 01 00:00:03 b\n")
+
+    def test_archives_hold_log_and_configuration(self):
+        for archive, log in (("sosreport", "sos_commands/logs/journalctl_--no-pager"), ("crm_report", "db1/journal.log")):
+            with tempfile.TemporaryDirectory() as scratch:
+                logs.write(Path(scratch, "logs"), [self.node("journal-json")], archive, NOON + 10)
+                (path,) = Path(scratch, "logs").iterdir()
+                with tarfile.open(path) as tar:
+                    files = {member.name.partition("/")[2]: tar.extractfile(member).read().decode() for member in tar}
+            self.assertEqual(files[log].splitlines(), self.lines("journal"))
+            self.assertIn("totem {\n}\n", files.values())
+
+
+class Recording(unittest.TestCase):
+    def test_a_late_capture_lacks_the_earlier_packets(self):
+        header, packets = bytes(24), [struct.pack("=IIII", second, 500000, second, second) + bytes(second) for second in (1, 2, 3)]
+        for start, kept in ((0, packets), (2.5, packets[1:]), (2.6, packets[2:]), (9, [])):
+            self.assertEqual(trim(header + b"".join(packets), start), header + b"".join(kept))
+
+    def test_what_spoils_a_recording(self):
+        def is_spoiled(cause, text, host, moment=NOON + 1):
+            return unplanned(replace(PLANS[0], cause=cause, nodes=3, victims=(3,)), [entry(text, moment, host)], NOON) is not None
+
+        lost, starved = "Failed to receive the leave message. failed: ", "Corosync main process was not scheduled (@1) for 2500 ms"
+        self.assertFalse(is_spoiled(Cause.CRASH, lost + "3", 1))
+        self.assertTrue(is_spoiled(Cause.CRASH, lost + "3", 1, NOON - 1))
+        self.assertTrue(is_spoiled(Cause.CRASH, lost + "2 3", 1))
+        self.assertFalse(is_spoiled(Cause.ISOLATION, lost + "1 2", 3))
+        self.assertTrue(is_spoiled(Cause.PLANNED_RESTART, "A processor failed, forming new configuration", 1))
+        self.assertFalse(is_spoiled(Cause.PAUSE, starved, 3))
+        self.assertTrue(is_spoiled(Cause.PAUSE, starved, 2))
+        self.assertTrue(is_spoiled(Cause.ISOLATION, starved, 3))
