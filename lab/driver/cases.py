@@ -16,6 +16,7 @@ CASES = {
     "relay-reinstall": Plan(replace(TWO, delays=True, promotable=True), reinstall=True, late_reboot=True),
     "quorum-device": Plan(replace(TWO, qdevice=True)),
     "no-node-ids": Plan(replace(TWO, token=30_000, anonymous=True, delays=True)),
+    "no-node-ids-corosync2": Plan(replace(TWO, token=30_000, anonymous=True, delays=True, corosync2=True, encrypted=True)),
     "rolling": Plan(replace(ENCRYPTED, promotable=True, sudo=True), late_reboot=True),
     "reload-encrypt": Plan(KNET, encrypt=True),
     "reload-new-key": Plan(ENCRYPTED, new_key=True),

@@ -10,6 +10,8 @@ AT_STEPS = {Mishap.KILL: 12, Mishap.CUT_SSH: 4, Mishap.BLOCK_SSH: 2, Mishap.CRAS
 """The weights of the mishaps."""
 ONLY_DONE = ("begin", "end", "remember", "hold")
 """The steps that the driver only reports afterwards."""
+RARE = ("renumber", "reopen", "restore-system")
+"""The steps that few plans have."""
 
 
 def draw(seed: int, has_corosync2: bool) -> Plan:
@@ -102,6 +104,6 @@ def _fault(chance: random.Random, plan: Plan) -> Fault:
         return Fault(mishap, "in", hook, chance.randint(1, counts.get(hook, 2)))
     # This also reaches the steps that only follow a fault.
     counts[ANY_STEP] = sum(count for name, count in counts.items() if name not in ONLY_DONE)
-    step = chance.choices(list(counts), [count / 3 if name == ANY_STEP else count for name, count in counts.items()])[0]
+    step = chance.choices(list(counts), [3 if name in (ANY_STEP, *RARE) else 1 for name in counts])[0]
     when = "after" if step in ONLY_DONE else chance.choice(("before", "during", "after"))
     return Fault(mishap, when, step, chance.randint(1, counts[step]))

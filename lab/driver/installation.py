@@ -17,6 +17,7 @@ USER = "admin"
 
 FILES = {
     "etc/nsswitch.conf": "passwd: files\ngroup: files\nhosts: files\n",
+    "etc/pam.d/other": "",
     "etc/pam.d/sudo": "".join(f"{kind} required pam_permit.so\n" for kind in ("auth", "account", "session")),
     "etc/pacemaker/authkey": "the key of Pacemaker Remote\n",
     "root/.ssh/config": "StrictHostKeyChecking yes\nKexAlgorithms curve25519-sha256\n",

@@ -32,7 +32,8 @@ def _fault(evidence: Evidence, command: Event) -> tuple[str, str] | None:
         is_right = code == 0 and result.get("method") == method
         return None if is_right else ("plan-refused", f"exit status {code} and method {result.get('method')}, not 0 and {method}")
     if verb not in DRIVERS:
-        return ("driver-malformed", f"exit status {code}") if code else None
+        is_right = code == int(bool(result.get("problems")))
+        return None if is_right else ("driver-malformed", f"exit status {code} with the problems {result.get('problems')}")
     if EXIT_STATUS.get(outcome) != code:
         return "driver-malformed", f"exit status {code} with the outcome {outcome}"
     if command["second"]:
