@@ -29,7 +29,7 @@ def _is_remote(truth: Truth) -> bool:
 
 
 SILENCING = "power-loss crash hang isolation partition mute deaf unlisted-node"
-KEY, CIPHER, HASH, PORT, NODELIST = (f"config-mismatch:{setting}" for setting in ("key", "cipher", "hash", "port", "nodelist"))
+KEY, CIPHER, HASH, NODELIST = (f"config-mismatch:{setting}" for setting in ("key", "cipher", "hash", "nodelist"))
 
 PACKETS = (
     Twins(
@@ -126,10 +126,6 @@ def _hides_settings(truth: Truth) -> bool:
     return not truth.has_archive
 
 
-def _hides_nodelist(truth: Truth) -> bool:
-    return _hides_settings(truth) and truth.transport == "udpu" and not truth.is_corosync2
-
-
 LOGS = (
     Twins(
         "power-loss crash hang",
@@ -161,17 +157,10 @@ LOGS = (
         lambda truth: truth.transport == "knet" and _hides_settings(truth) and not truth.logged("Digest does not match"),
     ),
     Twins(
-        "port unlisted-node",
-        f"{PORT} node-isolated one-way firewall-reject",
-        "The node starts and stays alone, and no version logs its port.",
-        lambda truth: truth.cause == "port" and _hides_settings(truth) or _hides_nodelist(truth),
-    ),
-    Twins("port", NODELIST, "corosync 3 logs udpu's members only for debugging.", _hides_nodelist),
-    Twins(
-        "pair short-nodelist",
-        f"pair-blocked {NODELIST}",
-        "corosync 3 logs udpu's members only for debugging.",
-        _hides_nodelist,
+        "port",
+        "node-isolated one-way firewall-reject",
+        "The node starts and stays alone, and corosync logs its port only with knet.",
+        lambda truth: truth.transport != "knet" and _hides_settings(truth),
     ),
     Twins(
         "packet-loss mtu multicast",
