@@ -180,6 +180,20 @@ let package = Package(
             ["UpgradePreparation", "Configuration", "TotemSecurity", "EngineKit", "WireFormat", "ClusterTransport", "Reporting"]
         ),
 
+        // `ringbridge upgrade`: the driver without I/O, and what runs on each node, with the relay's units compiled in.
+        module("UpgradeEngine", ["UpgradeModel", "EngineKit", "Reporting"]),
+        .target(
+            name: "UpgradeAgent",
+            dependencies: [
+                "UpgradeEngine", "CCrypto", "Captures", "ClusterTransport", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime",
+                "PacemakerPreflight", "Reporting", "StatusAPI", "TotemSecurity", "TotemWire", "UpgradeModel", "UpgradePreparation",
+                "UpgradeSurvey", "WireFormat", "TotemNode",
+            ],
+            resources: ["ringbridge-relay.service", "ringbridge-guard.service"].map { .embedInCode("Units/\($0)") }
+                + ["corosync", "pacemaker", "dlm"].map { .embedInCode("Units/\($0)-ringbridge.conf") },
+            swiftSettings: settings
+        ),
+
         // Hosts in Linux namespaces that run real daemons, and the program through which scripts control them.
         module("Laboratory"),
         .executableTarget(name: "ringbridge-lab", dependencies: ["Laboratory"], swiftSettings: settings),
@@ -208,6 +222,13 @@ let package = Package(
                 .product(name: "Logging", package: "swift-log"),
             ]
         ),
+        module(
+            "UpgradeProgram",
+            [
+                "UpgradeEngine", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Rehearsal", "Reporting", "TotemWire",
+                "UpgradeAgent", "UpgradeModel", "UpgradePreparation", "WireFormat", "ClusterServices",
+            ]
+        ),
         // The only module that speaks HTTP.
         .target(
             name: "MonitorProgram",
@@ -221,7 +242,10 @@ let package = Package(
         ),
         module(
             "DemoProgram",
-            ["BridgeProgram", "NodeProgram", "Captures", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI"]
+            [
+                "BridgeProgram", "NodeProgram", "Captures", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI",
+                "UpgradeEngine",
+            ]
         ),
         .target(name: "CBuild", cSettings: [.define("BUILD_COMMIT", to: "\"\(commit)\"")]),
         .executableTarget(
@@ -229,8 +253,8 @@ let package = Package(
             dependencies: [
                 "CBuild", "CLinuxNet", "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram", "Configuration",
                 "Fixtures", "Analysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "UpgradePreparation", "UpgradeSurvey",
-                "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI", "PacemakerPreflight",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI", "PacemakerPreflight", "UpgradeAgent",
+                "UpgradeEngine", "UpgradeProgram", .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: settings
         ),
@@ -364,6 +388,14 @@ let package = Package(
         tests(
             "MonitorProgram",
             ["TestSupport", "MonitorProgram", "EngineKit", "WireFormat", "Bridging", "LinuxRuntime", "StatusAPI", "UpgradeModel"]
+        ),
+        tests("UpgradeEngine", ["UpgradeEngine", "Reporting"]),
+        tests(
+            "UpgradeProgram",
+            [
+                "UpgradeProgram", "EngineKit", "LinuxRuntime", "TestSupport", "UpgradeAgent", "UpgradeEngine", "DaemonQueries",
+                "UpgradeModel",
+            ]
         ),
         tests("NodeProgram", ["NodeProgram", "EngineKit"]),
         // Whole programs over loopback.

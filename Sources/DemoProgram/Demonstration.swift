@@ -55,7 +55,10 @@ public final class Demonstration {
 
     private func play() throws {
         introduce()
-        if showsRelay { try upgradeThroughRelay() }
+        if showsRelay {
+            try upgradeByPlan()
+            try upgradeThroughRelay()
+        }
         introduceBridge()
         try startMembers()
         try startBridge()

@@ -13,7 +13,7 @@ extension CorosyncConf {
     }
 
     /// Copies of the file go to every node, where all users can read them. A key that is misplaced or unused is as secret as one that works.
-    var inlineKeys: [ConfigurationError] {
+    package var inlineKeys: [ConfigurationError] {
         func keys(in section: CorosyncSection) -> [Entry] {
             section.entries.filter { ["key", "totem.key"].contains($0.key.lowercased()) } + section.sections.flatMap { keys(in: $0) }
         }
@@ -59,8 +59,8 @@ extension CorosyncConf {
                 first.place,
                 "knet accepts node ids up to \(KnetSettings.largestNodeID), but \(first.name) has \(first.id) (too large: \(large.count) of \(nodes.count) nodes)",
                 remedy:
-                    "convert with --udpu, which keeps the ids but has no encryption and no second ring; do not renumber the nodes while "
-                    + "Pacemaker runs"
+                    "use `ringbridge upgrade`, which renumbers the nodes first; or convert with --udpu, which keeps the ids but has no "
+                    + "encryption and no second ring"
             )
         ]
     }

@@ -15,7 +15,10 @@ struct RingbridgeCommand: ParsableCommand {
         groupedSubcommands: [
             CommandGroup(
                 name: "Upgrade",
-                subcommands: [ConvertCommand.self, CheckCommand.self, RehearseCommand.self, StatusCommand.self, ReopenCommand.self]
+                subcommands: [
+                    UpgradeCommand.self, ConvertCommand.self, CheckCommand.self, RehearseCommand.self, StatusCommand.self,
+                    ReopenCommand.self,
+                ]
             ),
             CommandGroup(
                 name: "Service",

@@ -16,7 +16,7 @@ struct SetCIBAsideCommand: ParsableCommand {
     )
 
     @Option(help: ArgumentHelp("Where Pacemaker keeps it.", valueName: "path"), completion: .directory)
-    var folder = "/var/lib/pacemaker/cib"
+    var folder = CIBFolder.standardPath
 
     @Option(help: ArgumentHelp("The relay's socket.", valueName: "path"), completion: .file())
     var socket: String?

@@ -134,6 +134,22 @@ import Testing
         #expect(findings.worst("two nodes: delay") == severity && found.contains(text), "\(found)")
     }
 
+    @Test func namesTheChangesThatWinAFenceRace() throws {
+        func changes(_ cluster: Cluster) throws -> [String] {
+            let cib = try cluster.cib
+            let members = cib.nodes.reversed().map { PacemakerUpgrade.Member(id: $0.id, name: $0.name, place: $0.place) }
+            let upgrade = PacemakerUpgrade(cib: cib, members: members, clusterName: nil, target: PacemakerTarget())
+            return upgrade.fenceDelayChanges.map { "\($0.device ?? "cluster") \($0.name)=\($0.value ?? "")" }
+        }
+        let devices = device(1) + device(2, ["pcmk_delay_max": "30"])
+        #expect(
+            try changes(Cluster(size: 2, properties: ["priority-fencing-delay": "30"], devices: devices))
+                == ["fence2 pcmk_delay_max=", "fence1 pcmk_delay_base=5s", "cluster priority-fencing-delay="]
+        )
+        #expect(try changes(Cluster(size: 2, devices: Self.shared([:]))) == ["fence pcmk_delay_base=node1:5s"])
+        #expect(try changes(Cluster(size: 2, version: "1.1.23-1.el7", devices: Self.shared([:]))).isEmpty)
+    }
+
     @Test func twoNodesHaveTheirOwnSubject() throws {
         let findings = try Cluster(size: 2, properties: ["stonith-enabled": "false"]).findings()
         #expect(findings.problems == ["two nodes: fencing"])

@@ -65,7 +65,7 @@ import TotemWire
 
     @Test func largeIDsAreKeptWithUdpuAndNeverRenumbered() throws {
         let old = workspace.old(nodes: (1...3).map { "ring0_addr: 192.0.2.\($0)\nname: node\($0)" })
-        #expect(refusal(old)?.remedy.hasPrefix("convert with --udpu") == true && refusal(old)?.problem.contains("3221225985") == true)
+        #expect(refusal(old)?.remedy.contains("convert with --udpu") == true && refusal(old)?.problem.contains("3221225985") == true)
         let plan = try workspace.plan(old, new: try CorosyncConversion(old, file: "old.conf", to: .udpu).text)
         #expect(plan.relay?.nodes.map(\.id) == [3_221_225_985, 3_221_225_986, 3_221_225_987] && plan.complaints == [])
     }

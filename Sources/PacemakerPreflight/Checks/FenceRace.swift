@@ -30,11 +30,36 @@ struct FenceRace {
 
     init(_ fencing: Fencing) { self.fencing = fencing }
 
+    /// For each node, the devices that a delay can be set on.
+    private var devices: [[Fencing.Device]] {
+        fencing.methods.map { $0.attempts.filter(\.ability.isPossible).flatMap(\.devices).filter { !$0.isWatchdog && !$0.isPassive } }
+    }
+
+    /// What makes the last node win: its fencing is delayed, and nothing else. Empty if the devices do not allow that.
+    var changes: [PacemakerUpgrade.DelayChange] {
+        let (devices, nodes) = (devices.map { $0.map(\.resource) }, fencing.upgrade.nodes)
+        guard nodes.count == 2, !devices[1].isEmpty else { return [] }
+        let (ofFirst, ofLast) = (Set(devices[0].map(\.id)), Set(devices[1].map(\.id)))
+        guard ofFirst.isDisjoint(with: ofLast) || hasDelayMaps else { return [] }
+        var seen: Set<String> = []
+        var changes = devices.joined().filter { seen.insert($0.id).inserted }.flatMap { device in
+            let base = ofFirst.contains(device.id) ? "\(nodes[1].name):5s" : "5s"
+            let wanted: [(Attributes.Name, String?)] = [
+                (.delayBase, ofLast.contains(device.id) ? base : nil), (.delayMax, nil), (.delay, nil),
+            ]
+            return wanted.filter { device.parameters[$0].value != $1 }.map {
+                PacemakerUpgrade.DelayChange(device: device.id, name: $0.rawValue, value: $1)
+            }
+        }
+        if cib.properties[.priorityFencingDelay] != .unset { changes.append(.init(name: Attributes.Name.priorityFencingDelay.rawValue)) }
+        return changes
+    }
+
     var findings: [Finding] {
         let (nodes, methods) = (fencing.upgrade.nodes, fencing.methods)
         guard nodes.count == 2, fencing.disablingOption == nil, methods.allSatisfy(\.ability.isPossible) else { return [] }
         let (first, last) = (nodes[0].name, nodes[1].name)
-        let devices = methods.map { $0.attempts.filter(\.ability.isPossible).flatMap(\.devices).filter { !$0.isWatchdog && !$0.isPassive } }
+        let devices = devices
         if devices.allSatisfy(\.isEmpty), methods.allSatisfy({ !$0.attempts.isEmpty }) {
             return [.note(cib.place, "both nodes are fenced by their watchdogs only, so quorum decides which survives, not a delay")]
         }

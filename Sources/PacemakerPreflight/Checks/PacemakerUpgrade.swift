@@ -53,6 +53,16 @@ public struct PacemakerUpgrade {
         return sections.flatMap { $0 }
     }
 
+    /// A parameter of a fence device, or else a cluster property, with the value that it needs; nil to remove it.
+    package struct DelayChange: Equatable {
+        package var device: String?
+        package var name: String
+        package var value: String?
+    }
+
+    /// The changes that let the old one of two nodes win a fence race.
+    package var fenceDelayChanges: [DelayChange] { FenceRace(Fencing(self)).changes }
+
     /// What `check` reports if there is no CIB.
     public static let missingCIB = Finding(
         .warning,

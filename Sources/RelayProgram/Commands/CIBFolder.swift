@@ -10,6 +10,8 @@ import UpgradeModel
 /// An upgraded node that was alone for a moment, as its own DC, has a CIB that older Pacemakers do not take. When it joins them with it, both
 /// retry the join forever, and no resource is managed. Without its files it gets the CIB from the DC.
 public struct CIBFolder {
+    package static let standardPath = "/var/lib/pacemaker/cib"
+
     /// Its path.
     public let path: String
 
@@ -58,7 +60,7 @@ public struct CIBFolder {
 
     /// Moves the files into a new folder beside this one, with the same owner and mode. The folder itself stays: it cannot be renamed where it is
     /// a mount point or part of an image.
-    func moveAway() throws(SystemCallError) -> String? {
+    package func moveAway() throws(SystemCallError) -> String? {
         let trimmed = String(path.dropLast(path.reversed().prefix { $0 == "/" }.count))
         guard let name = trimmed.split(separator: "/").last.map(String.init),
             let parent = try TrustedDirectory.open(FilePaths.folder(of: trimmed)),

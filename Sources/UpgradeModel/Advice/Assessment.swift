@@ -23,13 +23,13 @@ public struct Assessment: Sendable, Equatable {
     public private(set) var next = Step(action: .fix)
     /// The next step, for people.
     public private(set) var nextStep = ""
-    /// Whether a loss of quorum stops nothing. The DLM needs quorum whatever Pacemaker is told.
+    /// Whether a loss of quorum stops nothing.
     private var ignoresQuorum = false
 
     /// Judges what the daemons say, and the relay if the node has one. `known` are problems that were found before asking them.
     public init(_ observation: ClusterObservation, relay: RelayState? = nil, known: [Problem] = []) {
         problems = known
-        ignoresQuorum = observation.pacemaker.value?.ignoresQuorum == true && observation.dlm == .absent
+        ignoresQuorum = observation.ignoresQuorum
         var names = Dictionary((observation.corosync.value?.nodes ?? []).map { ($0.id, $0.name) }) { first, _ in first }
         for node in relay?.nodes ?? [] { names[node.id] = node.name }
         func name(_ id: UInt32) -> String { names[id] ?? "node \(id)" }
@@ -45,6 +45,17 @@ public struct Assessment: Sendable, Equatable {
             if problems.isEmpty { advise(corosync, observation.pacemaker.value, relay, name) }
         }
         if let first = problems.first { (next, nextStep) = (Step(action: .fix), "fix this first: \(first.text)") }
+    }
+
+    /// What is wrong with the daemons, whichever node is to leave next.
+    package static func faults(_ observation: ClusterObservation) -> [Problem] {
+        switch observation.corosync {
+        case .absent: return [stopped]
+        case .unknown(let reason): return [.unknown("the state of corosync", reason)]
+        case .running(let corosync):
+            let names = Dictionary(corosync.nodes.map { ($0.id, $0.name) }) { first, _ in first }
+            return corosync.problems(expecting: []) { names[$0] ?? "node \($0)" } + observation.problems(above: corosync)
+        }
     }
 
     /// What a relay can say without asking the daemons. `missing` are the nodes that it has not seen in the ring.

@@ -103,6 +103,20 @@ extension PacemakerState {
 }
 
 extension ClusterObservation {
+    /// Whether a loss of quorum stops nothing. The DLM needs quorum whatever Pacemaker is told.
+    var ignoresQuorum: Bool { pacemaker.value?.ignoresQuorum == true && dlm == .absent }
+
+    /// Why the other nodes cannot spare the node `id`; nil if they can, or if it has left.
+    package func problem(without id: UInt32, called name: String) -> Problem? {
+        guard let corosync = corosync.value else { return .unknown("the state of corosync", self.corosync.reason ?? "it does not run") }
+        let members = Set(corosync.members.map(\.id))
+        guard members.contains(id) else { return nil }
+        if !ignoresQuorum, let shortage = corosync.partition?.shortage(without: id, called: name) {
+            return Problem(.noMargin, "\(shortage.cause); \(shortage.remedy)")
+        }
+        return pacemaker.value?.problem(without: id, remaining: members.subtracting([id]))
+    }
+
     /// What is wrong above a corosync that has answered.
     func problems(above corosync: CorosyncState) -> [Problem] {
         var problems = pacemaker.value?.problems(running: Set(corosync.pacemakerNodes ?? corosync.members.map(\.id))) ?? []

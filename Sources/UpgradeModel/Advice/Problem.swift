@@ -31,7 +31,7 @@ public struct Problem: Sendable, Equatable {
     }
 
     /// The first few of `names`, and how many more there are.
-    static func list(_ names: [String]) -> String {
+    package static func list(_ names: [String]) -> String {
         let limit = 16
         return names.prefix(limit).joined(separator: ", ") + (names.count > limit ? " and \(names.count - limit) more" : "")
     }

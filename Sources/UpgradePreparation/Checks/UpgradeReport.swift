@@ -47,6 +47,10 @@ public struct UpgradeReport: Sendable {
     }
 }
 
+extension UpgradeReport {
+    package init(of findings: [Finding]) { results = findings }
+}
+
 extension Finding {
     /// The severity as `check` prints it.
     var verdict: String {

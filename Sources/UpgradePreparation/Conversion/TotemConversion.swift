@@ -15,6 +15,8 @@ extension ConversionEditor {
         (CorosyncConf.redundantRingKeys, "corosync 3 does not use it; knet monitors its links with its own heartbeats"),
     ]
 
+    static let mtuComment = "While a node has corosync 2: larger packets would need IP fragments."
+
     mutating func convertTotem() {
         switch transport {
         case .knet: set("transport", "knet", because: "it is corosync 3's default, and a later change would be another migration")
@@ -29,7 +31,7 @@ extension ConversionEditor {
         set(
             "netmtu",
             "\(old.unfragmentedMTU)",
-            comment: "While a node has corosync 2: larger packets would need IP fragments.",
+            comment: Self.mtuComment,
             because: "packets grow on their way to corosync 2 and must not need IP fragments; remove it when all nodes are upgraded"
         )
         convertAddressFamily()

@@ -6,6 +6,8 @@ struct ToolsTarget: FuzzTarget {
     func run(_ input: UnsafeRawBufferPointer) {
         let texts = input.split(separator: 0, omittingEmptySubsequences: false).map { String(decoding: $0, as: UTF8.self) } + ["", "", ""]
         _ = PacemakerGroups(texts[0]).nodes
+        _ = (ToolOutput.links(statistics: texts[0], besides: 1), ToolOutput.ringID(quorumtool: texts[1]))
+        _ = (try? ToolOutput.instances(crmMon: texts[2]), ToolOutput.corosyncVersion(texts[3]), ToolOutput.pacemakerVersion(texts[3]))
         let corosync = try? CorosyncState(cmap: texts[0], quorumtool: texts[1])
         let observation = ClusterObservation(
             corosync: corosync.map(Observed.running) ?? .unknown(""),

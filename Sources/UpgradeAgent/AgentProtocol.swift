@@ -1,0 +1,42 @@
+import CCrypto
+import UpgradeEngine
+
+/// How the driver and `ringbridge upgrade step` talk: one JSON object for each line, a reply for each request. Both are the same build, so
+/// the format is not kept between releases.
+package enum AgentProtocol {
+    /// Who holds a node's lock.
+    package struct Owner: Codable, Sendable, Equatable {
+        package var plan: String
+        /// The driver's host and the plan's directory there.
+        package var driver: String
+
+        package init(plan: String, driver: String) { (self.plan, self.driver) = (plan, driver) }
+    }
+
+    package struct Envelope: Codable, Sendable {
+        var request: AgentRequest
+        var owner: Owner
+        /// The content of the request's files, by name. Keys travel here, and never in an argument list.
+        var contents: [String: [UInt8]]
+
+        package init(_ request: AgentRequest, owner: Owner, contents: [String: [UInt8]]) {
+            (self.request, self.owner, self.contents) = (request, owner, contents)
+        }
+    }
+
+    /// Starts each reply, which tells it from whatever login scripts print.
+    package static let marker = "ringbridge-reply "
+
+    /// The longest line: the largest CIB, with room for escapes.
+    package static let lineLimit = 256 << 20
+
+    /// Where the driver copies the program to. SELinux lets systemd run what is in a `bin` below /opt.
+    package static let programDirectory = "/opt/ringbridge-upgrade/bin"
+
+    /// SHA-256 in hexadecimal.
+    package static func digest(of bytes: [UInt8]) -> String {
+        var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
+        SHA256(bytes, bytes.count, &digest)
+        return digest.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+    }
+}

@@ -1,0 +1,60 @@
+import UpgradeModel
+
+/// The gates on a node's way out.
+extension Gates {
+    /// How long a service may stay down although Pacemaker is idle. A promotion score arrives with the next monitor operation.
+    private static let idlePatience = 60.0
+
+    /// Whether `node` runs no Pacemaker, or without Pacemaker no corosync, so that nothing has to move.
+    func isOut(_ node: Rollout.Node) -> Bool {
+        guard plan.hasPacemaker else {
+            let other = plan.clusterNodes.lazy.filter { $0.name != node.name }.compactMap { survey[$0.name]?.observed.corosync.value }.first
+            return other.map { ring in !ring.members.contains { $0.id == progress.id(of: node) } } ?? false
+        }
+        guard let witness = witnesses(besides: node).first else { return false }
+        let state = witness.pacemaker.nodes.first { $0.name == node.name }?.state
+        if node.kind != .cluster { return state == nil || state == .offline }
+        return state != .unclean && witness.report.observed.corosync.value?.pacemakerNodes?.contains(progress.id(of: node)) == false
+    }
+
+    /// Before `node` goes into standby. With `isBroken`, the node's own faults are the reason why it leaves.
+    func leaving(_ node: Rollout.Node, isBroken: Bool) -> [Obstacle] {
+        let faults = isBroken ? health(excusing: node).filter { !$0.isOf(problem: .pacemakerFailure) } : health()
+        return changedFiles(besides: isBroken ? node : nil) + (faults.isEmpty ? margin(without: node) : faults)
+    }
+
+    /// Before the stack of `node` stops. `before` ran when it went into standby, and the resources in `expendable` need not run.
+    func stopping(_ node: Rollout.Node, before: [ResourceInstance], expendable: [String], isBroken: Bool) -> [Obstacle] {
+        guard let report = survey[node.name] else { return [silence(of: node)] }
+        var obstacles = health(excusing: node).filter { !isBroken || !$0.isOf(problem: .pacemakerFailure) }
+        // The cluster needs this node back at once.
+        obstacles = obstacles.map { $0.isOf(problem: .nodeMissing, .noQuorum, .corosyncStopped, .pacemakerStopped) ? $0.final : $0 }
+        obstacles += activity(on: node)
+        if plan.hasPacemaker { obstacles += moves(from: node, before: before.filter { !expendable.contains($0.resource) }) }
+        if obstacles.isEmpty, let names = report.observed.dlm.value?.map(\.name), !names.isEmpty {
+            let text = "still has the DLM lockspaces \(Problem.list(names)): unmount what Pacemaker does not manage"
+            obstacles.append(Obstacle(Problem(.dlm, text), node: node.name).lasting(Self.idlePatience))
+        }
+        return obstacles.isEmpty ? margin(without: node) : obstacles
+    }
+
+    private func moves(from node: Rollout.Node, before: [ResourceInstance]) -> [Obstacle] {
+        guard let witness = witnesses(besides: node).first else { return [Obstacle(Problem(.pacemakerBusy, "no other node has a DC"))] }
+        let now = witness.report.instances
+        let left = now.filter { $0.node == node.name }.map(\.resource)
+        let running = now.filter { $0.node != node.name && $0.isRunning }
+        let (active, promoted) = (Set(running.map(\.resource)), Set(running.filter(\.isPromoted).map(\.resource)))
+        let down = Set(before.filter { !$0.isFenceDevice && !($0.isPromoted ? promoted : active).contains($0.resource) }.map(\.resource))
+        let text: String
+        if !left.isEmpty {
+            text = "still runs \(Problem.list(left))"
+        } else if !down.isEmpty {
+            let remedy = "see `crm_simulate --live-check --show-scores`, or pass --allow-stop for a resource that belongs to this node"
+            text = "no other node has taken over \(Problem.list(down.sorted())): \(remedy)"
+        } else {
+            return []
+        }
+        let obstacle = Obstacle(.notMoved, node: node.name, text)
+        return [witness.pacemaker.isIdle == true && witness.pacemaker.pending.isEmpty ? obstacle.lasting(Self.idlePatience) : obstacle]
+    }
+}

@@ -1,0 +1,205 @@
+import Reporting
+import UpgradeModel
+
+/// A cluster with Pacemaker and one service, in memory and on a virtual clock. The demo and the tests run the real driver against it. It
+/// knows nothing of the gates: it does as it is told, and notes the harm.
+package final class ModelCluster: UpgradeSite {
+    package struct Node {
+        package var name: String
+        package var id: UInt32
+        package var isOn = true
+        package var boots = 1
+        package var hasNewSystem = false
+        package var active: Set<ServiceUnit> = [.corosync, .pacemaker]
+        package var enabled: Set<ServiceUnit> = [.corosync, .pacemaker]
+        package var isMasked = false
+        package var hasRelay = false
+        package var isLocked = false
+        package var digests = [Rollout.configurationPath: "old"]
+
+        func runs(_ unit: ServiceUnit) -> Bool { isOn && active.contains(unit) }
+    }
+
+    package var nodes: [Node]
+    package var settings: [CIBSetting: String] = [:]
+    package private(set) var journal: [JournalEntry] = []
+    /// What must never happen, and has.
+    package private(set) var harm: [String] = []
+    /// How often each hook has been started.
+    package private(set) var hookRuns: [Hook: Int] = [:]
+    package private(set) var now = 0.0
+    package var isPauseRequested = false
+    package var hooks: Set<Hook> = [.upgradeSystem, .restoreSystem]
+    /// Whether the service can run on a new system, and what the new scheduler says.
+    package var isServicePortable = true
+    package var scheduler = Finding.Severity.passed
+    /// Called before and after each entry of the journal. Throwing kills the driver.
+    package var interruption: () throws -> Void = {}
+    /// The result of a hook that does nothing; nil if it works.
+    package var hookFault: (Hook) -> HookResult? = { _ in nil }
+    package var listener: (DriverEvent) -> Void = { _ in }
+
+    private var service: String?
+    private var results: [String: HookResult] = [:]
+    /// A new Pacemaker has been the DC.
+    private var isCIBNew = false
+    private var isCommitted = false
+
+    package init(size: UInt32) {
+        nodes = (1...size).map { Node(name: "node\($0)", id: $0) }
+        service = nodes.last?.name
+    }
+
+    /// The upgrade of this cluster to a release with a newer Pacemaker.
+    package func plan(_ method: Rollout.Method) -> Rollout {
+        func file(_ name: String, at path: String = Rollout.configurationPath) -> Rollout.File {
+            .init(name: name, path: path, digest: name)
+        }
+        var plan = Rollout(id: "model", method: method)
+        plan.arrange(by: report(of: nodes[0]).observed) { $0 }
+        for index in plan.nodes.indices { plan.nodes[index].files = [file("old")] }
+        plan.system = Rollout.SystemChange(release: "linux-2", needsReboot: true)
+        if method == .relay {
+            plan.relay = .init(files: [file("new"), file("copy", at: Rollout.oldConfigurationPath)], final: file("final"))
+        }
+        if method == .reload {
+            (plan.system, plan.stages) = (nil, ["old", "between", "new"].map { Rollout.Stage($0, files: [file($0)]) })
+        }
+        return plan
+    }
+
+    package func sleep(_ seconds: Double) { now += seconds }
+
+    package func has(_ hook: Hook) -> Bool { hooks.contains(hook) }
+
+    package func call(_ hook: Hook, for node: Rollout.Node, run: String?, timeout: Double) -> HookResult {
+        if let known = run.flatMap({ results[$0] }) { return known }
+        hookRuns[hook, default: 0] += 1
+        let fault = hookFault(hook)
+        if fault == nil, hook == .upgradeSystem || hook == .restoreSystem { install(on: node.name, isNew: hook == .upgradeSystem) }
+        if let run { results[run] = fault ?? .succeeded }
+        return fault ?? .succeeded
+    }
+
+    /// Installs the new or the old system, and reboots.
+    package func install(on name: String, isNew: Bool) {
+        guard let index = nodes.firstIndex(where: { $0.name == name }) else { return }
+        if nodes[index].runs(.corosync) { harm.append("\(name) was rebooted as a member") }
+        (nodes[index].hasNewSystem, nodes[index].active, nodes[index].isOn) = (isNew, [], true)
+        nodes[index].boots += 1
+        now += 300
+    }
+
+    package func record(_ entry: JournalEntry) throws {
+        try interruption()
+        journal.append(entry)
+        try interruption()
+    }
+
+    package func save(cib: String, as name: String) -> String { name }
+
+    package func tell(_ event: DriverEvent) { listener(event) }
+
+    package func ask(_ requests: [String: AgentRequest]) -> [String: AgentReply] {
+        var replies: [String: AgentReply] = [:]
+        for index in nodes.indices {
+            guard let request = requests[nodes[index].name] else { continue }
+            schedule()
+            replies[nodes[index].name] =
+                nodes[index].isOn ? answer(request, on: index) : AgentReply(failure: Obstacle(.unreachable, "is off"))
+        }
+        now += 0.25
+        return replies
+    }
+
+    private var ring: [Node] { nodes.filter { $0.runs(.corosync) } }
+    private var managed: [Node] { nodes.filter { $0.runs(.pacemaker) } }
+    private var isQuorate: Bool { nodes.count == 2 || 2 * ring.count > nodes.count }
+    private var dc: Node? { managed.first { !$0.hasNewSystem } ?? managed.first }
+
+    /// Where the service runs; nil if it is down.
+    package var serviceNode: String? {
+        schedule()
+        return service
+    }
+
+    private func schedule() {
+        let able = managed.filter { isQuorate && settings[.standby(node: $0.name)] == nil && (isServicePortable || !$0.hasNewSystem) }
+        if !able.contains(where: { $0.name == service }) { service = able.first?.name }
+        if dc?.hasNewSystem == true { isCIBNew = true }
+        if nodes.allSatisfy({ $0.hasRelay && $0.runs(.corosync) }) { isCommitted = true }
+    }
+
+    private func answer(_ request: AgentRequest, on index: Int) -> AgentReply {
+        var (node, reply) = (nodes[index], AgentReply())
+        node.isLocked = node.isLocked || request.changesSomething
+        for file in request.changesSomething ? request.files : [] { node.digests[file.path] = file.digest }
+        switch request {
+        case .observe: reply.report = report(of: node)
+        case .readSetting(let setting): reply.text = settings[setting]
+        case .examine: reply.checks = [AgentReply.Check(Finding(scheduler, about: "scheduler", "its verdict"))]
+        case .change(let change): settings[change.setting] = change.value
+        case .stop:
+            if service == node.name { harm.append("\(node.name) was stopped with the service") }
+            if node.runs(.corosync), ring.count < nodes.count { harm.append("\(node.name) was stopped while another node was down") }
+            (node.active, node.enabled, node.isMasked) = ([], [], true)
+        case .install(_, _, let ports): (node.isMasked, node.hasRelay) = (false, node.hasRelay || ports != nil)
+        case .start(let units):
+            harm += faults(ofStarting: units, on: node)
+            node.active.formUnion(units)
+        case .enable(let units): node.enabled.formUnion(units)
+        case .listen(let sources, _): reply.heard = Dictionary(uniqueKeysWithValues: (0..<sources).map { ("\($0)", .plain) })
+        case .reopen: isCommitted = false
+        case .removeRelay:
+            if node.runs(.corosync), !isCommitted { harm.append("the relay of \(node.name) was removed while it carried the ring") }
+            node.hasRelay = false
+        case .delete(let paths): for path in paths { node.digests[path] = nil }
+        case .release: node.isLocked = false
+        default: break
+        }
+        nodes[index] = node
+        return reply
+    }
+
+    private func faults(ofStarting units: [ServiceUnit], on node: Node) -> [String] {
+        var faults = node.isMasked ? ["is masked"] : []
+        if units.contains(.corosync), !node.hasRelay, isCommitted, nodes.contains(where: \.hasRelay) { faults.append("is not listened to") }
+        if units.contains(.pacemaker), !node.hasNewSystem, isCIBNew { faults.append("is too old for the CIB") }
+        if units.contains(.pacemaker), node.hasNewSystem, !isCIBNew, dc == nil { faults.append("makes itself the DC") }
+        return faults.map { "\(node.name) was started, but \($0)" }
+    }
+
+    private func report(of node: Node) -> NodeReport {
+        var report = NodeReport()
+        (report.system.host, report.system.bootID, report.digests) = (node.name, "\(node.boots)", node.digests)
+        (report.system.release, report.system.corosync) = node.hasNewSystem ? ("linux-2", "3.1.9") : ("linux-1", "3.1.7")
+        (report.system.pacemaker, report.system.featureSet) = node.hasNewSystem ? ("3.0.0", "3.20.0") : ("2.1.5", "3.16.1")
+        for unit in [ServiceUnit.corosync, .pacemaker] {
+            var state = NodeReport.UnitState()
+            (state.isInstalled, state.isActive, state.isEnabled) = (true, node.runs(unit), node.enabled.contains(unit))
+            report.units[unit] = state
+        }
+        guard node.runs(.corosync) else { return report }
+        if node.hasRelay { report.relay = NodeReport.Relay(isBypassed: isCommitted, isCommitted: isCommitted) }
+        var corosync = CorosyncState()
+        (corosync.cluster, corosync.node, corosync.pacemakerNodes) = ("shop", node.id, managed.map(\.id))
+        corosync.nodes = nodes.map { .init(id: $0.id, name: $0.name, address: "", votes: 1) }
+        corosync.members = ring.map { .init(id: $0.id, votes: 1) }
+        corosync.quorumOptions = nodes.count == 2 ? ["two_node": "1"] : [:]
+        let (total, expected) = (UInt64(ring.count), UInt64(nodes.count))
+        corosync.quorum = QuorumMargin(total: total, expected: expected, needed: expected == 2 ? 1 : expected / 2 + 1, isQuorate: isQuorate)
+        report.observed.corosync = .running(corosync)
+        guard node.runs(.pacemaker) else { return report }
+        var pacemaker = PacemakerState()
+        (pacemaker.dc, pacemaker.isIdle) = (dc?.name, true)
+        pacemaker.nodes = nodes.map {
+            .init(
+                id: $0.id,
+                name: $0.name,
+                state: !$0.runs(.pacemaker) ? .offline : settings[.standby(node: $0.name)] == nil ? .online : .standby
+            )
+        }
+        (report.observed.pacemaker, report.instances) = (.running(pacemaker), service.map { [ResourceInstance("database", on: $0)] } ?? [])
+        return report
+    }
+}

@@ -1,0 +1,98 @@
+import UpgradeModel
+
+/// The systemd units that the driver looks at.
+package enum ServiceUnit: String, Codable, Sendable, CaseIterable, CodingKeyRepresentable {
+    case corosync = "corosync.service"
+    case quorumDevice = "corosync-qdevice.service"
+    case dlm = "dlm.service"
+    case pacemaker = "pacemaker.service"
+    case pacemakerRemote = "pacemaker_remote.service"
+    case sbd = "sbd.service"
+    case relay = "ringbridge-relay.service"
+    case `guard` = "ringbridge-guard.service"
+    case csync2 = "csync2.socket"
+
+    /// Those that it stops and starts, in the order of their start. sbd starts and stops with corosync.
+    package static let stack: [ServiceUnit] = [.corosync, .quorumDevice, .dlm, .pacemaker, .pacemakerRemote]
+}
+
+/// What a node says of itself, and what its daemons say of the cluster.
+package struct NodeReport: Codable, Sendable {
+    /// What changes only with the operating system, or with a boot.
+    package struct System: Codable, Sendable, Equatable {
+        /// `uname -n`.
+        package var host = ""
+        package var bootID = ""
+        /// `ID-VERSION_ID` of /etc/os-release.
+        package var release = ""
+        package var corosync: String?
+        package var corosyncFeatures: [String] = []
+        package var pacemaker: String?
+        package var featureSet: String?
+        /// `SBD_DEVICE` of sbd's configuration.
+        package var sbdDevice: String?
+
+        package init() {}
+
+        package var corosyncMajor: Int? { Self.numbers(corosync).first }
+
+        /// Whether its Pacemaker has a later feature set than that of `other`; nil if either is unknown.
+        func isNewer(than other: System) -> Bool? {
+            guard featureSet != nil, other.featureSet != nil else { return nil }
+            return Self.numbers(other.featureSet).lexicographicallyPrecedes(Self.numbers(featureSet))
+        }
+
+        /// `sles-16` stands for `sles-16.0` too.
+        func isRelease(_ wanted: String) -> Bool { release == wanted || release.hasPrefix("\(wanted).") }
+
+        private static func numbers(_ version: String?) -> [Int] { (version ?? "").split(separator: ".").compactMap { Int($0) } }
+    }
+
+    package struct UnitState: Codable, Sendable {
+        package var isInstalled = false
+        /// It runs, starts or stops.
+        package var isActive = false
+        package var isEnabled = false
+
+        package init() {}
+    }
+
+    package struct Relay: Codable, Sendable {
+        /// Whether every relay is bypassed, and has recorded that.
+        package var isBypassed: Bool
+        package var isCommitted: Bool
+
+        package init(isBypassed: Bool, isCommitted: Bool) { (self.isBypassed, self.isCommitted) = (isBypassed, isCommitted) }
+    }
+
+    package var system = System()
+    package var addresses: [String] = []
+    /// The digests of the files that the driver has asked about, by path.
+    package var digests: [String: String] = [:]
+    package var units: [ServiceUnit: UnitState] = [:]
+    package var observed = ClusterObservation(corosync: .absent)
+    package var ringID: String?
+    package var instances: [ResourceInstance] = []
+    /// For each knet link, the other nodes that it is connected to.
+    package var links: [Int: [UInt32]] = [:]
+    package var relay: Relay?
+    /// What `ringbridge status` says of the relay and the guard.
+    package var relayProblems: [Obstacle] = []
+    /// Whether a step is still running there, perhaps for a driver that is gone.
+    package var isBusy = false
+
+    package init() {}
+
+    package subscript(unit: ServiceUnit) -> UnitState { units[unit] ?? UnitState() }
+}
+
+/// The reports of all nodes at one moment.
+package struct ClusterSurvey: Sendable {
+    package var reports: [String: NodeReport] = [:]
+    /// Why the other nodes gave none.
+    package var failures: [String: Obstacle] = [:]
+
+    package init() {}
+
+    package subscript(name: String) -> NodeReport? { reports[name] }
+}

@@ -1,0 +1,62 @@
+import Reporting
+import UpgradeModel
+
+extension Rollout {
+    /// Takes the cluster nodes and their order from what one node's daemons say. `destination` tells how ssh reaches a node.
+    package mutating func arrange(by observation: ClusterObservation, destination: (String) -> String) {
+        guard let corosync = observation.corosync.value else { return }
+        (cluster, hasPacemaker) = (corosync.cluster ?? "", observation.pacemaker != .absent)
+        let partition = corosync.partition
+        var waiting = corosync.nodes
+        nodes = []
+        while let next = UpgradeOrder.next(of: waiting, canSpare: { partition?.stopping($0.id).isSafe != false }) ?? waiting.last {
+            let name = observation.pacemaker.value?.nodes.first { $0.id == next.id }?.name ?? next.name
+            var node = Node(name: name, destination: destination(name))
+            node.id = next.id
+            nodes.append(node)
+            waiting.removeAll { $0.id == next.id }
+        }
+    }
+
+    /// Everything that would stop the first node, or any later one, from leaving this cluster.
+    package func findings(in survey: ClusterSurvey) -> [Finding] {
+        let gates = Gates(plan: self, progress: RolloutProgress(), survey: survey)
+        let faults = gates.health() + gates.units()
+        guard faults.isEmpty else { return faults.map { Finding(.critical, about: "cluster", $0.sentence) } }
+        let margins = method == .reload ? [] : clusterNodes.flatMap { gates.margin(without: $0) }
+        return [.ok("all \(nodes.count) nodes answer, and their daemons report no problem", about: "cluster")]
+            + margins.map { Finding(.critical, about: "margin", $0.text) }
+    }
+
+    /// The order of the nodes, and what may go wrong at each.
+    package func text(in survey: ClusterSurvey) -> String {
+        var lines = ["Method: \(method.rawValue)", ""]
+        guard method != .reload else {
+            lines += stages.dropFirst().enumerated().map { "  \($0 + 1). \($1.text.visible)" }
+            return (lines + ["", "No node leaves the ring. Each step is verified on every node, and can be rolled back.", ""])
+                .joined(separator: "\n")
+        }
+        let renumbered = nodes.compactMap { node in node.newID.map { [node.name, "restarts with node id \($0) instead of \(node.id)"] } }
+        let partition = clusterNodes.lazy.compactMap { survey[$0.name]?.observed.corosync.value?.partition }.first
+        let steps = renumbered + nodes.map { [$0.name, risks(of: $0, partition, survey).joined(separator: "; ")] }
+        lines += TextTable.lines(steps.enumerated().map { ["  \($0 + 1)."] + $1 }) + [""]
+        lines.append("`apply` holds after \(nodes[0].name.visible), so that you can test it.")
+        if let last = pointOfNoReturn?.visible {
+            lines.append("Point of no return: the stop of \(last), if Pacemaker's feature set rises. `apply` holds before it.")
+        } else {
+            lines.append("There is no point of no return: `rollback` works until the upgrade is finished.")
+        }
+        return (lines + [""]).joined(separator: "\n")
+    }
+
+    private func risks(of node: Node, _ partition: Partition?, _ survey: ClusterSurvey) -> [String] {
+        let instances = clusterNodes.lazy.compactMap { survey[$0.name]?.instances }.first { !$0.isEmpty } ?? []
+        let moved = instances.filter { $0.node == node.name && $0.isService }.map(\.resource)
+        var risks = [moved.isEmpty ? "no service moves" : "moves \(Problem.list(moved))"]
+        guard node.kind == .cluster else { return ["\(node.kind.rawValue) node"] + risks }
+        let others = clusterNodes.filter { $0.name != node.name }
+        let needed = others.filter { others.count == 1 || partition?.stopping(node.id).losing([$0.id]).isSafe == false }.map(\.name)
+        risks.append(needed.isEmpty ? "one more node may fail meanwhile" : "\(Problem.list(needed)) must stay up meanwhile")
+        return risks
+    }
+}

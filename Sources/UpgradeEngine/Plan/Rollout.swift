@@ -1,0 +1,132 @@
+/// What `ringbridge upgrade plan` has decided, as plan.json holds it.
+package struct Rollout: Codable, Sendable {
+    package enum Method: String, Codable, Sendable, CaseIterable {
+        /// The wire protocol changes, and a relay runs on each upgraded node.
+        case relay
+        /// The wire protocol stays.
+        case rolling
+        /// Only corosync's configuration changes, and no node leaves.
+        case reload
+    }
+
+    /// A file in the plan's directory, and where it belongs on a node.
+    package struct File: Codable, Sendable, Hashable {
+        package var name: String
+        package var path: String
+        package var digest: String
+        package var isSecret: Bool
+
+        package init(name: String, path: String, digest: String, isSecret: Bool = false) {
+            (self.name, self.path, self.digest, self.isSecret) = (name, path, digest, isSecret)
+        }
+    }
+
+    package struct Node: Codable, Sendable {
+        package enum Kind: String, Codable, Sendable {
+            case cluster, remote, guest
+        }
+
+        /// Its name in Pacemaker, or else in corosync.
+        package var name: String
+        package var kind = Kind.cluster
+        /// What `ssh` is given.
+        package var destination: String
+        /// Its node id; 0 for a remote or guest node.
+        package var id: UInt32 = 0
+        /// The id that it gets before the first node is upgraded, if knet cannot use its own.
+        package var newID: UInt32?
+        /// The connection resource of a remote node, or the resource that runs a guest node.
+        package var resource: String?
+        /// Its addresses in the ring, which the new system must have too.
+        package var addresses: [String] = []
+        /// Its corosync.conf and key as they were found.
+        package var files: [File] = []
+
+        /// The unit that all else on it depends on.
+        var base: ServiceUnit { kind == .cluster ? .corosync : .pacemakerRemote }
+
+        package init(name: String, destination: String) { (self.name, self.destination) = (name, destination) }
+    }
+
+    /// What the site does to each node's operating system.
+    package struct SystemChange: Codable, Sendable {
+        /// `ID-VERSION_ID` of the new /etc/os-release, or its start; nil if any will do.
+        package var release: String?
+        package var needsReboot: Bool
+
+        package init(release: String?, needsReboot: Bool) { (self.release, self.needsReboot) = (release, needsReboot) }
+    }
+
+    /// A configuration that all nodes take by a reload.
+    package struct Stage: Codable, Sendable {
+        package var text: String
+        package var files: [File]
+        /// The knet links that it has.
+        package var links: [Int] = []
+        package var isEncrypted = false
+        /// Addresses that must be seen on the wire with it.
+        package var addresses: [String] = []
+
+        package init(_ text: String, files: [File]) { (self.text, self.files) = (text, files) }
+    }
+
+    /// The files and ports of the method `relay`.
+    package struct Relay: Codable, Sendable {
+        /// What an upgraded node has while the relay runs.
+        package var files: [File]
+        /// corosync.conf afterwards.
+        package var final: File
+        /// The UDP ports that stay in use afterwards, and those that do not.
+        package var lastingPorts: [UInt16] = []
+        package var temporaryPorts: [UInt16] = []
+
+        package init(files: [File], final: File) { (self.files, self.final) = (files, final) }
+    }
+
+    package static let configurationPath = "/etc/corosync/corosync.conf"
+    package static let oldConfigurationPath = "/etc/corosync/corosync-old.conf"
+    package static let currentVersion = 1
+
+    package var version = currentVersion
+    /// Tells this plan from any other in the nodes' locks.
+    package var id: String
+    package var cluster = ""
+    package var method: Method
+    /// In the order of their upgrade.
+    package var nodes: [Node] = [] { didSet { order = nodes.map(\.name) } }
+    /// Their names, for scripts.
+    package private(set) var order: [String] = []
+    package var hasPacemaker = false
+    package var usesUDP = false
+    /// Nil if the systems stay as they are.
+    package var system: SystemChange?
+    package var relay: Relay?
+    /// For `reload`, the present configuration and then each later one. For `relay`, one for each node with a `newID`.
+    package var stages: [Stage] = []
+    /// Changes to the CIB that let the old one of two nodes win a fence race.
+    package var fenceDelays: [CIBChange] = []
+    /// The directory of the hooks.
+    package var hooks: String?
+    package var sshConfiguration: String?
+    /// The executable for nodes that lack one, if it is not the driver's own.
+    package var program: String?
+
+    package init(id: String, method: Method) { (self.id, self.method) = (id, method) }
+
+    package var clusterNodes: [Node] { nodes.filter { $0.kind == .cluster } }
+
+    /// The node whose stop is the point of no return if the new systems have a newer Pacemaker.
+    package var pointOfNoReturn: String? { hasPacemaker && system != nil ? clusterNodes.last?.name : nil }
+
+    /// Every file that the plan's directory must hold.
+    package var files: Set<File> { Set(nodes.flatMap(\.files) + stages.flatMap(\.files) + (relay.map { $0.files + [$0.final] } ?? [])) }
+
+    /// Whether it has what the driver relies on. A file may have been edited.
+    package var isConsistent: Bool {
+        let stageCount = method == .reload ? max(stages.count, 2) : nodes.count { $0.newID != nil }
+        return !clusterNodes.isEmpty && Set(order).count == nodes.count && order == nodes.map(\.name) && stages.count == stageCount
+            && (relay != nil) == (method == .relay) && !files.contains { $0.name.contains("/") }
+    }
+
+    package subscript(name: String) -> Node? { nodes.first { $0.name == name } }
+}

@@ -1,0 +1,78 @@
+import Configuration
+import Reporting
+
+/// The changes that `ringbridge upgrade` makes to a corosync.conf besides its conversion. Each takes the text and what was read from it.
+package enum ConfigurationEdit {
+    /// What a node is given: an id or an address, and the name that keeps it the same node to Pacemaker.
+    package typealias Addresses = [UInt32: (address: String, name: String)]
+
+    /// Writes those of `defaults` into the totem section that it lacks.
+    package static func addingTotemDefaults(_ defaults: [String: String], to text: String, _ conf: CorosyncConf) -> String {
+        var lines = ConfigurationLines(text)
+        for (key, value) in defaults.sorted(by: { $0.key < $1.key }) where conf["totem.\(key)"] == nil {
+            if let totem = conf.root.section("totem") { lines.add(["\(key): \(value)"], to: totem) }
+        }
+        return lines.text
+    }
+
+    /// A converted file without the `netmtu` that only the relay needs.
+    package static func removingRelayMTU(from text: String, _ conf: CorosyncConf) -> String {
+        var lines = ConfigurationLines(text)
+        guard let line = conf["totem.netmtu"]?.place.line else { return text }
+        lines.replace(line, with: [])
+        if line > 1, lines.original[line - 2].contains(ConversionEditor.mtuComment) { lines.replace(line - 1, with: []) }
+        return lines.text
+    }
+
+    package static func encrypting(_ text: String, _ conf: CorosyncConf) -> String {
+        var lines = ConfigurationLines(text)
+        guard let totem = conf.root.section("totem") else { return text }
+        if let line = conf["totem.secauth"]?.place.line { lines.replace(line, with: []) }
+        for (key, value) in [("crypto_cipher", "aes256"), ("crypto_hash", "sha256")] {
+            if let line = conf["totem.\(key)"]?.place.line {
+                lines.replace(line, with: ["\(key): \(value)"])
+            } else {
+                lines.add(["\(key): \(value)"], to: totem)
+            }
+        }
+        return lines.text
+    }
+
+    /// Gives each node in `changes`, by its present id, a new id and its name.
+    package static func renumbering(_ changes: [UInt32: (id: UInt32, name: String)], in text: String, _ conf: CorosyncConf) -> String {
+        var lines = ConfigurationLines(text)
+        for (section, node) in zip(conf.nodeSections, conf.nodes) {
+            guard let (id, name) = changes[node.id] else { continue }
+            lines.set("nodeid", "\(id)", in: section)
+            if section.value("name")?.value != name { lines.set("name", name, in: section) }
+        }
+        return lines.text
+    }
+
+    /// The numbers of the knet links.
+    package static func links(of conf: CorosyncConf) -> [Int] { (0..<8).filter { conf.nodeSections.first?.value("ring\($0)_addr") != nil } }
+
+    /// Gives each link in `changes` other addresses, or with nil deletes it. A link's `interface` section stays for its return.
+    package static func relinking(_ changes: [Int: Addresses?], in text: String, _ conf: CorosyncConf) -> String {
+        var lines = ConfigurationLines(text)
+        let names = changes.values.compactMap(\.self).first ?? [:]
+        for section in conf.nodeSections {
+            guard let id = section.value("nodeid").flatMap({ UInt32($0.value) }) else { continue }
+            for (link, addresses) in changes.sorted(by: { $0.key < $1.key }) {
+                lines.set("ring\(link)_addr", addresses?[id]?.address, in: section)
+            }
+            // With several links corosync needs names, and Pacemaker may have known the node by its old ring0_addr.
+            if section.value("name") == nil { lines.set("name", names[id]?.name, in: section) }
+        }
+        return lines.text
+    }
+}
+
+extension ConfigurationLines {
+    /// Gives `key` one line in `section`, or none.
+    fileprivate mutating func set(_ key: String, _ value: String?, in section: CorosyncSection) {
+        let (line, existing) = (value.map { ["\(key): \($0)"] } ?? [], section.entries.filter { $0.key == key }.compactMap(\.place.line))
+        for number in existing { replace(number, with: number == existing.last ? line : []) }
+        if existing.isEmpty { add(line, to: section) }
+    }
+}

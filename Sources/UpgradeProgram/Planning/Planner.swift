@@ -1,0 +1,146 @@
+import Configuration
+import Glibc
+import LinuxRuntime
+import PacemakerPreflight
+import Reporting
+import TotemWire
+import UpgradeAgent
+import UpgradeEngine
+import UpgradeModel
+import UpgradePreparation
+
+/// `ringbridge upgrade plan`: finds the cluster from one node, chooses the method, and checks it. It leaves nothing on the nodes.
+package final class Planner {
+    /// What the administrator has asked for.
+    package struct Request: Sendable {
+        package var ssh = ""
+        package var output = ""
+        /// By node name, for nodes that ssh does not reach under their names.
+        package var destinations: [String: String] = [:]
+        package var hooks: String?
+        package var sshConfiguration: String?
+        package var program: String?
+        package var method: Rollout.Method?
+        /// Nil if the systems stay.
+        package var system: Rollout.SystemChange?
+        package var pacemaker: String?
+        package var encrypts = false
+        package var replacesKey = false
+        /// The new address of each node on `link`.
+        package var addresses: [String: String] = [:]
+        package var link = 0
+        package var seeds = 4
+
+        package init() {}
+
+        package var changesConfiguration: Bool { encrypts || replacesKey || !addresses.isEmpty }
+    }
+
+    package struct Result {
+        package var plan: Rollout
+        package var report: UpgradeReport
+        /// The order of the nodes; empty if a check has failed.
+        package var schedule: String
+
+        package var json: String {
+            get throws {
+                let head = [
+                    "\"method\":\(JSON.quoted(plan.method.rawValue))", "\"order\":[\(plan.order.map(JSON.quoted).joined(separator: ","))]",
+                ]
+                let last = plan.pointOfNoReturn.map { ["\"pointOfNoReturn\":\(JSON.quoted($0))"] } ?? []
+                return "{\((head + last).joined(separator: ",")),\(try report.json().dropFirst())"
+            }
+        }
+    }
+
+    let request: Request
+    let directory: PlanDirectory
+    let site: Workstation
+    var plan: Rollout
+    var survey = ClusterSurvey()
+    var findings: [Finding] = []
+    var cib: PacemakerCIB?
+    /// corosync.conf of each cluster node, in the order of the plan.
+    var texts: [String] = []
+    let progress: (String) -> Void
+
+    package init(_ request: Request, version: String, progress: @escaping (String) -> Void) throws {
+        func absolute(_ path: String?) throws -> String? {
+            guard let path else { return nil }
+            guard let resolved = realpath(path, nil) else { throw SystemCallError("find \(path)", code: errno) }
+            defer { free(resolved) }
+            return String(cString: resolved)
+        }
+        (self.request, self.progress) = (request, progress)
+        plan = Rollout(id: AgentProtocol.digest(of: Self.randomBytes(16)), method: .rolling)
+        (plan.hooks, plan.program) = (try absolute(request.hooks), try absolute(request.program))
+        plan.sshConfiguration = try absolute(request.sshConfiguration)
+        directory = try PlanDirectory.create(request.output)
+        site = Workstation(for: plan, in: directory, version: version) { _ in }
+    }
+
+    /// Writes plan.json unless a check fails. Throws if the first node cannot be asked.
+    package func run() throws -> Result {
+        progress("asking \(request.ssh)")
+        defer { _ = site.ask(Dictionary(([request.ssh] + plan.order).map { ($0, .release) }) { first, _ in first }) }
+        let first = try ask(.observe(paths: [], links: false), request.ssh).report?.observed
+        guard let first, first.corosync.value != nil else {
+            let reason = first?.corosync.reason ?? "corosync does not run there"
+            throw ConfigurationError(ConfigurationPlace(file: request.ssh), reason, remedy: "name a node of the running cluster with --ssh")
+        }
+        do {
+            try discover(from: first)
+            if !hasFailed { try chooseMethod() }
+        } catch let error as ConfigurationError {
+            findings += error.all.map { $0.finding.about("files") }
+        }
+        if !hasFailed { try directory.save(plan) }
+        return Result(plan: plan, report: UpgradeReport(of: findings), schedule: hasFailed ? "" : plan.text(in: survey))
+    }
+
+    var hasFailed: Bool { findings.contains { $0.severity == .critical } }
+
+    /// The node's corosync.conf as its daemon reads it. No resolver is asked: the workstation's may differ.
+    func parse(_ text: String, file: String = Rollout.configurationPath) throws(ConfigurationError) -> CorosyncConf {
+        let generation: TotemGeneration = survey[plan.nodes[0].name]?.system.corosyncMajor == 2 ? .corosync2 : .corosync3
+        return try CorosyncConf(tolerating: text, file: file, generation: generation, knownIDs: knownIDs)
+    }
+
+    /// The ids of the running nodes, by every name and address that corosync.conf may have for them.
+    var knownIDs: [String: UInt32] {
+        let listed = survey[plan.nodes[0].name]?.observed.corosync.value?.nodes ?? []
+        let pairs = listed.flatMap { [($0.name, $0.id), ($0.address, $0.id)] } + plan.clusterNodes.map { ($0.name, $0.id) }
+        return Dictionary(pairs) { first, _ in first }
+    }
+
+    @discardableResult
+    func ask(_ question: AgentRequest, _ name: String) throws -> AgentReply { try ask([name: question])[name] ?? AgentReply() }
+
+    func ask(_ questions: [String: AgentRequest]) throws -> [String: AgentReply] {
+        let replies = site.ask(questions)
+        for (name, reply) in replies.sorted(by: { $0.key < $1.key }) {
+            if let failure = reply.failure { throw PlanningFailure(description: "\(name): \(failure.text)".visible) }
+        }
+        return replies
+    }
+
+    /// The replies of all cluster nodes, in the order of the plan.
+    func askAll(_ question: AgentRequest) throws -> [AgentReply] {
+        let replies = try ask(Dictionary(plan.clusterNodes.map { ($0.name, question) }) { first, _ in first })
+        return plan.clusterNodes.map { replies[$0.name] ?? AgentReply() }
+    }
+
+    func fail(_ subject: String, _ summary: String, remedy: String) { findings.append(.fail(summary, remedy: remedy, about: subject)) }
+
+    func note(_ subject: String, _ summary: String, remedy: String? = nil) {
+        findings.append(Finding(.notice, about: subject, summary, remedy: remedy))
+    }
+
+    /// From the kernel's generator.
+    static func randomBytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8.random(in: .min ... .max) } }
+}
+
+/// A node cannot be asked.
+struct PlanningFailure: Error, CustomStringConvertible {
+    var description: String
+}

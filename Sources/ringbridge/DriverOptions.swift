@@ -1,0 +1,108 @@
+import ArgumentParser
+import Glibc
+import Reporting
+import UpgradeEngine
+import UpgradeProgram
+
+/// The directory of an upgrade.
+struct PlanArgument: ParsableArguments {
+    @Argument(help: "The directory that `ringbridge upgrade plan` has written.", completion: .directory)
+    var directory: String
+}
+
+/// What `apply`, `rollback` and `finish` share.
+struct DriverOptions: ParsableArguments {
+    private static let defaults = Driver.Options()
+
+    @OptionGroup var plan: PlanArgument
+
+    @Flag(help: "You have upgraded or restored the system of the node that waits.")
+    var systemDone = false
+
+    @Option(help: ArgumentHelp("A resource that may stay stopped while its node is away; repeatable.", valueName: "resource"))
+    var allowStop: [String] = []
+
+    @Option(help: ArgumentHelp("How long a gate waits.", valueName: "seconds"))
+    var timeout = Int(defaults.timeout)
+
+    @Option(help: ArgumentHelp("How long to wait for a hook. It is never killed.", valueName: "seconds"))
+    var hookTimeout = Int(defaults.hookTimeout)
+
+    @Option(help: ArgumentHelp("How long the cluster must be healthy before the next node.", valueName: "seconds"))
+    var settle = Int(defaults.settle)
+
+    @Flag(help: "Take the nodes' locks from a driver that is gone for good.")
+    var takeOver = false
+
+    @Flag(help: "One JSON object for each event, and one for the result.")
+    var json = false
+
+    func validate() throws {
+        let week = 604_800
+        guard [timeout, hookTimeout].allSatisfy((1...week).contains), (0...week).contains(settle) else {
+            throw ValidationError("--timeout and --hook-timeout need 1 to \(week) seconds, and --settle 0 to \(week)")
+        }
+    }
+
+    var options: Driver.Options {
+        var options = Driver.Options()
+        (options.timeout, options.hookTimeout, options.settle) = (Double(timeout), Double(hookTimeout), Double(settle))
+        (options.isSystemDone, options.expendable, options.takesOver) = (systemDone, allowStop, takeOver)
+        return options
+    }
+
+    /// Runs `body` as the plan's only driver, and exits with its outcome.
+    func run(_ options: Driver.Options, node: String? = nil, _ body: (Driver) throws -> DriverOutcome) throws {
+        let display = DriverDisplay(json: json)
+        var outcome: DriverOutcome
+        do {
+            let directory = try PlanDirectory(plan.directory)
+            let rollout = try directory.plan()
+            if let node, rollout[node] == nil {
+                throw ValidationError("the plan has no node \(node); it has \(rollout.order.joined(separator: ", "))".visible)
+            }
+            try directory.acquire()
+            let site = Workstation(for: rollout, in: directory, version: Version.text, listener: display.show)
+            outcome = try body(Driver(rollout, progress: try directory.progress(), site: site, options: options))
+        } catch  where json {
+            outcome = DriverOutcome(.unusable, "\(error)")
+        }
+        display.show(outcome)
+        throw ExitCode(outcome.exitStatus)
+    }
+}
+
+/// Shows the driver's progress: in a terminal the last line is live, in a pipe each event is a plain line.
+private final class DriverDisplay {
+    private let json: Bool
+    private let isTerminal = isatty(STDOUT_FILENO) == 1
+    /// Whether the cursor is on a line that the next one replaces.
+    private var isLineOpen = false
+
+    init(json: Bool) { self.json = json }
+
+    func show(_ event: DriverEvent) {
+        if json { return put((try? JSON.line(event)) ?? "") }
+        // A step is shown when it starts. Those that take no time are only ever done.
+        let isInstant = event.step == .begin || event.step == .end
+        guard !event.text.isEmpty, event.event == .waiting || event.state == .started || isInstant else { return }
+        let line = "\(Self.clock(event.time))  \(event.line)"
+        let isLive = isTerminal && event.event == .waiting
+        put(isLive ? String(line.prefix(Terminal.width - 1)) : line + "\n")
+        isLineOpen = isLive
+    }
+
+    func show(_ outcome: DriverOutcome) { put(json ? (try? JSON.line(outcome)) ?? "" : outcome.text) }
+
+    private func put(_ text: String) {
+        print((isLineOpen ? "\r\u{1B}[K" : "") + text, terminator: "")
+        isLineOpen = false
+        fflush(nil)
+    }
+
+    private static func clock(_ seconds: Double) -> String {
+        var (time, parts) = (time_t(seconds), tm())
+        localtime_r(&time, &parts)
+        return [parts.tm_hour, parts.tm_min, parts.tm_sec].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":")
+    }
+}

@@ -1,0 +1,125 @@
+import ArgumentParser
+import Glibc
+import RelayProgram
+import Reporting
+import UpgradeAgent
+import UpgradeEngine
+import UpgradeProgram
+
+/// `ringbridge upgrade`: a whole rolling upgrade, driven over ssh.
+struct UpgradeCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "upgrade",
+        abstract: "Plan a rolling upgrade, and apply it to one node at a time over ssh.",
+        discussion: """
+            Run it on a workstation outside the cluster. Every subcommand can be interrupted and repeated. \
+            Exit status: 0 done or held as planned, 1 a check, gate or hook failed, 2 the arguments or the plan cannot be used, \
+            3 a node waits for you to upgrade its system. See docs/rolling-upgrade.md.
+            """,
+        subcommands: [UpgradePlanCommand.self, Apply.self, Status.self, Pause.self, Rollback.self, Finish.self, Step.self]
+    )
+
+    struct Apply: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Upgrade nodes until the next hold, or resume an interrupted run.",
+            discussion: "It holds after the first node, and before the point of no return."
+        )
+
+        @OptionGroup var driver: DriverOptions
+
+        @Option(help: ArgumentHelp("Upgrade at most this many nodes.", valueName: "count"))
+        var limit: Int?
+
+        @Option(help: ArgumentHelp("Work on this node only, and refuse if another one is next.", valueName: "name"))
+        var node: String?
+
+        @Flag(help: "Pass the point of no return, if the new scheduler would stop or move nothing.")
+        var noWayBack = false
+
+        @Option(help: ArgumentHelp("Go on although this check fails: scheduler or agents; repeatable.", valueName: "check"))
+        var accept: [String] = []
+
+        func validate() throws {
+            guard limit ?? 1 > 0 else { throw ValidationError("--limit needs a number from 1") }
+            guard Set(accept).isSubset(of: ["scheduler", "agents"]) else { throw ValidationError("--accept takes scheduler or agents") }
+        }
+
+        func run() throws {
+            var options = driver.options
+            (options.limit, options.node, options.passesPointOfNoReturn, options.accepted) = (limit, node, noWayBack, accept)
+            try driver.run(options, node: node) { try $0.apply() }
+        }
+    }
+
+    struct Rollback: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Take one node, or the whole cluster, back to how it was.",
+            discussion: "After the point of no return it prints the procedure that needs downtime."
+        )
+
+        @OptionGroup var driver: DriverOptions
+
+        @Argument(help: "The node. Without one, all nodes are rolled back and the upgrade ends.")
+        var node: String?
+
+        func run() throws { try driver.run(driver.options, node: node) { try $0.rollBack(node) } }
+    }
+
+    struct Finish: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Remove the relays, and restore what the upgrade has changed.")
+
+        @OptionGroup var driver: DriverOptions
+
+        @Flag(help: "Then restart the cluster stack on one node at a time, so that corosync drops the relay's smaller netmtu.")
+        var restart = false
+
+        func run() throws { try driver.run(driver.options) { try $0.finish(restarts: restart) } }
+    }
+
+    struct Status: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Show how far the upgrade has come, and what the nodes report now.")
+
+        @OptionGroup var plan: PlanArgument
+
+        @Flag(help: "One JSON object.")
+        var json = false
+
+        func run() throws {
+            let directory = try PlanDirectory(plan.directory)
+            let rollout = try directory.plan()
+            let site = Workstation(for: rollout, in: directory, version: Version.text) { _ in }
+            let status = Driver(rollout, progress: try directory.progress(), site: site).status(isRunning: directory.isBeingDriven)
+            print(json ? try JSON.line(status) : status.text, terminator: "")
+            throw ExitCode(status.problems.isEmpty ? 0 : 1)
+        }
+    }
+
+    struct Pause: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Make a running `apply` hold once its node is back in the cluster.")
+
+        @OptionGroup var plan: PlanArgument
+
+        func run() throws {
+            let directory = try PlanDirectory(plan.directory)
+            _ = try directory.plan()
+            guard directory.isBeingDriven else { return print("No driver is running, so there is nothing to pause.") }
+            try directory.requestPause()
+            print("The driver will hold once its node is back, unless exactly half of the nodes run a relay then.")
+        }
+    }
+
+    struct Step: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "What the driver runs on a node.", shouldDisplay: false)
+
+        @Argument(help: "The path of this program on the node.")
+        var program: String
+
+        func run() throws {
+            let relay = Agent.RelayCommands(
+                reopen: { _ = try Reopening.run(patience: 3) },
+                moveCIBAside: { _ = try CIBFolder(path: CIBFolder.standardPath).moveAway() }
+            )
+            try Agent(program: program, relay: relay).serve()
+        }
+    }
+}

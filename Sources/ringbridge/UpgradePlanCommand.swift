@@ -1,0 +1,117 @@
+import ArgumentParser
+import Glibc
+import PacemakerPreflight
+import Reporting
+import UpgradeEngine
+import UpgradePreparation
+import UpgradeProgram
+
+/// `ringbridge upgrade plan`.
+struct UpgradePlanCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "plan",
+        abstract: "Find the cluster from one node, choose a method, and check it. This changes nothing in the cluster."
+    )
+
+    @Option(help: ArgumentHelp("Any node, as for ssh. A user other than root needs sudo without a password.", valueName: "[user@]host"))
+    var ssh: String
+
+    @Option(
+        help: ArgumentHelp("A new directory for the plan. It will hold the cluster's key.", valueName: "directory"),
+        completion: .directory
+    )
+    var output: String
+
+    @Option(
+        help: ArgumentHelp("The hooks that upgrade a node's system; see docs/upgrade-hooks.md.", valueName: "directory"),
+        completion: .directory
+    )
+    var hooks: String?
+
+    @Option(help: "By default relay for a ring on udp or udpu, rolling for one on knet, and reload with the options for it.")
+    var method: Rollout.Method?
+
+    @Option(help: ArgumentHelp("ID-VERSION_ID of the new /etc/os-release, such as debian-13 or sles-16.", valueName: "release"))
+    var release: String?
+
+    @Option(help: ArgumentHelp("The Pacemaker of the new systems, such as 3 or 2.1.7.", valueName: "version"))
+    var pacemaker: String?
+
+    @Flag(help: "Leave the operating systems alone: change the transport only, or just restart the cluster stack.")
+    var keepSystem = false
+
+    @Flag(help: "The upgrade of a system needs no reboot.")
+    var noReboot = false
+
+    @Flag(help: "Reload: switch on encryption, with a new key.")
+    var encrypt = false
+
+    @Flag(help: "Reload: replace the key.")
+    var newKey = false
+
+    @Option(
+        help: ArgumentHelp("Reload: a node's new address, which it must already have; give one for each node.", valueName: "node=address")
+    )
+    var address: [String] = []
+
+    @Option(help: ArgumentHelp("Reload: the knet link that gets the new addresses.", valueName: "number"))
+    var link = 0
+
+    @Option(help: ArgumentHelp("How ssh reaches a node, if not by its name; repeatable.", valueName: "node=destination"))
+    var sshNode: [String] = []
+
+    @Option(help: ArgumentHelp("A configuration file for ssh, in place of ~/.ssh/config.", valueName: "file"), completion: .file())
+    var sshConfig: String?
+
+    @Option(
+        help: ArgumentHelp("The static executable for the nodes, if this one does not run there.", valueName: "file"),
+        completion: .file()
+    )
+    var program: String?
+
+    @Option(help: ArgumentHelp("The number of simulated upgrades with faults.", valueName: "count"))
+    var seeds = 2
+
+    @Flag(help: "One JSON object.")
+    var json = false
+
+    func validate() throws {
+        let isReload = encrypt || newKey || !address.isEmpty
+        if isReload, method ?? .reload != .reload { throw ValidationError("--encrypt, --new-key and --address need --method reload") }
+        if keepSystem || isReload, release != nil || pacemaker != nil || noReboot {
+            throw ValidationError("--release, --pacemaker and --no-reboot describe a new system, and this plan keeps the systems")
+        }
+        if let pacemaker, PacemakerVersion(pacemaker) == nil { throw ValidationError("--pacemaker needs a version such as 3 or 2.1.7") }
+        guard (0...10_000).contains(seeds) else { throw ValidationError("--seeds needs a number from 0 to 10000") }
+        _ = (try Self.pairs(address, "--address"), try Self.pairs(sshNode, "--ssh-node"))
+    }
+
+    func run() throws {
+        var request = Planner.Request()
+        (request.ssh, request.output, request.hooks, request.sshConfiguration, request.program) = (ssh, output, hooks, sshConfig, program)
+        (request.method, request.pacemaker, request.seeds) = (method, pacemaker, seeds)
+        request.system = keepSystem ? nil : Rollout.SystemChange(release: release, needsReboot: !noReboot)
+        (request.encrypts, request.replacesKey, request.link) = (encrypt, newKey, link)
+        (request.addresses, request.destinations) = (try Self.pairs(address, "--address"), try Self.pairs(sshNode, "--ssh-node"))
+        let isTerminal = isatty(STDERR_FILENO) == 1
+        func show(_ text: String) { if isTerminal { StandardError.write("\r\u{1B}[K\(text.visible)") } }
+        let result = try {
+            defer { show("") }
+            return try Planner(request, version: Version.text, progress: show).run()
+        }()
+        let next = "\nThe plan is in \(output.visible). Start with `ringbridge upgrade apply \(output.visible)`.\n"
+        print(json ? try result.json : result.report.text + (result.report.hasFailed ? "" : "\n" + result.schedule + next), terminator: "")
+        throw ExitCode(result.report.hasFailed ? 1 : 0)
+    }
+
+    private static func pairs(_ words: [String], _ option: String) throws -> [String: String] {
+        try words.reduce(into: [:]) { pairs, word in
+            let parts = word.split(separator: "=", maxSplits: 1).map(String.init)
+            guard parts.count == 2, pairs.updateValue(parts[1], forKey: parts[0]) == nil else {
+                throw ValidationError("\(option) \(word.visible): write NODE=VALUE, once for each node")
+            }
+        }
+    }
+}
+
+extension Rollout.Method: ExpressibleByArgument {}

@@ -1,0 +1,63 @@
+import Testing
+import UpgradeEngine
+
+/// Types the commands. Each is a new driver, which has only the journal.
+struct Administrator {
+    struct Killed: Error {}
+
+    let cluster: ModelCluster
+    var plan: Rollout
+
+    init(_ method: Rollout.Method = .relay, size: UInt32 = 3) {
+        cluster = ModelCluster(size: size)
+        plan = cluster.plan(method)
+    }
+
+    func driver(_ configure: (inout Driver.Options) -> Void = { _ in }) throws -> Driver {
+        var options = Driver.Options()
+        (options.timeout, options.settle) = (90, 0)
+        configure(&options)
+        return Driver(plan, progress: RolloutProgress(cluster.journal), site: cluster, options: options)
+    }
+
+    @discardableResult
+    func apply(noWayBack: Bool = false) throws -> DriverOutcome { try driver { $0.passesPointOfNoReturn = noWayBack }.apply() }
+
+    /// Repeats `command` until it is not killed.
+    func insist(_ command: () throws -> DriverOutcome) throws -> DriverOutcome {
+        while true {
+            do { return try command() } catch is Killed {}
+        }
+    }
+
+    /// Applies and finishes the whole plan; returns the first outcome that asks for anything else.
+    func complete() throws -> DriverOutcome {
+        var outcome = try insist { try apply(noWayBack: true) }
+        while outcome.outcome == .held { outcome = try insist { try apply(noWayBack: true) } }
+        return outcome.outcome == .upgraded ? try insist { try driver().finish(restarts: true) } : outcome
+    }
+
+    /// Calls `fault` at the `moment`th chance from now: just before or just after an entry of the journal.
+    func at(_ moment: Int, _ fault: @escaping () throws -> Void) {
+        var count = 0
+        cluster.interruption = {
+            count += 1
+            if count == moment { try fault() }
+        }
+    }
+
+    /// Whether the nodes run as they did at first, with the new systems or the old ones, and have nothing of ours.
+    func expectRestored(isUpgraded: Bool, sourceLocation: SourceLocation = #_sourceLocation) {
+        #expect(cluster.harm.isEmpty && cluster.serviceNode != nil, "\(cluster.harm)", sourceLocation: sourceLocation)
+        for node in cluster.nodes {
+            let isClean = !node.isLocked && !node.isMasked && !node.hasRelay && node.hasNewSystem == isUpgraded
+            let files = [Rollout.configurationPath: isUpgraded && plan.method == .relay ? "final" : "old"]
+            let stack: Set<ServiceUnit> = [.corosync, .pacemaker]
+            #expect(
+                isClean && node.digests == files && node.active == stack && node.enabled == stack,
+                "\(node)",
+                sourceLocation: sourceLocation
+            )
+        }
+    }
+}

@@ -1,0 +1,128 @@
+import Reporting
+import Testing
+import UpgradeEngine
+
+/// Holds, gates and hooks, against the model.
+@Suite struct DriverTests {
+    @Test func itHoldsAfterTheFirstNodeAndBeforeThePointOfNoReturn() throws {
+        let admin = Administrator(size: 5)
+        #expect(admin.plan.order == ["node5", "node4", "node3", "node2", "node1"])
+        #expect(try admin.apply(noWayBack: true).reason == .firstNode)
+        for _ in 1...2 { #expect(try admin.apply().reason == .pointOfNoReturn) }
+        #expect(admin.cluster.nodes.map(\.hasNewSystem) == [false, true, true, true, true])
+        let outcome = try admin.complete()
+        #expect(outcome.outcome == .finished && outcome.report.count == 10)
+        #expect(outcome.report[0].hooks == 300 && outcome.report[0].interruption > 0 && outcome.report[1].interruption == 0)
+        admin.expectRestored(isUpgraded: true)
+    }
+
+    @Test func aRelayIsNeverHeldAtAnEvenSplit() throws {
+        let admin = Administrator(size: 4)
+        try admin.apply()
+        admin.cluster.listener = { _ in admin.cluster.isPauseRequested = true }
+        #expect(try admin.driver { $0.limit = 1 }.apply().reason == .paused)
+        #expect(admin.cluster.nodes.count(where: \.hasNewSystem) == 3)
+    }
+
+    @Test(arguments: [Finding.Severity.critical, .notice])
+    func theLastOldNodeStaysUnlessTheNewSchedulerAgrees(_ verdict: Finding.Severity) throws {
+        let admin = Administrator(size: 2)
+        admin.cluster.scheduler = verdict
+        let outcome = try admin.complete()
+        #expect(outcome.gate == .pointOfNoReturn && outcome.exitStatus == 1)
+        #expect(admin.cluster.nodes[0].active.contains(.pacemaker) && admin.cluster.settings.isEmpty)
+        #expect(try admin.driver { ($0.passesPointOfNoReturn, $0.accepted) = (true, ["scheduler"]) }.apply().outcome == .upgraded)
+    }
+
+    @Test func aServiceThatDoesNotMoveComesBack() throws {
+        let admin = Administrator(size: 2)
+        admin.cluster.isServicePortable = false
+        let outcome = try admin.complete()
+        #expect(outcome.gate == .stop && outcome.seen.map(\.kind) == ["not-moved"] && admin.cluster.serviceNode == "node1")
+        #expect(try admin.driver().rollBack(nil).outcome == .rolledBack)
+        admin.expectRestored(isUpgraded: false)
+    }
+
+    @Test func withoutAHookItWaitsAndBelievesOnlyBootAndRelease() throws {
+        let admin = Administrator(.rolling)
+        admin.cluster.hooks = []
+        func confirm() throws -> DriverOutcome { try admin.driver { $0.isSystemDone = true }.apply() }
+        #expect(try confirm().exitStatus == 3)
+        #expect(try admin.apply().exitStatus == 3)
+        #expect(try confirm().seen.map(\.kind) == ["wrong-boot"])
+        admin.cluster.install(on: "node3", isNew: false)
+        #expect(try confirm().seen.map(\.kind) == ["wrong-release"])
+        admin.cluster.install(on: "node3", isNew: true)
+        #expect(try confirm().reason == .firstNode)
+        // The flag does not speak for the next node.
+        let next = try confirm()
+        #expect(next.exitStatus == 3 && next.node == "node2" && admin.cluster.harm.isEmpty)
+    }
+
+    @Test func aFailedHookRunsAgainAndARunningOneIsLeftAlone() throws {
+        let admin = Administrator()
+        admin.cluster.hookFault = { _ in .failed("it failed") }
+        #expect(try admin.apply().seen.map(\.kind) == ["hook-failed"])
+        admin.cluster.hookFault = { _ in .running("it runs") }
+        for _ in 1...2 { #expect(try admin.apply().seen.map(\.kind) == ["hook-running"]) }
+        #expect(try admin.driver().rollBack(nil).seen.map(\.kind) == ["hook-running"])
+        #expect(admin.cluster.hookRuns == [.upgradeSystem: 2])
+    }
+
+    @Test func anUnhealthyApplicationKeepsTheNodeIn() throws {
+        let admin = Administrator()
+        (admin.cluster.hooks, admin.cluster.hookFault) = ([.healthy], { _ in .failed("replication lags") })
+        #expect(try admin.apply().gate == .leave && admin.cluster.journal.isEmpty)
+    }
+
+    @Test func aFileThatSomebodyHasChangedStopsEverything() throws {
+        let admin = Administrator()
+        try admin.apply()
+        admin.cluster.nodes[0].digests[Rollout.configurationPath] = "new"
+        #expect(try admin.apply().seen.map(\.kind) == ["files-changed"])
+    }
+
+    @Test func standbyAndFenceDelaysAreRestored() throws {
+        var admin = Administrator()
+        let (base, limit) = (CIBSetting.parameter(resource: "fence", name: "base"), CIBSetting.parameter(resource: "fence", name: "max"))
+        let before = [limit: "30s", .standby(node: "node2"): "true"]
+        (admin.plan.fenceDelays, admin.cluster.settings) = ([CIBChange(base, "5s"), CIBChange(limit, nil)], before)
+        try admin.apply()
+        #expect(admin.cluster.settings[base] == "5s" && admin.cluster.settings[limit] == nil)
+        #expect(try admin.complete().outcome == .finished && admin.cluster.settings == before)
+    }
+
+    @Test func pastThePointOfNoReturnARollbackOnlyExplains() throws {
+        let admin = Administrator()
+        try admin.apply()
+        #expect(try admin.apply(noWayBack: true).outcome == .upgraded)
+        let entries = admin.cluster.journal.count
+        let outcome = try admin.driver().rollBack(nil)
+        #expect(outcome.gate == .pointOfNoReturn && outcome.text.contains("Stop Pacemaker") && admin.cluster.journal.count == entries)
+    }
+
+    @Test func withoutANewPacemakerARollbackWorksAfterTheBypass() throws {
+        var admin = Administrator()
+        admin.plan.system = nil
+        try admin.apply()
+        #expect(try admin.apply().outcome == .upgraded)
+        #expect(try admin.driver().rollBack(nil).outcome == .rolledBack)
+        admin.expectRestored(isUpgraded: false)
+    }
+
+    @Test func aLastOldNodeThatHasCrashedIsUpgraded() throws {
+        let admin = Administrator()
+        for _ in 1...2 { try admin.apply() }
+        admin.cluster.nodes[0].active = []
+        #expect(try admin.apply().reason == .pointOfNoReturn)
+        #expect(try admin.complete().outcome == .finished)
+        admin.expectRestored(isUpgraded: true)
+    }
+
+    @Test func itWorksOnlyOnTheNodeThatIsNamed() throws {
+        let admin = Administrator()
+        #expect(try admin.driver { $0.node = "node1" }.apply().exitStatus == 2 && admin.cluster.journal.isEmpty)
+        for _ in 1...2 { #expect(try admin.driver { $0.node = "node3" }.apply().outcome == .held) }
+        #expect(admin.cluster.nodes.map(\.hasNewSystem) == [false, false, true])
+    }
+}

@@ -1,0 +1,77 @@
+import Testing
+import UpgradeEngine
+
+/// Every moment of an upgrade, with each thing that can happen then.
+@Suite struct InterruptionTests {
+    private static let shapes: [(Rollout.Method, UInt32)] = [(.relay, 2), (.relay, 3), (.rolling, 2), (.rolling, 3)]
+
+    /// How many moments an undisturbed upgrade has.
+    private func moments(_ method: Rollout.Method, _ size: UInt32) throws -> ClosedRange<Int> {
+        let admin = Administrator(method, size: size)
+        try #require(try admin.complete().outcome == .finished)
+        return 1...2 * admin.cluster.journal.count
+    }
+
+    @Test(arguments: shapes)
+    func aKilledDriverResumes(_ method: Rollout.Method, _ size: UInt32) throws {
+        for moment in try moments(method, size) {
+            let admin = Administrator(method, size: size)
+            admin.at(moment) { throw Administrator.Killed() }
+            #expect(try admin.complete().outcome == .finished, "moment \(moment)")
+            #expect(admin.cluster.hookRuns == [.upgradeSystem: Int(size)] && admin.cluster.settings.isEmpty, "moment \(moment)")
+            admin.expectRestored(isUpgraded: true)
+        }
+    }
+
+    @Test(arguments: shapes)
+    func aKilledDriverRollsBackUntilTheLastOldNodeHasStopped(_ method: Rollout.Method, _ size: UInt32) throws {
+        for moment in try moments(method, size) {
+            let admin = Administrator(method, size: size)
+            admin.at(moment) { throw Administrator.Killed() }
+            while (try? admin.apply(noWayBack: true))?.outcome == .held {}
+            let isPossible = !admin.cluster.nodes[0].hasNewSystem && admin.cluster.nodes[0].active.contains(.pacemaker)
+            // The rollback is killed once too.
+            admin.at(moment % 23) { throw Administrator.Killed() }
+            let outcome = try admin.insist { try admin.driver().rollBack(nil) }
+            #expect(isPossible ? outcome.outcome == .rolledBack : outcome.gate == .pointOfNoReturn, "moment \(moment): \(outcome.text)")
+            #expect(admin.cluster.harm.isEmpty, "moment \(moment)")
+            guard isPossible else { continue }
+            #expect(admin.cluster.settings.isEmpty, "moment \(moment)")
+            admin.expectRestored(isUpgraded: false)
+        }
+    }
+
+    @Test func aReloadThatWasKilledTwiceLeavesAllNodesWithOneFile() throws {
+        for (first, second) in try moments(.reload, 2).flatMap({ first in (1...6).map { (first, $0) } }) {
+            let admin = Administrator(.reload, size: 2)
+            admin.at(first) { throw Administrator.Killed() }
+            _ = try? admin.apply()
+            guard !RolloutProgress(admin.cluster.journal).hasEnded else { continue }
+            // A write that reached one node only.
+            if admin.cluster.journal.last?.step == .write { admin.cluster.nodes[0].digests[Rollout.configurationPath] = "half" }
+            admin.at(second) { throw Administrator.Killed() }
+            #expect(try admin.insist { try admin.driver().rollBack(nil) }.outcome == .rolledBack, "moments \(first), \(second)")
+            admin.expectRestored(isUpgraded: false)
+        }
+    }
+
+    /// The driver is killed at the same moment. Otherwise the node could fail between a gate and its step, which no driver can prevent.
+    @Test(arguments: shapes)
+    func whenAnotherNodeFailsNoSecondOneIsStopped(_ method: Rollout.Method, _ size: UInt32) throws {
+        for moment in try moments(method, size) {
+            let (admin, victim) = (Administrator(method, size: size), moment % Int(size))
+            admin.at(moment) {
+                (admin.cluster.nodes[victim].isOn, admin.cluster.nodes[victim].active) = (false, [])
+                throw Administrator.Killed()
+            }
+            let outcome = try admin.complete()
+            #expect(admin.cluster.harm.isEmpty, "moment \(moment): \(admin.cluster.harm)")
+            // A hook or the end of the plan may hide the failure.
+            guard outcome.outcome != .finished else { continue }
+            let name = admin.cluster.nodes[victim].name
+            #expect(outcome.outcome == .failed && outcome.seen.contains { $0.sentence.contains(name) }, "moment \(moment): \(outcome.text)")
+            let running = admin.cluster.nodes.count { $0.active.contains(.pacemaker) }
+            #expect(running < Int(size) - 1 || admin.cluster.serviceNode != nil, "moment \(moment): the service is down")
+        }
+    }
+}
