@@ -18,7 +18,7 @@ enum MoveInstructions {
         ]
     }
 
-    /// From corosync 2 to corosync 3, beside a relay, in a cluster of `count` nodes (docs/rolling-upgrade.md#upgrade-the-first-node).
+    /// From corosync 2 to corosync 3, beside a relay, in a cluster of `count` nodes (docs/manual-upgrade.md#upgrade-the-first-node).
     static func besideRelay(_ node: String, address: String, count: Int) -> [String] {
         [
             "`crm node standby` or `pcs node standby`, until no resource runs here",
