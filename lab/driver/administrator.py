@@ -1,6 +1,7 @@
 """The administrator, who types only `ringbridge upgrade`, does what it says, and repairs a fault once it has stopped the driver."""
 
 import itertools
+import shlex
 import threading
 import time
 from pathlib import Path
@@ -9,14 +10,13 @@ from lab.campaign import configuration
 from lab.campaign.cluster import wait_until
 from lab.campaign.procedure import STOP_RELAYS
 from lab.driver import installation
-from lab.driver.command import Command, Line
+from lab.driver.command import WORKING_DIRECTORY, Command, Line
 from lab.driver.faults import LASTING, Faults
 from lab.driver.hooks import Hooks
 from lab.driver.plan import Ending, Fault, Mishap
 from lab.driver.site import Site
 
-DIRECTORY = "/var/log/upgrade"
-"""The plan's directory, which is on the workstation's disk."""
+DIRECTORY = f"{WORKING_DIRECTORY}/upgrade"
 PATIENT, IMPATIENT = 180, 40
 """--timeout: the short one is for a gate that a fault will keep closed."""
 HOOK_TIMEOUT = 5
@@ -129,7 +129,7 @@ class Administrator:
     def _call(self, *arguments: str, is_driver: bool = False, is_second: bool = False) -> tuple[int, Line]:
         site, number, started = self._site, next(self._numbers), time.time()
         words = [*arguments, *["--json"] * (arguments[0] != "pause")]
-        command = Command(site.workstation, words, self._directory / f"{number:03}-{arguments[0]}")
+        command = Command(site.workstation, f"ringbridge upgrade {shlex.join(words)}", self._directory / f"{number:03}-{arguments[0]}")
         if is_driver:
             self._driver = command
         has_faults = self._plan.kill_everywhere or any(fault.when != "in" for fault in self.faults.pending)

@@ -11,6 +11,7 @@ ENCRYPTED = replace(KNET, encrypted=True)
 
 CASES = {
     "relay": Plan(THREE),
+    "runbook": Plan(THREE, runbook=True),
     "relay-keep-system": Plan(replace(THREE, sudo=True), keep_system=True, restart=True),
     "relay-corosync2": Plan(replace(THREE, corosync2=True, encrypted=True, promotable=True, sudo=True)),
     "relay-reinstall": Plan(replace(TWO, delays=True, promotable=True), reinstall=True, late_reboot=True),

@@ -16,19 +16,21 @@ from lab.campaign.cluster import wait_until
 from lab.harness import Host, LaboratoryError
 
 Line = dict[str, Any]
+WORKING_DIRECTORY = "/var/log"
+"""It is on the workstation's disk, so the plan is part of the evidence."""
 LONGEST = 1200
 """After so many seconds a call counts as hung."""
 
 
 class Command:
-    """Its output goes to `stem` with the suffixes .out and .err."""
+    """A line for the shell. Its output goes to `stem` with the suffixes .out and .err."""
 
-    def __init__(self, host: Host, arguments: list[str], stem: Path) -> None:
+    def __init__(self, host: Host, line: str, stem: Path) -> None:
         self.lines: list[Line] = []
         self.was_killed = False
         self._stem = stem
         # The shell waits for a line, so that `follow` misses nothing.
-        command = [*host.enter, "sh", "-c", 'echo; read -r _; exec ringbridge upgrade "$@"', "sh", *arguments]
+        command = [*host.enter, "sh", "-c", f"echo; read -r _; cd {WORKING_DIRECTORY} && exec {line}"]
         with stem.with_suffix(".err").open("wb") as errors:
             self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, bufsize=0)
         assert self._process.stdout

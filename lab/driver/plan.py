@@ -96,6 +96,8 @@ class Plan:
     new_addresses: bool = False
     restart: bool = False
     """`finish --restart`."""
+    runbook: bool = False
+    """The commands come from the runbook."""
     kill_everywhere: bool = False
     """The driver is killed before and after every step."""
 

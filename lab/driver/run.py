@@ -17,6 +17,7 @@ from lab.campaign.trial import Outcome, Result
 from lab.driver import figures, inventory
 from lab.driver.administrator import Administrator
 from lab.driver.plan import Ending, Plan
+from lab.driver.runbook import Runbook
 from lab.driver.site import Site
 from lab.harness import Laboratory, LaboratoryError
 from lab.judge import judge
@@ -49,7 +50,7 @@ def cluster(plan: Plan, installation: Installation, directory: Path) -> Iterator
                     site.close()
 
 
-def _perform(site: Site, administrator: Administrator) -> str:
+def _perform(site: Site, administrator: Administrator | Runbook) -> str:
     inventory.record(site, "before")
     outcome = "planned" if administrator.make_plan() else "refused"
     # sshd may still be ending the sessions.
@@ -92,7 +93,7 @@ class Trial:
     def _attempt(self, plan: Plan, directory: Path) -> Result:
         try:
             with cluster(plan, self.installation, directory) as (site, administrator):
-                outcome = _perform(site, administrator)
+                outcome = _perform(site, Runbook(site, directory) if plan.runbook else administrator)
             verdict = judge(directory)
         except LaboratoryError as error:
             return Result(Outcome.SPOILED, [str(error)])

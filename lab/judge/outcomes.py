@@ -27,6 +27,11 @@ def check(evidence: Evidence) -> Iterator[Finding]:
 def _fault(evidence: Evidence, command: Event) -> tuple[str, str] | None:
     verb, code, result = command["words"][0], command["code"], command["result"]
     outcome = result.get("outcome")
+    if "says" in command:
+        is_right = code == 0 and command["says"] in command["text"]
+        return (
+            None if is_right else ("runbook-wrong", f"needs status 0 and {command['says']!r}, found {code} and {command['text'][-800:]!r}")
+        )
     if verb == "plan":
         method = evidence.events("begin")[0]["method"]
         is_right = code == 0 and result.get("method") == method

@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from lab.driver import cib, tree
+from lab.driver import cib, runbook, tree
 from lab.driver.cases import CASES
 from lab.driver.draw import ONLY_DONE, draw, steps
 from lab.driver.plan import Mishap
@@ -140,6 +140,14 @@ class OutcomeTests(DriverCase):
     def test_the_exit_status_matches(self):
         self.command(20, "apply", 1, outcome="finished")
         self.assert_finds("driver-malformed")
+
+    def test_a_command_of_the_runbook_says_what_the_page_says(self):
+        page = 'Text.\n\n    # on the workstation\n    one  # says "`1` of 3"\n    two\n\n    # on a node\n    three\n'
+        self.assertEqual(runbook.commands(page), [('one  # says "`1` of 3"', "`1` of 3"), ("two", "")])
+        self.journal[-1] |= {"says": "Nothing stops", "text": "Nothing stops the upgrade"}
+        self.assert_finds()
+        self.journal[-1] |= {"text": "A check fails"}
+        self.assert_finds("runbook-wrong")
 
     def test_a_second_driver_is_refused(self):
         self.command(20, "apply", 2, second=True, outcome="unusable")
