@@ -34,7 +34,12 @@ let commit = Context.gitInformation.map { "\($0.currentCommit.prefix(12))\($0.ha
 let internals: [Product] =
     Context.environment["RINGBRIDGE_INTERNALS"] == nil
     ? []
-    : [.library(name: "RingbridgeInternals", targets: ["KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight"])]
+    : [
+        .library(
+            name: "RingbridgeInternals",
+            targets: ["KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs"]
+        )
+    ]
 
 let package = Package(
     name: "ringbridge",
@@ -102,6 +107,8 @@ let package = Package(
             resources: [.embedInCode("Pages/house.css")],
             swiftSettings: settings
         ),
+        .systemLibrary(name: "CArchive", pkgConfig: "libarchive", providers: [.apt(["libarchive-dev", "liblzma-dev", "libbz2-dev"])]),
+        module("ClusterLogs", ["CArchive"]),
         .target(
             name: "Analysis",
             dependencies: ["CmanWire", "TotemWire", "Captures", "Dissection", "WireFormat", "Reporting"],
@@ -254,7 +261,7 @@ let package = Package(
                 "CBuild", "CLinuxNet", "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram", "Configuration",
                 "Fixtures", "Analysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "UpgradePreparation", "UpgradeSurvey",
                 "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI", "PacemakerPreflight", "UpgradeAgent",
-                "UpgradeEngine", "UpgradeProgram", .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                "UpgradeEngine", "UpgradeProgram", "ClusterLogs", .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: settings
         ),
@@ -329,6 +336,7 @@ let package = Package(
             swiftSettings: settings + optimised
         ),
         tests("Analysis", ["TestSupport", "Analysis", "Fixtures", "Captures", "Dissection", "WireFormat", "Reporting"]),
+        tests("ClusterLogs", ["ClusterLogs", "EngineKit", "TestSupport"]),
         tests("Dissection", ["TestSupport", "Dissection", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "WireFormat"]),
         tests(
             "Configuration",

@@ -7,7 +7,7 @@ protocol FuzzTarget: Sendable {
 enum FuzzTargets {
     static let names = [
         "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector", "cman-node", "totem-node",
-        "knet-node", "relay", "tools", "cib",
+        "knet-node", "relay", "tools", "cib", "logs",
     ]
 
     static func named(_ name: String) -> (any FuzzTarget)? {
@@ -28,6 +28,7 @@ enum FuzzTargets {
         case "relay": RelayTarget()
         case "tools": ToolsTarget()
         case "cib": CIBTarget()
+        case "logs": LogsTarget()
         default: nil
         }
     }

@@ -33,6 +33,7 @@ struct Corpus {
             try write(try files.flatMap { try Data(contentsOf: $0) + [0] }, "tools", ring)
         }
         try write(Array(CIBTarget.seed.utf8), "cib", "constructed")
+        try write(Array(LogsTarget.seed.utf8), "logs", "constructed")
         for type in UInt8(1)...18 {
             try write([3, 0, 1, 0, 1, 0, type] + [UInt8](repeating: 0, count: 1153), "dlm-controld", "\(type)")
         }

@@ -1,0 +1,29 @@
+import ClusterLogs
+
+/// Logs or archives of up to four nodes, separated by form feeds, through to one timeline.
+struct LogsTarget: FuzzTarget {
+    static let seed = """
+        Dec 26 14:19:41.353 notice  [MAIN  ] Corosync Cluster Engine 3.1.7 starting up
+        Dec 26 14:19:41.400 notice  [TOTEM ] A new membership (1.5) was formed. Members joined: 1
+        Dec 26 14:19:43 [814] alpha corosync notice  [TOTEM ] A new membership (1.9) was formed. Members joined: 2
+        Dec 26 14:19:44.100 alpha pacemaker-fenced    [48] (crm_get_peer) \tinfo: Node 2 is now known as beta
+        \u{0C}2026-12-26T15:19:43.107106+01:00 beta corosync[32]:   [TOTEM ] A new membership (1.9) was formed. Members joined: 1
+        -- Boot 1 --
+        Sat 2026-12-26 15:20:00 CET beta corosync[32]:   [KNET  ] link: host: 1 link: 0 is down
+        {"__REALTIME_TIMESTAMP":"1798295059499254","_HOSTNAME":"beta","_COMM":"corosync","MESSAGE":"[QUORUM] Members[1]: 2"}
+        """
+
+    func run(_ input: UnsafeRawBufferPointer) {
+        let files = input.split(separator: 0x0C, maxSplits: 3).enumerated().map {
+            (name: "\($0.offset)/corosync.log", bytes: Array($0.element))
+        }
+        var reader = LogReader()
+        reader.now = 1_798_300_000
+        reader.limits.unpackedBytes = 1 << 22
+        guard var log = try? reader.read(files: files) else { return }
+        log.align(withCapturedRings: [(representative: 1, sequence: 9, time: 1_798_290_000_000_000_000)])
+        guard zip(log.events, log.events.dropFirst()).allSatisfy({ $0.0.time <= $0.1.time }) else { fatalError("events are out of order") }
+        let names = Set(log.hosts.map(\.name))
+        guard log.events.allSatisfy({ names.contains($0.host) }) else { fatalError("an event has no host") }
+    }
+}

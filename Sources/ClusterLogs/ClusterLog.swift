@@ -1,0 +1,47 @@
+/// The logs of several nodes on one timeline.
+public struct ClusterLog: Sendable {
+    /// Sorted by time. A message that is in several files is here once.
+    public var events: [LogEvent]
+    public var hosts: [LogHost]
+    /// The files that hold the events.
+    public var files: [String]
+    /// Assumed time zones and years, clock offsets, and whatever was not read. Not escaped.
+    public var remarks: [String]
+    /// Every corosync.conf in the archives and directories.
+    public var configurations: [(host: String, text: String)]
+
+    public init(
+        events: [LogEvent] = [],
+        hosts: [LogHost] = [],
+        files: [String] = [],
+        remarks: [String] = [],
+        configurations: [(host: String, text: String)] = []
+    ) {
+        (self.events, self.hosts, self.files) = (events, hosts, files)
+        (self.remarks, self.configurations) = (remarks, configurations)
+    }
+}
+
+/// A host that wrote logs.
+public struct LogHost: Sendable, Hashable {
+    /// Unique among the hosts of a `ClusterLog`.
+    public var name: String
+    public var node: UInt32?
+    /// The time of its first line, whether or not that is an event.
+    public var first: Int64
+    /// The time of its last line, whether or not that is an event.
+    public var last: Int64
+    /// Hosts with the same number logged common rings, by which their clocks were compared. Others may be any time apart.
+    public var clock: Int
+
+    public init(name: String, node: UInt32?, first: Int64, last: Int64, clock: Int = 0) {
+        (self.name, self.node, self.first, self.last, self.clock) = (name, node, first, last, clock)
+    }
+}
+
+/// Input that cannot be used.
+public struct LogError: Error, Hashable, CustomStringConvertible {
+    public var description: String
+
+    init(_ description: String) { self.description = description }
+}

@@ -1,0 +1,106 @@
+import Glibc
+
+/// Bytes that are read once, from start to end, with a window to look ahead.
+final class ByteStream {
+    /// Fills the buffer as far as it likes, and returns the count; 0 at the end.
+    typealias Source = (UnsafeMutableRawBufferPointer) throws(LogError) -> Int
+
+    /// The size of the window, and so of the longest line.
+    static let capacity = 1 << 16
+
+    private let source: Source
+    private let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: capacity, alignment: 16)
+    private var start = 0
+    private var end = 0
+    private var hasEnded = false
+    private var isInLongLine = false
+    /// Bytes taken from the source.
+    private(set) var count = 0
+
+    init(_ source: @escaping Source) { self.source = source }
+
+    /// Reads from `descriptor`, which stays open.
+    convenience init(descriptor: Int32) {
+        self.init { (room) throws(LogError) in
+            while true {
+                let count = Glibc.read(descriptor, room.baseAddress, room.count)
+                if count >= 0 { return count }
+                guard errno == EINTR else { throw LogError(String(cString: strerror(errno))) }
+            }
+        }
+    }
+
+    convenience init(bytes: [UInt8]) {
+        var rest = bytes[...]
+        self.init { room in
+            let count = min(room.count, rest.count)
+            rest.prefix(count).withUnsafeBytes { room.copyMemory(from: $0) }
+            rest = rest.dropFirst(count)
+            return count
+        }
+    }
+
+    deinit { buffer.deallocate() }
+
+    private var window: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: buffer[start..<end]) }
+
+    /// Reads more into a window that is not full; false at the end.
+    private func fill() throws(LogError) -> Bool {
+        guard !hasEnded else { return false }
+        buffer.copyMemory(from: window)
+        (start, end) = (0, end - start)
+        let added = try source(UnsafeMutableRawBufferPointer(rebasing: buffer[end...]))
+        end += added
+        count += added
+        hasEnded = added == 0
+        return !hasEnded
+    }
+
+    /// The next `count` bytes, or all that are left, without consuming them.
+    func peek(_ count: Int) throws(LogError) -> [UInt8] {
+        while end - start < min(count, Self.capacity), try fill() {}
+        return Array(window.prefix(count))
+    }
+
+    /// The next bytes, valid until the next call; none at the end.
+    func nextBlock() throws(LogError) -> UnsafeRawBufferPointer {
+        if start == end { _ = try fill() }
+        defer { start = end }
+        return window
+    }
+
+    /// The next line without its newline, valid until the next call; nil at the end. A line is cut at `capacity`. Null bytes in front of it
+    /// are dropped: a crash, and logrotate's `copytruncate`, leave runs of them.
+    func nextLine() throws(LogError) -> UnsafeRawBufferPointer? {
+        var searched = 0
+        while true {
+            if searched == 0 { skipNulls() }
+            let window = self.window
+            if let base = window.baseAddress, let newline = memchr(base + searched, 0x0A, window.count - searched) {
+                let length = UnsafeRawPointer(newline) - base
+                start += length + 1
+                guard isInLongLine else { return UnsafeRawBufferPointer(start: base, count: length) }
+                (isInLongLine, searched) = (false, 0)
+                continue
+            }
+            searched = window.count
+            if isInLongLine {
+                (start, searched) = (end, 0)
+            } else if window.count == Self.capacity {
+                (start, isInLongLine) = (end, true)
+                return window
+            }
+            guard try fill() else {
+                defer { start = end }
+                return start == end ? nil : self.window
+            }
+        }
+    }
+
+    private func skipNulls() {
+        guard start < end, buffer[start] == 0, let base = window.baseAddress else { return }
+        // Compares the window with itself, one byte further on.
+        if memcmp(base, base + 1, end - start - 1) == 0 { start = end }
+        while start < end, buffer[start] == 0 { start += 1 }
+    }
+}

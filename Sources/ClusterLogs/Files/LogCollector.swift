@@ -1,0 +1,207 @@
+import FoundationEssentials
+import Glibc
+
+/// Walks files, directories and archives, and keeps what they say about the cluster.
+final class LogCollector {
+    /// What a report says about its host.
+    struct Home {
+        var hostName: String?
+        var zoneName: String?
+        /// What `date` and `date --utc` printed.
+        var localDate: String?
+        var utcDate: String?
+        var configuration: String?
+    }
+
+    private let limits: LogLimits
+    private(set) var streams: [LogStream] = []
+    private(set) var homes: [String: Home] = [:]
+    private(set) var remarks = Remarks()
+    private var unpackedBytes = 0
+    private var keptBytes = 0
+    private var fileCount = 0
+    private var otherFileCount = 0
+
+    init(limits: LogLimits) { self.limits = limits }
+
+    /// Reads what the user named. Only that is an error if it cannot be opened; the rest becomes a remark.
+    func read(_ input: LogInput) throws(LogError) {
+        let place = FilePlace(input.path == "-" ? "standard input" : input.path, label: input.node)
+        let descriptor = input.path == "-" ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0) : open(input.path, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { throw LogError("\(input.path): \(String(cString: strerror(errno)))") }
+        read(descriptor: descriptor, at: place, depth: 0)
+        remarkOnOtherFiles(in: place)
+    }
+
+    func read(_ bytes: [UInt8], at place: FilePlace, modified: Int) {
+        read(ByteStream(bytes: bytes), at: place, modified: modified, isNamed: true)
+        remarkOnOtherFiles(in: place)
+    }
+
+    private func remarkOnOtherFiles(in place: FilePlace) {
+        if otherFileCount > 0 { remarks.add("\(place.name): links and files that are not logs were skipped (\(otherFileCount))") }
+        otherFileCount = 0
+    }
+
+    /// Reads a file or directory, and closes it.
+    private func read(descriptor: Int32, at place: FilePlace, depth: Int) {
+        defer { close(descriptor) }
+        var status = stat()
+        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFDIR else {
+            return read(ByteStream(descriptor: descriptor), at: place, modified: status.st_mtim.tv_sec, isNamed: depth == 0)
+        }
+        guard depth < limits.directoryDepth else {
+            return remarks.add("\(place.name) was not read: it is more than \(limits.directoryDepth) directories deep")
+        }
+        guard let names = try? FileManager.default.contentsOfDirectory(atPath: place.name) else {
+            return remarks.add("\(place.name) was not read: the directory cannot be listed")
+        }
+        for name in names.sorted() {
+            let member = FilePlace(place.name + (place.name.hasSuffix("/") ? "" : "/") + name, label: place.label)
+            guard countFile(member) else { return }
+            // Links may lead out of the report, and devices and FIFOs may never end.
+            let type = fstatat(descriptor, name, &status, AT_SYMLINK_NOFOLLOW) == 0 ? status.st_mode & S_IFMT : S_IFREG
+            guard type == S_IFREG || type == S_IFDIR else {
+                takeLink(at: member, to: try? FileManager.default.destinationOfSymbolicLink(atPath: member.name))
+                continue
+            }
+            let child = openat(descriptor, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
+            guard child >= 0 else {
+                remarks.add("\(member.name) was not read: \(String(cString: strerror(errno)))")
+                continue
+            }
+            read(descriptor: child, at: member, depth: depth + 1)
+        }
+    }
+
+    private func countFile(_ place: FilePlace) -> Bool {
+        fileCount += 1
+        if fileCount == limits.files + 1 {
+            remarks.add("\(place.name) and all later files were not read: the limit is \(limits.files) files; name the logs themselves")
+        }
+        return fileCount <= limits.files
+    }
+
+    private func read(_ stream: ByteStream, at place: FilePlace, modified: Int, isNamed: Bool, layers: Int = 0) {
+        do {
+            try unpack(stream, at: place, modified: modified, isNamed: isNamed, layers: layers)
+        } catch {
+            remarks.add("\(place.name) was not read to its end: \(error)")
+        }
+    }
+
+    private func unpack(_ stream: ByteStream, at place: FilePlace, modified: Int, isNamed: Bool, layers: Int) throws(LogError) {
+        let head = try stream.peek(Unpacker.Layer.headSize)
+        guard let layer = Unpacker.Layer(head: head) else {
+            guard !head.starts(with: "LPKSHHRH".utf8) else {
+                return remarks.add("\(place.name) is a binary journal and was not read; export it with journalctl --file FILE -o json")
+            }
+            return try take(stream, at: place, modified: modified, isNamed: isNamed)
+        }
+        guard layers < limits.layers else { throw LogError("it has more than \(limits.layers) layers of archives and compression") }
+        let unpacker = try Unpacker(layer, of: stream)
+        while let member = try unpacker.next(onRead: countUnpacked) {
+            if layer == .compression, let contents = member.contents {
+                return try unpack(contents, at: place, modified: modified, isNamed: isNamed, layers: layers + 1)
+            }
+            let path = String(decoding: member.path.utf8.suffix(Int(PATH_MAX)), as: UTF8.self)
+            let inner = FilePlace("\(place.name):\(path)", label: place.label)
+            guard countFile(inner) else { return }
+            if let contents = member.contents {
+                read(contents, at: inner, modified: member.modified, isNamed: false, layers: layers + 1)
+            } else if let target = member.linkTarget {
+                takeLink(at: inner, to: target)
+            }
+            try countUnpacked(0)
+        }
+    }
+
+    private func countUnpacked(_ count: Int) throws(LogError) {
+        unpackedBytes += count
+        guard unpackedBytes <= limits.unpackedBytes else {
+            throw LogError("more than \(limits.unpackedBytes >> 20) MiB were unpacked; unpack the archive and name the logs themselves")
+        }
+    }
+
+    private func takeLink(at place: FilePlace, to target: String?) {
+        guard place.relativePath == "etc/localtime", let parts = target?.suffix(256).split(separator: "/"),
+            let index = parts.lastIndex(of: "zoneinfo")
+        else { return otherFileCount += 1 }
+        describeHome(of: place, size: 256) { $0.zoneName = parts[(index + 1)...].joined(separator: "/") }
+    }
+
+    private func describeHome(of place: FilePlace, size: Int, _ change: (inout Home) -> Void) {
+        guard reserve(size + place.name.utf8.count) else { return remarks.add("\(place.name) was not read: \(memoryAdvice)") }
+        change(&homes[place.home, default: Home()])
+    }
+
+    private func take(_ stream: ByteStream, at place: FilePlace, modified: Int, isNamed: Bool) throws(LogError) {
+        func start() throws(LogError) -> String { String(decoding: try stream.peek(ByteStream.capacity), as: UTF8.self) }
+        func firstWord(_ text: String) -> String? { text.prefix(255).split(whereSeparator: \.isWhitespace).first.map(String.init) }
+        switch place.relativePath {
+        case "etc/hostname", "sos_commands/host/hostname", "sos_commands/general/hostname":
+            let name = firstWord(try start())
+            describeHome(of: place, size: 256) { $0.hostName = name ?? $0.hostName }
+        case "etc/timezone":
+            let name = firstWord(try start())
+            describeHome(of: place, size: 256) { $0.zoneName = $0.zoneName ?? name }
+        case "sos_commands/systemd/timedatectl", "sos_commands/date/timedatectl":
+            let name = try stream.peek(1024).withUnsafeBytes { Pattern("{}Time zone: {} (").match(Cursor($0))?[1].text }
+            describeHome(of: place, size: 1024) { $0.zoneName = name ?? $0.zoneName }
+        case "sos_commands/date/date", "sos_commands/date/date_--utc":
+            let text = String(decoding: try stream.peek(256), as: UTF8.self)
+            describeHome(of: place, size: 256) { $0[keyPath: place.fileName == "date" ? \Home.localDate : \Home.utcDate] = text }
+        case "etc/corosync/corosync.conf", "corosync.conf":
+            let text = try start()
+            guard stream.count < ByteStream.capacity else { throw LogError("it is longer than \(ByteStream.capacity >> 10) KiB") }
+            describeHome(of: place, size: stream.count) { $0.configuration = text }
+        default:
+            try takeLines(of: stream, at: place, modified: modified, isNamed: isNamed)
+        }
+    }
+
+    private func takeLines(of input: ByteStream, at place: FilePlace, modified: Int, isNamed: Bool) throws(LogError) {
+        var reader = LogFileReader(place: place, modified: modified)
+        let isExpected = isNamed || place.hasStandardName
+        defer {
+            for remark in reader.remarks { remarks.add(remark) }
+            if reader.readLines == 0, input.count > 0, reader.remarks.isEmpty {
+                if isExpected { remarks.add("\(place.name) has no line in a known log format") } else { otherFileCount += 1 }
+            }
+        }
+        // The zeros of a sparse file, such as lastlog, could go on for terabytes.
+        if !isExpected, try input.peek(1) == [0] { return }
+        while let line = try input.nextLine() {
+            let (wasEmpty, cost) = (reader.readLines == 0, reader.take(line, into: &streams))
+            if cost > 0, !reserve(cost) { throw LogError(memoryAdvice) }
+            if wasEmpty, reader.readLines == 0, !isExpected, reader.lineNumber >= limits.probedLines { return }
+        }
+    }
+
+    private var memoryAdvice: String { "the limit of \(limits.keptBytes >> 20) MiB of events was reached; name fewer files" }
+
+    /// Counts memory. At the limit, the older half of the largest log makes room, since an outage is usually at the end.
+    private func reserve(_ count: Int) -> Bool {
+        keptBytes += count
+        while keptBytes > limits.keptBytes {
+            let largest = streams.indices.max { streams[$0].entries.count < streams[$1].entries.count }
+            // Halving small logs would search all of them for every line.
+            guard let largest, streams[largest].entries.count >= 64 else { return false }
+            keptBytes -= streams[largest].dropOlderHalf()
+        }
+        return true
+    }
+}
+
+/// Remarks for the user, at most `limit` of them.
+struct Remarks {
+    private static let limit = 50
+    private var kept: [String] = []
+    private var omitted = 0
+
+    mutating func add(_ remark: String) {
+        if kept.count < Self.limit { kept.append(remark) } else { omitted += 1 }
+    }
+
+    var all: [String] { kept + (omitted > 0 ? ["\(omitted) more remarks about files are not shown; name fewer files to see them"] : []) }
+}

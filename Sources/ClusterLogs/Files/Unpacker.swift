@@ -1,0 +1,112 @@
+import CArchive
+import Glibc
+
+/// Takes one layer off a stream, with libarchive: its compression, or a tar archive. Nothing is written to disk.
+final class Unpacker {
+    enum Layer {
+        case compression, tar
+
+        /// The layer of a file that begins with `head`, which is `headSize` bytes unless the file is shorter.
+        init?(head: [UInt8]) {
+            // gzip, xz, bzip2 and zstd; parallel zstd begins with a skippable frame.
+            let magics: [[UInt8]] = [
+                [0x1F, 0x8B], [0xFD, 0x37, 0x7A, 0x58, 0x5A], [0x42, 0x5A, 0x68], [0x28, 0xB5, 0x2F, 0xFD], [0x50, 0x2A, 0x4D, 0x18],
+            ]
+            let tar = head.dropFirst(257)
+            if tar.starts(with: "ustar\0".utf8) || tar.starts(with: "ustar  \0".utf8) {
+                self = .tar
+            } else if magics.contains(where: head.starts(with:)) {
+                self = .compression
+            } else {
+                return nil
+            }
+        }
+
+        static let headSize = 512
+    }
+
+    struct Member {
+        var path: String
+        /// Seconds since 1970.
+        var modified: Int
+        /// Nil for anything but a regular file.
+        var contents: ByteStream?
+        var linkTarget: String?
+    }
+
+    private let archive: OpaquePointer
+    private let input: ByteStream
+    /// Why `input` failed, which libarchive cannot carry.
+    private var inputFailure: LogError?
+
+    init(_ layer: Layer, of input: ByteStream) throws(LogError) {
+        guard let archive = archive_read_new() else { throw LogError("out of memory") }
+        (self.archive, self.input) = (archive, input)
+        switch layer {
+        case .compression:
+            archive_read_support_filter_gzip(archive)
+            archive_read_support_filter_xz(archive)
+            archive_read_support_filter_bzip2(archive)
+            archive_read_support_filter_zstd(archive)
+            archive_read_support_format_raw(archive)
+            archive_read_support_format_empty(archive)
+        case .tar:
+            archive_read_support_format_tar(archive)
+        }
+        let status = archive_read_open(
+            archive,
+            Unmanaged.passUnretained(self).toOpaque(),
+            nil,
+            { _, context, bytes in
+                guard let context else { return -1 }
+                return Unmanaged<Unpacker>.fromOpaque(context).takeUnretainedValue().supply(bytes)
+            },
+            nil
+        )
+        guard status == ARCHIVE_OK else { throw failure }
+        if layer == .compression, archive_filter_code(archive, 0) == ARCHIVE_FILTER_NONE {
+            throw LogError("the header of the compressed data is damaged")
+        }
+    }
+
+    deinit { archive_read_free(archive) }
+
+    private func supply(_ bytes: UnsafeMutablePointer<UnsafeRawPointer?>?) -> Int {
+        do {
+            let block = try input.nextBlock()
+            bytes?.pointee = block.baseAddress
+            return block.count
+        } catch {
+            inputFailure = error
+            return -1
+        }
+    }
+
+    private var failure: LogError {
+        inputFailure ?? LogError("damaged or truncated (\(archive_error_string(archive).map { String(cString: $0) } ?? "no details"))")
+    }
+
+    /// The next member, whose contents can be read until the next call. Compressed data are one member. `onRead` is told of the bytes that
+    /// come out, and may end the reading.
+    func next(onRead: @escaping (Int) throws(LogError) -> Void) throws(LogError) -> Member? {
+        var entry: OpaquePointer?
+        let status = archive_read_next_header(archive, &entry)
+        if status == ARCHIVE_EOF { return nil }
+        // A name that does not fit the locale is a warning.
+        guard status == ARCHIVE_OK || status == ARCHIVE_WARN, let entry else { throw failure }
+        var member = Member(
+            path: archive_entry_pathname(entry).map { String(cString: $0) } ?? "",
+            modified: archive_entry_mtime(entry),
+            linkTarget: archive_entry_symlink(entry).map { String(cString: $0) }
+        )
+        if archive_entry_filetype(entry) == S_IFREG {
+            member.contents = ByteStream { [self] (room) throws(LogError) in
+                let count = archive_read_data(archive, room.baseAddress, room.count)
+                guard count >= 0 else { throw failure }
+                try onRead(count)
+                return count
+            }
+        }
+        return member
+    }
+}

@@ -1,0 +1,109 @@
+/// A log line that says something about the cluster.
+public struct LogEvent: Sendable, Hashable {
+    /// Why corosync or knet dropped a packet.
+    public enum Rejection: Sendable, Hashable {
+        /// The digest is wrong: another key or hash, or none.
+        case authentication
+        /// The packet could not be decrypted: another cipher, or another key where no hash is checked first.
+        case decryption
+        /// The sender runs another major version of corosync.
+        case version
+        /// The sender uses knet, and this node does not.
+        case transport
+        /// The sender's address is not in the nodelist.
+        case notInNodelist
+        /// The packet is unreadable, and the message leaves the reason open.
+        case other
+    }
+
+    /// How far fencing has got.
+    public enum FencingStep: Sendable, Hashable {
+        case requested, succeeded, failed
+    }
+
+    /// What the line says. Unless a case names a peer, it is about the node that wrote the line.
+    public enum Kind: Sendable, Hashable {
+        /// corosync started.
+        case started(version: String?)
+        /// corosync began a clean shutdown.
+        case stopping
+        /// corosync exited by itself.
+        case exited(status: Int?)
+        /// corosync was killed by a signal, or failed an assertion.
+        case crashed
+        /// Pacemaker, sbd or qdevice lost its connection to the local corosync, so the host was running.
+        case corosyncGone
+        /// The host booted.
+        case booted
+        /// The transport, as corosync.conf names it.
+        case transport(String)
+        /// `crypto_cipher` and `crypto_hash`. Only corosync 2 logs them.
+        case crypto(cipher: String, hash: String)
+        /// corosync bound this address. Only knet logs the port.
+        case localAddress(String, port: UInt16?)
+        /// An address of the nodelist, with udpu.
+        case peerAddress(String)
+        /// A new ring. corosync 2 logs the representative's address, whose node id may be unknown.
+        case membership(representative: UInt32?, sequence: UInt64, joined: [UInt32], left: [UInt32])
+        /// All members, after synchronisation.
+        case members([UInt32])
+        /// These nodes left without a leave message.
+        case failedToLeave([UInt32])
+        /// This node, which may be the writer, was stopped with `corosync-cfgtool -H`, as its systemd unit does.
+        case shutDownByAdministrator(node: UInt32)
+        /// Quorum was gained or lost.
+        case quorum(Bool)
+        /// `wait_for_all` withholds quorum.
+        case waitingForAll(votes: Int, expected: Int)
+        case tokenLate(milliseconds: Int)
+        case tokenLost
+        /// corosync got no CPU time. The line is written when the pause ends.
+        case notScheduled(milliseconds: Int)
+        case retransmitList(count: Int)
+        case failedToReceive
+        /// "Totem is unable to form a cluster".
+        case gatherStuck
+        case link(peer: UInt32, link: UInt8, isUp: Bool)
+        /// knet also logs this for every peer at startup.
+        case noActiveLinks(peer: UInt32)
+        /// The data MTU of one link, or of all if `peer` is nil.
+        case pathMTU(peer: UInt32?, link: UInt8?, bytes: Int)
+        case mtuProblem(peer: UInt32?)
+        /// A redundant ring of corosync 2.
+        case ringFaulty(ring: UInt8, isFaulty: Bool)
+        /// corosync lost its interface, or the kernel lost carrier on any interface.
+        case interfaceDown
+        case rejectedPacket(Rejection, address: String?)
+        case configVersion(own: UInt64, highest: UInt64)
+        /// In milliseconds.
+        case timeouts(token: Int?, consensus: Int?)
+        case killed(by: UInt32?)
+        case quorumDevice(isReachable: Bool)
+        case fencing(target: String, FencingStep)
+        /// sbd has stopped feeding the watchdog, which resets the host unless sbd recovers in time.
+        case watchdogStarved(seconds: Int)
+        /// sbd resets the host.
+        case selfFenced(reason: String)
+        /// Pacemaker's name for a node id.
+        case peerNamed(node: UInt32, name: String)
+    }
+
+    /// Nanoseconds since 1970-01-01 00:00 UTC.
+    public var time: Int64
+    /// The name of the writer's `LogHost`.
+    public var host: String
+    /// The writer's node id.
+    public var node: UInt32?
+    /// The file. A member of an archive is `ARCHIVE:MEMBER`.
+    public var file: String
+    /// The line in `file`, from 1.
+    public var line: Int
+    /// The message, not escaped.
+    public var text: String
+    public var kind: Kind
+
+    public init(time: Int64, host: String, node: UInt32?, file: String, line: Int, text: String, kind: Kind) {
+        (self.time, self.host, self.node) = (time, host, node)
+        (self.file, self.line, self.text, self.kind) = (file, line, text, kind)
+    }
+}

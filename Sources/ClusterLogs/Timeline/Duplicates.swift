@@ -1,0 +1,42 @@
+/// Removes the copies of a message that a host wrote to several files, such as syslog and corosync.log.
+enum Duplicates {
+    private struct Message: Hashable {
+        let host: String
+        let text: String
+        let kind: LogEvent.Kind
+    }
+
+    /// Files with whole seconds are up to one behind, and syslog stamps a line when it receives it.
+    private static let window = 2 * Timestamp.second
+
+    /// `events` are sorted by time. A message that one file repeats stays repeated. Of copies, the one with a fraction of a second stays.
+    static func removed(from events: [LogEvent]) -> [LogEvent] {
+        var isKept = [Bool](repeating: true, count: events.count)
+        // For each message: its distinct occurrences, and for each file the first of them that the file has not had.
+        var seen: [Message: (occurrences: [(index: Int, time: Int64)], next: [String: Int], oldest: Int)] = [:]
+        for (index, event) in events.enumerated() {
+            let message = Message(host: event.host, text: event.text, kind: event.kind)
+            var state = seen.removeValue(forKey: message) ?? ([], [:], 0)
+            while state.oldest < state.occurrences.count, state.occurrences[state.oldest].time < event.time - window { state.oldest += 1 }
+            let position = max(state.next[event.file, default: 0], state.oldest)
+            state.next[event.file] = position + 1
+            if position == state.occurrences.count {
+                state.occurrences.append((index, event.time))
+            } else if events[state.occurrences[position].index].time % Timestamp.second == 0, event.time % Timestamp.second != 0 {
+                isKept[state.occurrences[position].index] = false
+                state.occurrences[position].index = index
+            } else {
+                isKept[index] = false
+            }
+            seen[message] = state
+        }
+        // The journal's marker and the kernel's first line are the same boot.
+        var lastBoot: [String: Int64] = [:]
+        for (index, event) in events.enumerated() where isKept[index] {
+            if case .started = event.kind { lastBoot[event.host] = nil }
+            guard event.kind == .booted else { continue }
+            if let time = lastBoot.updateValue(event.time, forKey: event.host), event.time - time <= window { isKept[index] = false }
+        }
+        return zip(events, isKept).filter(\.1).map(\.0)
+    }
+}

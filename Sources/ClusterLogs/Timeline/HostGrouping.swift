@@ -1,0 +1,138 @@
+/// Works out which streams are of the same host, and the hosts' names and node ids.
+struct HostGrouping {
+    struct Host {
+        /// From the user, the lines or the report.
+        var name: String?
+        /// From the path, for a host without a name and a node id.
+        var fallbackName = ""
+        var node: UInt32?
+        var identity = NodeIdentity()
+        var streams: [Int] = []
+        var homes: Set<String> = []
+        /// Whether it has a corosync log without host names.
+        var hasAnonymousLog = false
+    }
+
+    private(set) var hosts: [Host] = []
+    private var hostOfKey: [String: Int] = [:]
+
+    /// More hosts than corosync supports are not a cluster. The limit keeps the searches among them short.
+    static let limit = 384
+    /// Streams that were left out for that reason.
+    private(set) var omittedStreams = 0
+
+    init(streams: [LogStream], homes: [String: LogCollector.Home]) {
+        let identities = streams.map(NodeIdentity.init)
+        let names = streams.map { $0.place.label ?? $0.hostName ?? homes[$0.place.home]?.hostName }
+        // A central syslog server also has other hosts.
+        let clusterKeys = Set(streams.indices.filter { streams[$0].isOfCluster }.compactMap { names[$0].map(Self.key) })
+        for (index, name) in names.enumerated() {
+            guard let name, clusterKeys.contains(Self.key(name)) else { continue }
+            var identity = identities[index]
+            identity.given = Self.nodeID(in: name)
+            guard let host = add(index, streams[index], identity, to: hostOfKey[Self.key(name)]) else { continue }
+            hostOfKey[Self.key(name)] = host
+            hosts[host].name = hosts[host].name ?? (identity.given == nil ? name : streams[index].hostName.flatMap(Self.withoutNodeID))
+        }
+        nameNodes(from: streams)
+        let anonymous = streams.indices.filter { names[$0] == nil && streams[$0].isOfCluster }
+        for index in anonymous.filter({ identities[$0].node != nil }) + anonymous.filter({ identities[$0].node == nil }) {
+            guard let host = add(index, streams[index], identities[index], to: findHost(of: streams[index].place, identities[index])) else {
+                continue
+            }
+            hosts[host].hasAnonymousLog = true
+        }
+        // A system log without any line of the cluster, beside corosync's own file, still tells of boots and crashes.
+        let others = Dictionary(grouping: streams.indices.filter { names[$0].map { !clusterKeys.contains(Self.key($0)) } ?? false }) {
+            streams[$0].place.home
+        }
+        for (home, indices) in others.sorted(by: { $0.key < $1.key }) where Set(indices.compactMap { names[$0].map(Self.key) }).count == 1 {
+            let residents = hosts.indices.filter { hosts[$0].homes.contains(home) }
+            guard residents.count == 1, hosts[residents[0]].name == nil else { continue }
+            hosts[residents[0]].name = names[indices[0]]
+            hosts[residents[0]].streams += indices
+        }
+        nameNodes(from: streams)
+        eliminate()
+    }
+
+    /// Short and fully qualified names are the same host.
+    static func key(_ name: String) -> String {
+        if let node = nodeID(in: name) { return "node \(node)" }
+        return (name.allSatisfy { $0.isNumber || $0 == "." } ? name[...] : name.prefix { $0 != "." }).lowercased()
+    }
+
+    /// From `3` or `node 3`. A host that is called `node3` may have any id.
+    private static func nodeID(in name: String) -> UInt32? { UInt32(name.hasPrefix("node ") ? name.dropFirst(5) : name[...]) }
+
+    private static func withoutNodeID(_ name: String) -> String? { nodeID(in: name) == nil ? name : nil }
+
+    private mutating func add(_ index: Int, _ stream: LogStream, _ identity: NodeIdentity, to existing: Int?) -> Int? {
+        guard existing != nil || hosts.count < Self.limit else {
+            omittedStreams += 1
+            return nil
+        }
+        let host = existing ?? hosts.count
+        if existing == nil {
+            hosts.append(Host(fallbackName: (stream.place.hasStandardName ? stream.place.homeName : nil) ?? stream.place.fileName))
+        }
+        hosts[host].identity.merge(identity)
+        hosts[host].node = hosts[host].identity.node ?? hosts[host].node
+        hosts[host].streams.append(index)
+        hosts[host].homes.insert(stream.place.home)
+        return host
+    }
+
+    /// The host of a file without host names: the only one in its directory, or else the only one with its node id.
+    private func findHost(of place: FilePlace, _ identity: NodeIdentity) -> Int? {
+        let possible = hosts.indices.filter { index in
+            !hosts[index].identity.contradicts(identity) && (hosts[index].node.flatMap { identity.candidates?.contains($0) } ?? true)
+        }
+        let residents = possible.filter { hosts[$0].homes.contains(place.home) }
+        if place.hasStandardName, residents.count == 1 { return residents[0] }
+        // Two directories with a corosync log each are two hosts, even if both claim the same id.
+        let namesakes = possible.filter {
+            identity.node != nil && hosts[$0].node == identity.node && (!hosts[$0].hasAnonymousLog || residents.contains($0))
+        }
+        return namesakes.count == 1 ? namesakes[0] : nil
+    }
+
+    /// Completes ids and names from what Pacemaker logged on any host.
+    private mutating func nameNodes(from streams: [LogStream]) {
+        var (nodeOfKey, nameOfNode) = ([String: UInt32](), [UInt32: String]())
+        for stream in streams {
+            for entry in stream.entries {
+                if case .peerNamed(let node, let name) = entry.kind { (nodeOfKey[Self.key(name)], nameOfNode[node]) = (node, name) }
+            }
+        }
+        for index in hosts.indices {
+            hosts[index].node = hosts[index].node ?? hosts[index].name.flatMap { nodeOfKey[Self.key($0)] }
+            if hosts[index].hasAnonymousLog { hosts[index].name = hosts[index].name ?? hosts[index].node.flatMap { nameOfNode[$0] } }
+        }
+    }
+
+    /// Gives a host the one candidate id that no other host has.
+    private mutating func eliminate() {
+        var taken = Set(hosts.compactMap(\.node))
+        var hasProgressed = true
+        while hasProgressed {
+            hasProgressed = false
+            for index in hosts.indices where hosts[index].node == nil {
+                guard let left = hosts[index].identity.candidates?.subtracting(taken), left.count == 1 else { continue }
+                hosts[index].node = left.first
+                taken.formUnion(left)
+                hasProgressed = true
+            }
+        }
+    }
+
+    /// A different name for each host.
+    var names: [String] {
+        var counts: [String: Int] = [:]
+        return hosts.map { host in
+            let name = host.name ?? host.node.map { "node \($0)" } ?? host.fallbackName
+            counts[name, default: 0] += 1
+            return counts[name] == 1 ? name : "\(name) (\(counts[name, default: 0]))"
+        }
+    }
+}

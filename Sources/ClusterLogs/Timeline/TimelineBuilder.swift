@@ -1,0 +1,220 @@
+/// Puts streams on one clock: first the year, then the zone, then the offsets that shared rings show.
+struct TimelineBuilder {
+    /// A host's lines that have a zone, or those that lack one. Each can be wrong without the other.
+    private struct Clock {
+        let host: Int
+        var events: [LogEvent] = []
+        var first = Int64.max
+        var last = Int64.min
+        var comparison = ClockComparison.Clock()
+    }
+
+    private let streams: [LogStream]
+    private let homes: [String: LogCollector.Home]
+    private let settings: LogReader
+    private let hosts: [HostGrouping.Host]
+    private let names: [String]
+    private let nodeOfAddress: [String: UInt32]
+    /// The time of the last line that has a year, in seconds.
+    private let latestDate: Int?
+    private var remarks: [String]
+    private var assumedYears: Set<Int> = []
+
+    init(_ collector: LogCollector, settings: LogReader) {
+        let grouping = HostGrouping(streams: collector.streams, homes: collector.homes)
+        (streams, homes, hosts, names) = (collector.streams, collector.homes, grouping.hosts, grouping.names)
+        self.settings = settings
+        let addresses = grouping.hosts.flatMap { host in host.identity.addresses.compactMap { address in host.node.map { (address, $0) } } }
+        nodeOfAddress = Dictionary(addresses) { first, _ in first }
+        latestDate = collector.streams.filter(\.last.hasYear).map { Int($0.last.wallClock(firstYear: 0) / Timestamp.second) }.max()
+        remarks = collector.remarks.all
+        if grouping.omittedStreams > 0 {
+            remarks.append("logs of hosts beyond the first \(HostGrouping.limit) were not used (\(grouping.omittedStreams))")
+        }
+    }
+
+    mutating func build() throws(LogError) -> ClusterLog {
+        guard !hosts.isEmpty else {
+            throw LogError((["the logs have no line of corosync, Pacemaker, sbd or qdevice"] + remarks.prefix(3)).joined(separator: "; "))
+        }
+        for node in settings.zoneOfNode.keys.sorted() where !hosts.indices.contains(where: { isCalled($0, node) }) {
+            throw LogError("--log-zone names \(node), but the logs are of \(names.joined(separator: ", "))")
+        }
+        var clocks: [Clock] = []
+        for host in hosts.indices { clocks += self.clocks(of: host) }
+        findRings(in: &clocks)
+        let offsets = ClockComparison.offsets(of: clocks.map(\.comparison))
+        remark(on: clocks, offsets)
+
+        var log = ClusterLog(hosts: hosts.indices.map { LogHost(name: names[$0], node: hosts[$0].node, first: .max, last: .min) })
+        let (since, until) = (settings.since ?? .min, settings.until ?? .max)
+        for (index, offset) in offsets.enumerated() {
+            let host = clocks[index].host
+            log.hosts[host].first = min(log.hosts[host].first, max(since, Timestamp.clamped(clocks[index].first - offset.ahead)))
+            log.hosts[host].last = max(log.hosts[host].last, min(until, Timestamp.clamped(clocks[index].last - offset.ahead)))
+            for var event in clocks[index].events {
+                event.time = Timestamp.clamped(event.time - offset.ahead)
+                if event.time >= since, event.time <= until { log.events.append(event) }
+            }
+            log.hosts[host].clock = offset.group
+            clocks[index].events = []
+        }
+        log.hosts.removeAll { $0.first > $0.last }
+        guard !log.hosts.isEmpty else { throw LogError("the logs have no line between --log-since and --log-until, which are in UTC") }
+        // The sort is stable, so lines of one file with the same time keep their order.
+        log.events.sort { $0.time < $1.time }
+        log.files = Set(log.events.map(\.file)).sorted()
+        log.events = Duplicates.removed(from: log.events)
+        for (home, text) in homes.compactMapValues(\.configuration).sorted(by: { $0.key < $1.key }) {
+            let residents = hosts.indices.filter { hosts[$0].homes.contains(home) }
+            log.configurations.append((residents.count == 1 ? names[residents[0]] : homes[home]?.hostName ?? home, text))
+        }
+        log.remarks = remarks
+        return log
+    }
+
+    private func isCalled(_ host: Int, _ name: String) -> Bool {
+        HostGrouping.key(name) == HostGrouping.key(names[host]) || hosts[host].node.map { HostGrouping.key(name) == "node \($0)" } ?? false
+    }
+
+    /// The zone of a host's local times: from the user, or from its sosreport.
+    private mutating func zone(of host: Int) -> LogZone? {
+        let given = settings.zoneOfNode.sorted { $0.key < $1.key }.first { isCalled(host, $0.key) }
+        if let zone = given?.value ?? settings.zone { return zone }
+        for home in hosts[host].homes.sorted().compactMap({ homes[$0] }) {
+            if let zone = home.zoneName.flatMap({ LogZone($0) }) ?? LogZone(localDate: home.localDate ?? "", utcDate: home.utcDate ?? "") {
+                remarks.append("local times of \(names[host]) were read as \(zone.name), the time zone in its report")
+                return zone
+            }
+            if let name = home.zoneName {
+                remarks.append(
+                    "the time zone of \(names[host]), \(name), is not in /usr/share/zoneinfo; install tzdata, or give --log-zone"
+                )
+            }
+        }
+        return nil
+    }
+
+    /// The year of the first line of a stream that has none. Its last line is not after the file's modification, and since files get
+    /// copied, not long after the logs that have a year either.
+    private mutating func firstYear(of stream: LogStream) -> Int {
+        guard !stream.last.hasYear else { return stream.last.year }
+        if let year = settings.year { return year - stream.last.year }
+        // Reproducible archives have no real modification times.
+        let modified = stream.modified > 86400 * 366 ? min(stream.modified, settings.now) : settings.now
+        let bound = min(modified + 2 * 86400, latestDate.map { $0 + 183 * 86400 } ?? .max)
+        var year = CivilDate.year(ofSecond: bound)
+        if stream.last.wallClock(firstYear: year - stream.last.year) / Timestamp.second > bound { year -= 1 }
+        assumedYears.insert(year)
+        return year - stream.last.year
+    }
+
+    private mutating func clocks(of host: Int) -> [Clock] {
+        let zone = hosts[host].streams.contains { streams[$0].last.offset == nil } ? self.zone(of: host) : nil
+        var (zoned, local) = (Clock(host: host), Clock(host: host))
+        (zoned.comparison.isZoneKnown, local.comparison.isZoneKnown) = (true, zone != nil)
+        for index in hosts[host].streams {
+            let stream = streams[index]
+            let firstYear = self.firstYear(of: stream)
+            var previous: Int64?
+            func place(_ stamp: Timestamp, _ entry: LogStream.Entry?, on clock: inout Clock) {
+                let wallClock = stamp.wallClock(firstYear: firstYear)
+                let time = Timestamp.clamped(
+                    stamp.offset.map { wallClock - Int64($0) * Timestamp.second }
+                        ?? (zone ?? .utc).time(ofWallClock: wallClock, after: previous)
+                )
+                (previous, clock.first, clock.last) = (time, min(clock.first, time), max(clock.last, time))
+                guard let entry else { return }
+                if !stamp.hasFraction { clock.comparison.isCoarse = true }
+                let (node, file) = (hosts[host].node, stream.place.name)
+                clock.events.append(
+                    LogEvent(
+                        time: time,
+                        host: names[host],
+                        node: node,
+                        file: file,
+                        line: entry.line,
+                        text: entry.text,
+                        kind: resolved(entry)
+                    )
+                )
+            }
+            func place(_ stamp: Timestamp, _ entry: LogStream.Entry? = nil) {
+                if stamp.offset == nil { place(stamp, entry, on: &local) } else { place(stamp, entry, on: &zoned) }
+            }
+            place(stream.first)
+            for entry in stream.entries { place(entry.time, entry) }
+            place(stream.last)
+            if let line = stream.firstKeptLine {
+                let limit = settings.limits.keptBytes >> 20
+                remarks.append(
+                    "\(stream.place.name): events before line \(line) were dropped at the limit of \(limit) MiB; cut the file to see them"
+                )
+            }
+        }
+        return [zoned, local].filter { $0.first <= $0.last }
+    }
+
+    /// corosync 2 names the representative by its address.
+    private func resolved(_ entry: LogStream.Entry) -> LogEvent.Kind {
+        guard case .membership(nil, let sequence, let joined, let left) = entry.kind else { return entry.kind }
+        let node = LoggedRing(message: entry.text)?.address.flatMap { nodeOfAddress[$0] }
+        return .membership(representative: node, sequence: sequence, joined: joined, left: left)
+    }
+
+    /// Notes when each clock saw each ring. A ring id is of no use if it stands for two rings: if a host logged it twice, after its ring id
+    /// file was lost, or if two hosts with the same node id did, as in two clusters.
+    private func findRings(in clocks: inout [Clock]) {
+        var ambiguous: Set<LoggedRing> = []
+        var witnesses: [LoggedRing: [UInt32: Int]] = [:]
+        for index in clocks.indices {
+            let host = clocks[index].host
+            for event in clocks[index].events {
+                guard case .membership(let representative, let sequence, _, _) = event.kind,
+                    let ring = representative.map({ LoggedRing(representative: $0, sequence: sequence) }) ?? LoggedRing(message: event.text)
+                else { continue }
+                let earlier = clocks[index].comparison.sightings.updateValue(event.time, forKey: ring) ?? event.time
+                let witness = event.node.flatMap { witnesses[ring, default: [:]].updateValue(host, forKey: $0) } ?? host
+                if abs(earlier - event.time) > ClockComparison.tolerance(isCoarse: true) || witness != host { ambiguous.insert(ring) }
+            }
+        }
+        for index in clocks.indices {
+            clocks[index].comparison.sightings = clocks[index].comparison.sightings.filter { !ambiguous.contains($0.key) }
+        }
+    }
+
+    private mutating func remark(on clocks: [Clock], _ offsets: [ClockComparison.Offset]) {
+        func list(_ indices: some Sequence<Int>) -> String { Set(indices).sorted().map { names[$0] }.joined(separator: ", ") }
+        let anchored = Set(clocks.indices.filter { clocks[$0].comparison.isZoneKnown }.map { offsets[$0].group })
+        let assumed = clocks.indices.filter { !anchored.contains(offsets[$0].group) }.map { clocks[$0].host }
+        if !assumed.isEmpty {
+            remarks.append("times without a zone were read as UTC for \(list(assumed)); if that is wrong, give --log-zone")
+        }
+        if !assumedYears.isEmpty {
+            let years = assumedYears.sorted().map(String.init).joined(separator: " or ")
+            remarks.append("logs without a year were taken to end in \(years); if that is wrong, give --log-year")
+        }
+        for (clock, offset) in zip(clocks, offsets) {
+            if offset.ahead != 0 {
+                let subject =
+                    clock.comparison.isZoneKnown ? "the clock of \(names[clock.host]) is" : "local times of \(names[clock.host]) are"
+                remarks.append(
+                    "\(subject) \(ClockComparison.describe(offset.ahead)) the other logs, by shared rings; the times were corrected"
+                )
+            }
+            if offset.isUnsteady {
+                remarks.append(
+                    "the offset of \(names[clock.host]) from the other logs varies by more than 5 s, so some of its times are wrong"
+                )
+            }
+        }
+        let hostsOfGroup = Dictionary(grouping: clocks.indices) { offsets[$0].group }.values.map { Set($0.map { clocks[$0].host }) }
+        let largest = hostsOfGroup.max { ($0.count, $1.min() ?? 0) < ($1.count, $0.min() ?? 0) } ?? []
+        let apart = hosts.indices.filter { !largest.contains($0) }
+        if !apart.isEmpty {
+            remarks.append("the clocks of \(list(apart)) were not checked: the logs share no ring with those of \(list(largest))")
+        }
+        let unknown = hosts.indices.filter { hosts[$0].node == nil }
+        if !unknown.isEmpty { remarks.append("the logs do not show the node id of \(list(unknown)); give it as --log ID=PATH") }
+    }
+}

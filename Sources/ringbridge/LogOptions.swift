@@ -1,0 +1,73 @@
+import ArgumentParser
+import ClusterLogs
+import Reporting
+
+/// The options that say which logs to read, and what their times mean.
+struct LogOptions: ParsableArguments {
+    @Option(
+        name: .customLong("log"),
+        help: ArgumentHelp(
+            "A log file, directory, sosreport or crm_report archive; repeatable. NODE is the name or id of the node that wrote it.",
+            valueName: "[node=]path"
+        ),
+        completion: .file()
+    )
+    var logs: [String] = []
+
+    @Option(
+        name: .customLong("log-zone"),
+        help: ArgumentHelp("The time zone of log lines without one, such as Europe/Berlin or +01:00; repeatable.", valueName: "[node=]zone")
+    )
+    var zones: [String] = []
+
+    @Option(name: .customLong("log-year"), help: ArgumentHelp("The year in which logs without a year end.", valueName: "year"))
+    var year: Int?
+
+    @Option(name: .customLong("log-since"), help: ArgumentHelp("Ignore log lines before this time (UTC).", valueName: "time"))
+    var since: String?
+
+    @Option(name: .customLong("log-until"), help: ArgumentHelp("Ignore log lines after this time (UTC).", valueName: "time"))
+    var until: String?
+
+    var isEmpty: Bool { logs.isEmpty }
+
+    func validate() throws { _ = try reader() }
+
+    /// Reads the logs of `--log`, and those at `paths`.
+    func read(also paths: [String] = []) throws -> ClusterLog {
+        let reader = try reader()
+        do {
+            return try reader.read(logs.map(LogInput.init(argument:)) + paths.map { LogInput(path: $0) })
+        } catch {
+            throw ValidationError(error.description.visible)
+        }
+    }
+
+    private func reader() throws -> LogReader {
+        var reader = LogReader()
+        for argument in zones {
+            let parts = argument.split(separator: "=", maxSplits: 1).map(String.init)
+            guard let zone = parts.last.flatMap({ LogZone($0) }) else {
+                throw ValidationError(
+                    "--log-zone \(argument.visible): unknown time zone; give a name in /usr/share/zoneinfo, or an offset such as +01:00"
+                )
+            }
+            if parts.count == 2 { reader.zoneOfNode[parts[0]] = zone } else { reader.zone = zone }
+        }
+        if let year, !LogReader.years.contains(year) {
+            throw ValidationError("--log-year \(year): give a year from \(LogReader.years.lowerBound) to \(LogReader.years.upperBound)")
+        }
+        (reader.year, reader.since, reader.until) = (year, try time(since, of: "--log-since"), try time(until, of: "--log-until"))
+        return reader
+    }
+
+    private func time(_ text: String?, of option: String) throws -> Int64? {
+        guard let text else { return nil }
+        guard let time = LogReader.time(text) else {
+            throw ValidationError(
+                "\(option) \(text.visible): give a time such as 2026-12-26, '2026-12-26 14:00' or 2026-12-26T14:00:00+01:00"
+            )
+        }
+        return time
+    }
+}
