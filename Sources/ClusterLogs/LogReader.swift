@@ -14,6 +14,8 @@ public struct LogReader: Sendable {
     /// Seconds since 1970. No log is taken to be from the future.
     public var now = Glibc.time(nil)
     public var limits = LogLimits()
+    /// Returns the names and addresses of nodes, given the texts of the corosync.conf files among the logs.
+    public var nodelist: @Sendable ([String]) -> [(node: UInt32, name: String)] = { _ in [] }
 
     /// The years that `year` can be.
     public static var years: ClosedRange<Int> { Timestamp.years }

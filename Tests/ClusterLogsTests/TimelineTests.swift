@@ -153,6 +153,22 @@ struct TimelineTests {
         #expect(try reader().read(["log": lines("a", members)]).hasRemark("do not show the node id of a"))
     }
 
+    @Test func nodesThatStartTogetherAreLookedUpOrAssumed() throws {
+        func text(_ host: Int) -> String {
+            let messages = [
+                "[MAIN  ] Corosync Cluster Engine 3.1.7 starting up", "[TOTEM ] The network interface [10.0.0.\(host)] is now up.",
+                "[TOTEM ] A new membership (1.9) was formed. Members joined: 1 2", "[QUORUM] Members[2]: 1 2",
+            ]
+            return messages.map { Format.syslog.line($0, host: "host\(host)", at: start) }.joined()
+        }
+        let assumed = try reader().read(["a": text(10), "b": text(9)])
+        #expect(assumed.nodes == ["host9": 1, "host10": 2] && assumed.hasRemark("were assumed"))
+        var settings = reader()
+        settings.nodelist = { texts in texts.map { (node: 2, name: $0) } }
+        let known = try settings.read(["a": text(10), "b": text(9), "corosync.conf": "10.0.0.9"])
+        #expect(known.nodes == ["host9": 2, "host10": 1] && !known.hasRemark("were assumed"))
+    }
+
     @Test func filesWithoutHostNamesFindTheirHosts() throws {
         let log = try reader().read([
             "x/corosync.log": logText(of: 1, .standardError),

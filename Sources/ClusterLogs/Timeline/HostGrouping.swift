@@ -6,6 +6,7 @@ struct HostGrouping {
         /// From the path, for a host without a name and a node id.
         var fallbackName = ""
         var node: UInt32?
+        var isNodeAssumed = false
         var identity = NodeIdentity()
         var streams: [Int] = []
         var homes: Set<String> = []
@@ -21,7 +22,7 @@ struct HostGrouping {
     /// Streams that were left out for that reason.
     private(set) var omittedStreams = 0
 
-    init(streams: [LogStream], homes: [String: LogCollector.Home]) {
+    init(streams: [LogStream], homes: [String: LogCollector.Home], nodelist: [(node: UInt32, name: String)]) {
         let identities = streams.map(NodeIdentity.init)
         let names = streams.map { $0.place.label ?? $0.hostName ?? homes[$0.place.home]?.hostName }
         // A central syslog server also has other hosts.
@@ -53,7 +54,9 @@ struct HostGrouping {
             hosts[residents[0]].streams += indices
         }
         nameNodes(from: streams)
+        consult(nodelist)
         eliminate()
+        assumeOrder()
     }
 
     /// Short and fully qualified names are the same host.
@@ -108,6 +111,37 @@ struct HostGrouping {
         for index in hosts.indices {
             hosts[index].node = hosts[index].node ?? hosts[index].name.flatMap { nodeOfKey[Self.key($0)] }
             if hosts[index].hasAnonymousLog { hosts[index].name = hosts[index].name ?? hosts[index].node.flatMap { nameOfNode[$0] } }
+        }
+    }
+
+    /// Looks up the hosts' names and addresses in the nodelists.
+    private mutating func consult(_ nodelist: [(node: UInt32, name: String)]) {
+        var nodesOfKey: [String: Set<UInt32>] = [:]
+        for (node, name) in nodelist { nodesOfKey[Self.key(name), default: []].insert(node) }
+        for index in hosts.indices where hosts[index].node == nil {
+            var keys = hosts[index].identity.addresses.map(Self.key)
+            if let name = hosts[index].name { keys.append(Self.key(name)) }
+            let nodes = Set(keys.flatMap { nodesOfKey[$0] ?? [] })
+            if nodes.count == 1 { hosts[index].node = nodes.first }
+        }
+    }
+
+    /// Nodes that start together over udp or udpu form no ring of one, and if they then stay together, their logs are alike. If as many ids
+    /// are left as hosts, they are taken to ascend with the addresses or names, provided that no log contradicts this.
+    private mutating func assumeOrder() {
+        func order(_ index: Int) -> (Int, String) {
+            let text = hosts[index].identity.addresses.min() ?? hosts[index].name ?? hosts[index].fallbackName
+            return (text.count, text)
+        }
+        let unknown = hosts.indices.filter { hosts[$0].node == nil && hosts[$0].identity.candidates != nil }.sorted {
+            order($0) < order($1)
+        }
+        let candidates: [Set<UInt32>] = unknown.map { hosts[$0].identity.candidates ?? [] }
+        let free = Set(candidates.joined()).subtracting(hosts.compactMap(\.node)).sorted()
+        guard free.count == unknown.count, zip(candidates, free).allSatisfy({ $0.0.contains($0.1) }) else { return }
+        for (index, node) in zip(unknown, free) {
+            hosts[index].node = node
+            hosts[index].isNodeAssumed = true
         }
     }
 

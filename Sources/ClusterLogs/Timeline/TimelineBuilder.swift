@@ -21,7 +21,8 @@ struct TimelineBuilder {
     private var assumedYears: Set<Int> = []
 
     init(_ collector: LogCollector, settings: LogReader) {
-        let grouping = HostGrouping(streams: collector.streams, homes: collector.homes)
+        let nodelist = settings.nodelist(Set(collector.homes.values.compactMap(\.configuration)).sorted())
+        let grouping = HostGrouping(streams: collector.streams, homes: collector.homes, nodelist: nodelist)
         (streams, homes, hosts, names) = (collector.streams, collector.homes, grouping.hosts, grouping.names)
         self.settings = settings
         let addresses = grouping.hosts.flatMap { host in host.identity.addresses.compactMap { address in host.node.map { (address, $0) } } }
@@ -214,7 +215,13 @@ struct TimelineBuilder {
         if !apart.isEmpty {
             remarks.append("the clocks of \(list(apart)) were not checked: the logs share no ring with those of \(list(largest))")
         }
+        let guessed = hosts.indices.filter { hosts[$0].isNodeAssumed }
+        if !guessed.isEmpty {
+            remarks.append(
+                "the node ids of \(list(guessed)) were assumed to ascend with their addresses or names; give --config to be sure"
+            )
+        }
         let unknown = hosts.indices.filter { hosts[$0].node == nil }
-        if !unknown.isEmpty { remarks.append("the logs do not show the node id of \(list(unknown)); give it as --log ID=PATH") }
+        if !unknown.isEmpty { remarks.append("the logs do not show the node id of \(list(unknown)); give --config, or --log ID=PATH") }
     }
 }
