@@ -20,6 +20,8 @@ public enum RingWait {
 
     /// For how long nobody must have been heard. Other nodes answer a starting daemon at once, and knet needs two pings to bring a link up.
     static let silence = Interval.seconds(10)
+    /// A node that has just booted is often busy.
+    private static let toolTimeout = Interval.seconds(10)
 
     /// Nil while it is too early to tell. `needsRelay` is what the heartbeat says, which outlasts a restart of the relay.
     static func judge(
@@ -52,7 +54,7 @@ public enum RingWait {
             let status = RelayStatus.ask(socket)
             let needsRelay = status == nil && Heartbeat.isExpected(at: RelayPaths.heartbeat(beside: socket))
             let outcome = judge(status, needsRelay: needsRelay, after: MonotonicClock.now() - start, of: limit) {
-                DaemonQuery(until: MonotonicClock.now() + StatusClient.timeout).corosync()
+                DaemonQuery(until: MonotonicClock.now() + toolTimeout).corosync()
             }
             if let outcome { return outcome }
             usleep(300_000)

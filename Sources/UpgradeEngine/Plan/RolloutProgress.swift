@@ -32,7 +32,7 @@ package struct JournalEntry: Codable, Sendable {
     package var step: UpgradeStep
     package var state: State
     package var node: String?
-    /// With `begin` and `release`.
+    /// With `begin`, `restore` and `release`.
     var purpose: VisitPurpose?
     /// With `begin`: the node before it left; nil if it did not answer.
     var departure: Departure?
@@ -110,6 +110,8 @@ package struct RolloutProgress: Sendable {
     private(set) var isStageSettled = true
     /// How the plan has ended: by an upgrade or a rollback.
     private(set) var ending: VisitPurpose?
+    /// Whether a rollback has begun to undo what holds for the whole upgrade.
+    private(set) var isBeingAbandoned = false
     private var started: Set<UpgradeStep> = []
     private var done: Set<UpgradeStep> = []
     private var visits = 0
@@ -154,6 +156,7 @@ package struct RolloutProgress: Sendable {
         if originals.isEmpty { originals = entry.originals ?? [:] }
         if let stage = entry.stage, entry.step == .write { (writtenStage, isStageSettled) = (stage, false) }
         if let stage = entry.stage, entry.step == .verify, entry.state == .done { (verifiedStage, isStageSettled) = (stage, true) }
+        if entry.purpose == .rollback { isBeingAbandoned = true }
         if entry.step == .release, entry.state == .done { ending = entry.purpose }
     }
 

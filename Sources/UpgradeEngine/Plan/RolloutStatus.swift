@@ -35,6 +35,8 @@ extension Driver {
     /// Asks the nodes, unless the plan has ended. `isRunning` says that another process is applying it.
     package func status(isRunning: Bool) -> RolloutStatus {
         let gates = progress.hasEnded ? nil : look()
+        // Until `apply` has begun, the nodes must stay as `plan` has left them.
+        if !isRunning, !progress.hasStarted(.prepare) { _ = site.ask(requests(.release, to: plan.nodes)) }
         let away = progress.visit.flatMap { plan[$0.node] }
         let nodes = plan.nodes.map { node in
             let (system, visit) = (gates?.survey[node.name]?.system, node.name == away?.name ? progress.visit : nil)

@@ -9,6 +9,7 @@ extension Driver {
     package func apply() throws -> DriverOutcome {
         let before = progress.upgraded.count
         return try drive {
+            if progress.isBeingAbandoned { return try conclude(.rollback) }
             if plan.method == .reload { return try reload(to: plan.stages.count - 1) }
             if let visit = progress.visit, visit.purpose == .rollback {
                 throw DriverOutcome(

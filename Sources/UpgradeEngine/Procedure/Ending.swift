@@ -41,7 +41,7 @@ extension Driver {
     func conclude(_ purpose: VisitPurpose) throws -> DriverOutcome {
         let copying = (progress.csyncNodes ?? []).compactMap { plan[$0] }
         if !progress.hasDone(.restore), !progress.settings.isEmpty || !copying.isEmpty {
-            try take(.restore, nil, "restore the fence delays and csync2") {
+            try take(.restore, nil, "restore the fence delays and csync2", with: { $0.purpose = purpose }) {
                 if !progress.settings.isEmpty { try restore(progress.settings.map(\.setting), on: try keeper(besides: nil, in: look())) }
                 try send(requests(.suspendCopying(false), to: copying))
             }
