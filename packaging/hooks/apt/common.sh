@@ -14,7 +14,7 @@ fail() {
 # Prints a bash script that calls a function of this hook. The arguments are quoted, so they stay data.
 script_for() {
     # shellcheck disable=SC2016  # the node expands it
-    echo 'set -euo pipefail; shopt -s inherit_errexit; export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin'
+    echo 'set -euo pipefail; shopt -s inherit_errexit 2> /dev/null || true; export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin'
     declare -f
     printf '%q ' "$@"
     echo '< /dev/null'

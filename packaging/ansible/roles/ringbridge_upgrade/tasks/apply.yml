@@ -6,7 +6,8 @@
          + (['--no-way-back'] if ringbridge_upgrade_no_way_back | bool else [])
          + ringbridge_upgrade_flags + ringbridge_upgrade_options }}
   register: ringbridge_upgrade_run
-  changed_when: ringbridge_upgrade_run.stdout is search('"step" *: *"(standby|stop|start-corosync|online|end)"')
+  changed_when: >-
+    ringbridge_upgrade_run.stdout | default("") is search('"step" *: *"(standby|stop|start-corosync|online|end)"')
   # The next tasks show the result instead of every event.
   failed_when: ringbridge_upgrade_run.stdout_lines | default([]) | length == 0
   become: false

@@ -9,7 +9,6 @@
     quiet: true
   delegate_to: localhost
 
-# The site's tasks must not run on a node that is still in the cluster.
 - name: Refuse check mode
   ansible.builtin.fail:
     msg: The role has no check mode. `ringbridge upgrade plan` changes nothing, and shows what would happen.
@@ -21,16 +20,10 @@
   vars:
     ringbridge_upgrade_flags: []
 
+# Not a block, whose condition each task would evaluate again after the second call.
 - name: Upgrade the node
+  ansible.builtin.include_tasks: upgrade.yml
   when: ringbridge_upgrade_run.rc == 3
-  block:
-    - name: Run the site's tasks
-      ansible.builtin.include_tasks: "{{ ringbridge_upgrade_system_tasks }}"
-
-    - name: Return the node to the cluster
-      ansible.builtin.include_tasks: apply.yml
-      vars:
-        ringbridge_upgrade_flags: [--system-done]
 
 - name: Show the result
   ansible.builtin.debug:
