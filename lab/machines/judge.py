@@ -143,7 +143,8 @@ def _healthy_nodes_fenced(evidence: Evidence) -> Iterator[Finding]:
         if fencing < faulted:
             yield Finding(Check.HEALTHY_NODE_FENCED, f"Pacemaker began to fence {node} at {fencing:.1f} s, although it had no fault")
         for boot in _events(evidence, Kind.BOOT):
-            down = _next_time(evidence, node, boot.time, Kind.DOWN)
+            # The previous life can end in the same millisecond.
+            down = _next_time(evidence, node, math.nextafter(boot.time, math.inf), Kind.DOWN)
             if boot.node == node and down < min(faulted, fencing, _next_time(evidence, node, boot.time, Kind.SHUTDOWN)):
                 yield Finding(Check.HEALTHY_NODE_FENCED, f"{node} was reset at {down:.1f} s, although it had no fault")
 

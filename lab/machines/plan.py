@@ -74,7 +74,7 @@ class Plan:
     relay_returns: Moment = Cue.NEVER
     follow_up: str = "none"
     follow_up_at: Moment = Cue.GUARD
-    # With a method, `ringbridge upgrade` does the work instead of the runbook.
+    # With a method, `ringbridge upgrade` does the work instead of the manual procedure.
     method: Method | None = None
     # Under `ringbridge upgrade`, a node's new system keeps only its ssh host key, its addresses and its SBD settings.
     reinstall: bool = False

@@ -23,7 +23,7 @@ class Systems:
     new: Image
     # corosync 3 with the old nodes' Pacemaker, which lets an old node return after the last one has left.
     new_with_old_pacemaker: Image
-    # None if no scenario follows the runbook.
+    # None if no scenario follows the manual procedure.
     package: Path | None
     # The static executable; None if no scenario uses the driver.
     program: Path | None

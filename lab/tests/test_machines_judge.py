@@ -131,6 +131,11 @@ class JudgeTests(unittest.TestCase):
         evidence.events.append(Event(210, "node1", Kind.DOWN))
         self.assert_verdict(evidence, Result.FAIL, Check.HEALTHY_NODE_FENCED)
 
+    def test_boot_at_the_moment_of_a_planned_shutdown_is_no_reset(self):
+        evidence = healthy()
+        evidence.events.append(Event(206, "node1", Kind.BOOT))
+        self.assert_verdict(evidence, Result.PASS)
+
     def test_pause_of_one_stream_fails_only_above_the_limit(self):
         for resumes, expected in ((129, [Result.PASS]), (130, [Result.FAIL, Check.HANG])):
             evidence = cluster()
