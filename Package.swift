@@ -261,7 +261,8 @@ let package = Package(
                 "CBuild", "CLinuxNet", "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram", "Configuration",
                 "Fixtures", "Analysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "UpgradePreparation", "UpgradeSurvey",
                 "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI", "PacemakerPreflight", "UpgradeAgent",
-                "UpgradeEngine", "UpgradeProgram", "ClusterLogs", .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                "UpgradeEngine", "UpgradeProgram", "ClusterLogs", "TotemWire",
+                .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: settings
         ),
