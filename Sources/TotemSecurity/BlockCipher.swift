@@ -28,11 +28,19 @@ final class BlockCipher: Sendable {
         return count - padding
     }
 
-    /// The same without looking at the padding: the blocks may be the first ones of a longer packet.
+    /// The same without looking at the padding: the blocks may be the first ones of a longer packet. `output` must not overlap them.
     func decryptBlocks(_ ciphertext: UnsafeRawBufferPointer, salt: UnsafeRawBufferPointer, to output: UnsafeMutableRawBufferPointer) -> Int?
     {
         guard ciphertext.count.isMultiple(of: blockSize) else { return nil }
-        return decryption.withLock { $0.apply(to: ciphertext, salt: salt, output: output) }
+        return decryption.withLock { context in
+            // CBC chains each block to the ciphertext before it, so decrypting the salt first makes it the IV. Setting the IV instead
+            // costs OpenSSL 3 more than decrypting a token does.
+            guard salt.count >= blockSize, context.update(UnsafeRawBufferPointer(rebasing: salt[..<blockSize]), output: output) != nil
+            else {
+                return nil
+            }
+            return context.update(ciphertext, output: output)
+        }
     }
 
     /// Appends the encrypted `plaintext` to `output`.
@@ -44,7 +52,7 @@ final class BlockCipher: Sendable {
         let count = output.withUnsafeMutableBytes { buffer in
             let text = UnsafeMutableRawBufferPointer(rebasing: buffer[start...])
             return salt.withUnsafeBytes { salt in
-                encryption.withLock { $0.apply(to: UnsafeRawBufferPointer(text), salt: salt, output: text) }
+                encryption.withLock { $0.restart(salt: salt) ? $0.update(UnsafeRawBufferPointer(text), output: text) : nil }
             }
         }
         guard count == plaintext.count + padding else { throw .cryptography("the library did not encrypt") }
@@ -74,7 +82,8 @@ private struct CipherContext: ~Copyable, @unchecked Sendable {
     private static func scheduled(_ algorithm: OpaquePointer, key: [UInt8], encrypts: Bool) -> OpaquePointer? {
         guard let context = EVP_CIPHER_CTX_new() else { return nil }
         // Blocks are padded and checked here, so that the library holds none back.
-        if EVP_CipherInit_ex(context, algorithm, nil, key, nil, encrypts ? 1 : 0) == 1, EVP_CIPHER_CTX_set_padding(context, 0) == 1 {
+        let salt = [UInt8](repeating: 0, count: EnvelopeSalt.size)
+        if EVP_CipherInit_ex(context, algorithm, nil, key, salt, encrypts ? 1 : 0) == 1, EVP_CIPHER_CTX_set_padding(context, 0) == 1 {
             return context
         }
         EVP_CIPHER_CTX_free(context)
@@ -83,15 +92,18 @@ private struct CipherContext: ~Copyable, @unchecked Sendable {
 
     deinit { EVP_CIPHER_CTX_free(context) }
 
-    /// Encrypts or decrypts whole blocks to the start of `output`, which may be `input` itself. 3DES takes the first half of the salt.
-    mutating func apply(to input: UnsafeRawBufferPointer, salt: UnsafeRawBufferPointer, output: UnsafeMutableRawBufferPointer) -> Int? {
-        guard salt.count >= EnvelopeSalt.size, output.count >= input.count, let count = Int32(exactly: input.count) else { return nil }
+    /// Makes `salt` the IV. 3DES takes its first half.
+    mutating func restart(salt: UnsafeRawBufferPointer) -> Bool {
+        salt.count >= EnvelopeSalt.size
+            && EVP_CipherInit_ex(context, nil, nil, nil, salt.baseAddress?.assumingMemoryBound(to: UInt8.self), -1) == 1
+    }
+
+    /// Encrypts or decrypts the next whole blocks to the start of `output`, which may be `input` itself.
+    mutating func update(_ input: UnsafeRawBufferPointer, output: UnsafeMutableRawBufferPointer) -> Int? {
+        guard output.count >= input.count, let count = Int32(exactly: input.count) else { return nil }
         let source = input.baseAddress?.assumingMemoryBound(to: UInt8.self)
         let target = output.baseAddress?.assumingMemoryBound(to: UInt8.self)
         var written: Int32 = 0
-        guard EVP_CipherInit_ex(context, nil, nil, nil, salt.baseAddress?.assumingMemoryBound(to: UInt8.self), -1) == 1,
-            EVP_CipherUpdate(context, target, &written, source, count) == 1
-        else { return nil }
-        return Int(written)
+        return EVP_CipherUpdate(context, target, &written, source, count) == 1 ? Int(written) : nil
     }
 }

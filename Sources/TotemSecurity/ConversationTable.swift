@@ -35,6 +35,8 @@ struct ConversationTable {
 
     private var memories: [Conversation: Memory] = [:]
     private var total = Memory()
+    /// A direct-mapped cache of the fits in `memories`, which spares most packets the dictionary's hash function.
+    private var cache = [(conversation: Conversation, fit: Fit)?](repeating: nil, count: 256)
 
     /// Whether nothing is remembered.
     var isEmpty: Bool { memories.isEmpty }
@@ -43,7 +45,15 @@ struct ConversationTable {
     private(set) var latestFit: Fit?
 
     /// What fitted last in `conversation`.
-    func fit(of conversation: Conversation) -> Fit? { memories[conversation]?.fit }
+    func fit(of conversation: Conversation) -> Fit? {
+        if let cached = cache[Self.slot(of: conversation)], cached.conversation == conversation { return cached.fit }
+        return memories[conversation]?.fit
+    }
+
+    private static func slot(of conversation: Conversation) -> Int {
+        let destination = conversation.destination.address.bits &+ UInt64(conversation.destination.port) << 16
+        return Int(truncatingIfNeeded: ((conversation.source.bits << 32 ^ destination) &* 0x9E37_79B9_7F4A_7C15) >> 56)
+    }
 
     /// `fit` fits in `conversation`.
     mutating func remember(_ fit: Fit, in conversation: Conversation) {
@@ -51,6 +61,7 @@ struct ConversationTable {
         total = Memory()
         makeRoom()
         memories[conversation] = Memory(fit: fit)
+        cache[Self.slot(of: conversation)] = (conversation, fit)
     }
 
     /// Whether a packet of `conversation` is to be tried with all keys. To be followed by `remember` or `noteFailure`.
@@ -76,6 +87,8 @@ struct ConversationTable {
     }
 
     private mutating func makeRoom() {
-        if memories.count >= Self.limit { memories.removeAll(keepingCapacity: true) }
+        guard memories.count >= Self.limit else { return }
+        memories.removeAll(keepingCapacity: true)
+        for slot in cache.indices { cache[slot] = nil }
     }
 }

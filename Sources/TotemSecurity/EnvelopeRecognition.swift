@@ -69,7 +69,9 @@ enum EnvelopeRecognition {
 
     /// Whether `plaintext` is what the envelope of `scheme` holds.
     static func isPlausible(_ plaintext: UnsafeRawBufferPointer, in envelope: SecurityEnvelope) -> Bool {
-        envelope == .knet ? isKnetHeader(plaintext) : isTotemHeader(plaintext, at: 0)
+        guard envelope == .knet else { return isTotemHeader(plaintext, at: 0) }
+        // Relays use knet's envelope for bare Totem packets and for their greetings (docs/formats.md#datagrams-between-relays).
+        return isKnetHeader(plaintext) || isCorosync3Header(plaintext) || RelayDatagram.isGreeting(plaintext)
     }
 
     /// Whether the first 32 bytes look like a digest or a salt and a ciphertext: of so many random bytes some 30 are different and 16
@@ -77,21 +79,24 @@ enum EnvelopeRecognition {
     fileprivate static func isMixed(_ bytes: UnsafeRawBufferPointer) -> Bool {
         let count = 32
         guard bytes.count >= count else { return false }
-        var seen: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
+        // Without a branch, which random bytes would mispredict.
+        var seen = InlineArray<4, UInt64>(repeating: 0)
         var high = 0
         for index in 0..<count {
             let byte = bytes[index]
-            let bit: UInt64 = 1 << UInt64(byte & 63)
-            switch byte >> 6 {
-            case 0: seen.0 |= bit
-            case 1: seen.1 |= bit
-            case 2: seen.2 |= bit
-            default: seen.3 |= bit
-            }
-            high += Int(byte >> 7)
+            seen[Int(byte >> 6)] |= 1 &<< UInt64(byte & 63)
+            high &+= Int(byte >> 7)
         }
-        let different = seen.0.nonzeroBitCount + seen.1.nonzeroBitCount + seen.2.nonzeroBitCount + seen.3.nonzeroBitCount
+        let different = seen[0].nonzeroBitCount + seen[1].nonzeroBitCount + seen[2].nonzeroBitCount + seen[3].nonzeroBitCount
         return different >= 20 && 4...28 ~= high
+    }
+}
+
+/// The datagrams between relays (docs/formats.md#datagrams-between-relays).
+package enum RelayDatagram {
+    /// Whether `bytes` begin with the magic number, version and progress of a greeting.
+    package static func isGreeting(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        bytes.count >= 16 && bytes[0] == UInt8(ascii: "R") && bytes[1] == UInt8(ascii: "B") && bytes[2] == 1 && bytes[3] <= 2
     }
 }
 
