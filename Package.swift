@@ -90,8 +90,9 @@ let package = Package(
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
         .systemLibrary(name: "CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
+        .systemLibrary(name: "CBzip2", providers: [.apt(["libbz2-dev"])]),
         hotModule("Captures", ["WireFormat", "CPcap", "CZlib", "CZstd", "CLZ4"]),
-        hotModule("Dissection", ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "WireFormat"]),
+        hotModule("Dissection", ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "CBzip2", "WireFormat"]),
         // Scripts and styles are compiled into the program, which so stays one file.
         .target(
             name: "WiresharkPlugin",
@@ -248,6 +249,13 @@ let package = Package(
             swiftSettings: settings
         ),
         module(
+            "RecorderProgram",
+            [
+                "Captures", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "TotemWire",
+                .product(name: "Logging", package: "swift-log"),
+            ]
+        ),
+        module(
             "DemoProgram",
             [
                 "BridgeProgram", "NodeProgram", "Captures", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI",
@@ -261,7 +269,7 @@ let package = Package(
                 "CBuild", "CLinuxNet", "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram", "Configuration",
                 "Fixtures", "Analysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "UpgradePreparation", "UpgradeSurvey",
                 "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI", "PacemakerPreflight", "UpgradeAgent",
-                "UpgradeEngine", "UpgradeProgram", "ClusterLogs", "TotemWire",
+                "UpgradeEngine", "UpgradeProgram", "ClusterLogs", "TotemWire", "RecorderProgram",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: settings
@@ -404,6 +412,13 @@ let package = Package(
             [
                 "UpgradeProgram", "EngineKit", "LinuxRuntime", "TestSupport", "UpgradeAgent", "UpgradeEngine", "DaemonQueries",
                 "UpgradeModel",
+            ]
+        ),
+        tests(
+            "RecorderProgram",
+            [
+                "RecorderProgram", "Captures", "ClusterTransport", "EngineKit", "TestSupport",
+                .product(name: "Logging", package: "swift-log"),
             ]
         ),
         tests("NodeProgram", ["NodeProgram", "EngineKit"]),

@@ -8,6 +8,8 @@ package enum ClusterPorts {
     package static let cman: UInt16 = 6809
     /// The lock manager's connections, over TCP or SCTP (docs/protocol/cman-services.md#kernel-dlm).
     static let lockManager: UInt16 = 21064
+    /// corosync-qnetd, over TCP (docs/protocol/qdevice.md).
+    package static let quorumDevice: UInt16 = 5403
 }
 
 /// Which packets a live capture takes, in the language of pcap-filter(7).
@@ -29,16 +31,26 @@ public struct CaptureFilter: Hashable, Sendable {
 
     /// Everything that a cluster sends on its usual ports; all fragments of IP datagrams, because only the first one tells its port; errors
     /// of ICMP, which tell why packets do not arrive; each of them without a VLAN tag, with one, and with two.
-    public static let clusterTraffic: CaptureFilter = {
-        let totem = "\(ClusterPorts.totem.lowerBound)-\(ClusterPorts.totem.upperBound)"
-        let lockManager = "tcp port \(ClusterPorts.lockManager) or sctp port \(ClusterPorts.lockManager)"
-        let ports = "udp port \(ClusterPorts.cman) or udp portrange \(totem) or \(lockManager)"
+    public static let clusterTraffic = taking(
+        udp: [ClusterPorts.totem],
+        or: "tcp port \(ClusterPorts.quorumDevice) or tcp port \(ClusterPorts.lockManager) or sctp port \(ClusterPorts.lockManager)"
+    )
+
+    /// What explains a membership change: `clusterTraffic` with further UDP ports and with ARP, but without the DLM, whose traffic would
+    /// crowd out the rest.
+    package static func membership(udp: [ClosedRange<UInt16>], quorumDevice: UInt16) -> CaptureFilter {
+        taking(udp: [ClusterPorts.totem] + udp, or: "tcp port \(quorumDevice) or arp")
+    }
+
+    private static func taking(udp: [ClosedRange<UInt16>], or other: String) -> CaptureFilter {
+        let ranges = udp.map { "udp portrange \($0.lowerBound)-\($0.upperBound)" }
+        let ports = (["udp port \(ClusterPorts.cman)"] + ranges + [other]).joined(separator: " or ")
         // Destination unreachable, time exceeded and parameter problem (RFC 792); with ICMPv6 errors have types below 128 (RFC 4443).
         let errors = "icmp[0] == 3 or icmp[0] == 11 or icmp[0] == 12 or (icmp6 and ip6[40] <= 4)"
         let traffic = "(\(ports) or ip[6:2] & 0x1fff != 0 or ip6 proto 44 or \(errors))"
         // Behind the keyword the rest of the expression speaks of what the tag encloses.
         return CaptureFilter("\(traffic) or (vlan and (\(traffic) or (vlan and \(traffic))))", fallback: traffic)
-    }()
+    }
 
     /// Gives the filter to a live capture.
     func install(on handle: OpaquePointer, interface: String) throws(CaptureError) {

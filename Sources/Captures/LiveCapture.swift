@@ -114,7 +114,7 @@ public final class LiveCapture: PacketSource {
     }
 
     /// The next packet if there is one already. Its bytes are valid until the next call.
-    func packetAtHand() throws(CaptureError) -> CapturedPacket? {
+    package func packetAtHand() throws(CaptureError) -> CapturedPacket? {
         var header: UnsafeMutablePointer<pcap_pkthdr>?
         var data: UnsafePointer<UInt8>?
         switch pcap_next_ex(handle, &header, &data) {
@@ -127,7 +127,7 @@ public final class LiveCapture: PacketSource {
     }
 
     /// What can be polled for packets.
-    var descriptor: Int32 { pcap_get_selectable_fd(handle) }
+    package var descriptor: Int32 { pcap_get_selectable_fd(handle) }
 
     /// Waits until there may be packets; true when the capture is to end.
     private func waitForPackets() -> Bool {

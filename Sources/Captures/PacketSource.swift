@@ -56,8 +56,20 @@ public struct CapturedPacket {
     public var input = 0
     /// Which of `PacketSource.interfaces` it came through, where the source tells.
     public var interface: Int?
-    /// What somebody noted about it in the file.
-    public var comment: String?
+    /// Its comments; nil when it has none, which is cheaper to copy than an empty array.
+    package var commentList: [String]?
+
+    /// Its comments in the file.
+    public var comments: [String] {
+        get { commentList ?? [] }
+        set { commentList = newValue.isEmpty ? nil : newValue }
+    }
+
+    /// The first of `comments`. Setting it replaces all of them.
+    public var comment: String? {
+        get { commentList?.first }
+        set { commentList = newValue.map { [$0] } }
+    }
 
     /// Makes a frame of bytes that were not read from a file.
     public init(frame: Int, time: Int64, linkType: LinkType, originalLength: Int, bytes: UnsafeRawBufferPointer) {

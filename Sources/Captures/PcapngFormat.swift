@@ -16,8 +16,7 @@ final class PcapngFormat {
     private static let interfaceLimit = 65_536
     /// The longest name that is kept of an interface, in bytes.
     private static let nameLimit = 255
-    /// The longest comment that is kept of a packet, and how many bytes of options are looked through, in bytes.
-    private static let commentLimit = 4096
+    /// How many bytes of options are searched behind the longest packet.
     private static let optionsLimit = 65_536
 
     private(set) var interfaces: [CaptureInterface] = []
@@ -263,7 +262,7 @@ final class PcapngFormat {
         guard length <= rest else { throw error("a packet of \(length) bytes in a block that has \(rest) left") }
         guard try hold(length) else { throw error("the file ends inside a packet") }
         // Options follow the padded packet; most packets have none.
-        let comment = rest > (length + 3) & ~3 ? try comment(behind: length) : nil
+        let comments = rest > (length + 3) & ~3 ? try comments(behind: length) : []
         let bytes = stream.bytes(length)
         stream.advance(length)
         rest -= length
@@ -275,24 +274,25 @@ final class PcapngFormat {
             bytes: bytes
         )
         packet.interface = interface.index
-        packet.comment = comment
+        packet.comments = comments
         return packet
     }
 
-    /// The first comment among the options behind a packet of `length` bytes, all of which is held then.
-    private func comment(behind length: Int) throws(CaptureError) -> String? {
-        guard rest <= PacketReader.frameLimit + Self.optionsLimit, try hold(rest) else { return nil }
+    /// The comments among the options behind a packet of `length` bytes, all of which is held then.
+    private func comments(behind length: Int) throws(CaptureError) -> [String] {
+        guard rest <= PacketReader.frameLimit + Self.optionsLimit, try hold(rest) else { return [] }
         let block = stream.bytes(rest)
         var place = (length + 3) & ~3
+        var comments: [String] = []
         while place + PcapngOptionHeader.size <= block.count {
             let option = PcapngOptionHeader(UnsafeRawBufferPointer(rebasing: block[place...]), byteOrder)
             place += PcapngOptionHeader.size
-            guard option.code != PcapngInterfaceOption.end, place + Int(option.length) <= block.count else { return nil }
+            guard option.code != PcapngInterfaceOption.end, place + Int(option.length) <= block.count else { break }
             if option.code == PcapngInterfaceOption.comment {
-                return String(decoding: block[place..<place + min(Int(option.length), Self.commentLimit)], as: UTF8.self)
+                comments.append(String(decoding: block[place..<place + Int(option.length)], as: UTF8.self))
             }
             place += (Int(option.length) + 3) & ~3
         }
-        return nil
+        return comments
     }
 }

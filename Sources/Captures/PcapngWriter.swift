@@ -44,7 +44,16 @@ public final class PcapngWriter {
             )
             block.append(header, PcapngEnhancedPacket.size)
             block.append(contentsOf: packet.bytes)
+            guard let comments = packet.commentList else { return }
+            block.fillWord()
+            for comment in comments { block.append(option: PcapngInterfaceOption.comment, Array(comment.utf8.prefix(Int(UInt16.max)))) }
+            block.append(option: PcapngInterfaceOption.end, [])
         }
+    }
+
+    /// Waits until the file is on the disk, where it survives a loss of power.
+    package func synchronise() throws(CaptureError) {
+        guard fsync(descriptor) == 0 else { throw CaptureError(path: path, reason: String(cString: strerror(errno))) }
     }
 
     /// Writes a UDP datagram as one IP packet, with checksums. `time` is in nanoseconds since 1970-01-01 00:00 UTC.

@@ -97,8 +97,12 @@ public final class Dissection {
     public internal(set) var input = 0
     /// Which of `interfaceNames` it came through, where the source tells.
     public internal(set) var interface: Int?
-    /// What somebody noted about the frame in the file.
-    public internal(set) var comment: String?
+    /// The frame's comments in the file.
+    public var comments: [String] { commentList ?? [] }
+    /// The first of `comments`.
+    public var comment: String? { commentList?.first }
+    /// Nil when there are none; every packet asks.
+    private(set) var commentList: [String]?
     /// Time since the frame before, in nanoseconds; 0 for the first one.
     public internal(set) var timeSincePrevious: Int64 = 0
     /// The files that were merged, or the one input.
@@ -247,7 +251,7 @@ public final class Dissection {
         relativeTime = packet.time &- firstTime
         input = packet.input
         interface = packet.interface
-        if comment != nil || packet.comment != nil { comment = packet.comment }
+        if commentList != nil || packet.commentList != nil { commentList = packet.commentList }
         frameLength = (packet.originalLength, packet.bytes.count)
         earlierRecording = nil
         headers.removeAll()

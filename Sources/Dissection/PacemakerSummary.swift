@@ -10,6 +10,9 @@ extension TextBuffer {
         " attr_name=\"", " attr_value=\"",
     ]
 
+    /// How much of the XML is searched for them: the most that Pacemaker sends uncompressed.
+    private static let searchedBytes = 128 << 10
+
     /// Who says what to whom.
     mutating func append(_ message: PacemakerMessage) {
         append("Pacemaker: ")
@@ -17,13 +20,13 @@ extension TextBuffer {
         append(" to ")
         let host = message.host.name
         if host.isEmpty { append("all") } else { host.withUnsafeBytes { append(foreign: $0) } }
-        guard message.isCompressed == 0 else {
-            append(", ")
-            append(message.textSize)
-            return append(" bytes of XML, compressed with bzip2, which is not read")
+        if message.isCompressed != 0 {
+            append(", ", message.textSize)
+            append(" bytes of XML in bzip2")
         }
+        guard !message.text.isEmpty else { return }
         append(":")
-        message.text.withUnsafeBytes { text in
+        message.text.prefix(Self.searchedBytes).withUnsafeBytes { text in
             for attribute in Self.attributes {
                 guard let value = PacemakerMessage.value(of: attribute, in: text) else { continue }
                 // Without the quotation mark.

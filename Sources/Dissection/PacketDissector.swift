@@ -10,6 +10,7 @@ public struct PacketDissector {
     private var cman = CmanDissector()
     private var totem: TotemDissector
     private var dlm = DLMDissector()
+    private var quorumDevice = QuorumDeviceDissector()
     private var sctp = SCTPDissector()
     private var recorded = RecordedPackets()
     private var firstTime: Int64?
@@ -53,6 +54,8 @@ public struct PacketDissector {
         } else {
             dissectOther(packet, into: result)
         }
+        // Whatever else seems wrong with a cut packet follows from the cut, which is its first problem.
+        if result.problems.count > 1, result.isCut { result.problems.keepFirst() }
         if !result.isTakenApart { Self.appendUnclaimed(packet, decapsulator, into: result) }
     }
 
@@ -74,7 +77,7 @@ public struct PacketDissector {
         case .arp: result.message = "arp"
         case .segment:
             decapsulator.withPayload(of: result.content, in: packet) { payload in
-                if dlm.dissect(payload, into: result) { return }
+                if quorumDevice.dissect(payload, into: result) || dlm.dissect(payload, into: result) { return }
                 result.detail.append(result.content.length)
                 result.detail.append(" bytes of TCP")
             }
@@ -124,7 +127,7 @@ public struct PacketDissector {
     }
 
     @inline(never)
-    private static func note(_ earlier: EarlierRecording, into result: Dissection) {
+    static func note(_ earlier: EarlierRecording, into result: Dissection) {
         result.notes.add {
             $0.append("recorded twice: is frame ", earlier.frame)
             guard result.isOfSeveralInputs, earlier.delay != 0 else { return }
@@ -137,7 +140,7 @@ public struct PacketDissector {
     /// What is wrong with the headers below cluster protocols, or remarkable about them.
     @inline(always)
     private func noteHeaders(of result: Dissection) {
-        if let comment = result.comment { Self.note(comment: comment, into: result) }
+        if result.commentList != nil { Self.noteComments(of: result) }
         if let problem = result.content.problem { Self.note(problem, into: result) }
         let (fragments, abandoned) = (result.content.fragments, result.content.abandonedDatagrams)
         if fragments > 1 { result.notes.add("put together from ", fragments, " IP fragments") }
@@ -145,10 +148,12 @@ public struct PacketDissector {
     }
 
     @inline(never)
-    private static func note(comment: consuming String, into result: Dissection) {
-        result.notes.add { note in
-            note.append("comment: ")
-            comment.withUTF8 { note.append(foreign: UnsafeRawBufferPointer($0)) }
+    private static func noteComments(of result: Dissection) {
+        for comment in result.comments {
+            result.notes.add { note in
+                note.append("comment: ")
+                note.append(foreign: comment)
+            }
         }
     }
 

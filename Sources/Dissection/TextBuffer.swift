@@ -185,8 +185,8 @@ public struct TextBuffer: Sendable {
 
     // MARK: Foreign text
 
-    /// Text of a protocol, which may hold anything: as it is when it is UTF-8 without control characters, otherwise with `\xNN` for
-    /// every byte that is not printable ASCII, and `\\` for a backslash.
+    /// Text of a protocol, which may hold anything: as it is when it is UTF-8 without control and format characters, otherwise with
+    /// `\xNN` for every byte that is not printable ASCII, and `\\` for a backslash.
     package mutating func append(foreign text: UnsafeRawBufferPointer) {
         guard !isPlain(text) else { return append(text) }
         for byte in text {
@@ -200,13 +200,31 @@ public struct TextBuffer: Sendable {
         }
     }
 
+    /// The same for a name or comment from a file.
+    mutating func append(foreign text: consuming String) {
+        text.withUTF8 { append(foreign: UnsafeRawBufferPointer($0)) }
+    }
+
     private func isPlain(_ text: UnsafeRawBufferPointer) -> Bool {
         var ascii = true
         for byte in text {
             if byte < 0x20 || byte == 0x7F { return false }
             if byte >= 0x80 { ascii = false }
         }
-        return ascii || String(validating: text, as: UTF8.self) != nil
+        return ascii || Self.isPrintable(text)
+    }
+
+    /// Whether `text` is UTF-8 that a terminal only shows. The format characters include those that change the direction of text.
+    @inline(never)
+    private static func isPrintable(_ text: UnsafeRawBufferPointer) -> Bool {
+        guard let string = String(validating: text, as: UTF8.self) else { return false }
+        return string.unicodeScalars.allSatisfy { scalar in
+            if scalar.isASCII { return true }
+            switch scalar.properties.generalCategory {
+            case .control, .format, .lineSeparator, .paragraphSeparator: return false
+            default: return true
+            }
+        }
     }
 
     // MARK: JSON
@@ -291,6 +309,13 @@ public struct TextList: Sendable {
     mutating func removeAll() {
         count = 0
         buffer.removeAll()
+    }
+
+    /// Drops all texts but the first.
+    mutating func keepFirst() {
+        guard count > 1 else { return }
+        count = 1
+        buffer.truncate(to: ends[0])
     }
 
     /// Adds the text that `build` appends to its argument.

@@ -42,6 +42,9 @@ struct DecodeOutput: ParsableArguments {
     )
     var times = TextRenderer.TimeColumn.relative
 
+    @Flag(name: .customLong("local-time"), help: "Show -t a and -t ad in the local time zone, as tshark does. By itself it means -t ad.")
+    var isLocalTime = false
+
     @Option(
         name: .customShort("w"),
         help: ArgumentHelp("Write the packets to a capture file (pcap) and show none.", valueName: "file"),
@@ -74,6 +77,9 @@ struct DecodeOutput: ParsableArguments {
         guard format == .text || !(showsFields || showsBytes || openedProtocols != nil) else {
             throw ValidationError("-V, -O and -x go with -T text only; -T ndjson has all fields")
         }
+        guard !isLocalTime || (format == .text && [.relative, .absolute, .absoluteWithDate].contains(times)) else {
+            throw ValidationError("--local-time applies only to -T text with -t a or -t ad")
+        }
         for choice in statistics { try choice.validate() }
         switch format {
         case .fields where names.isEmpty: throw ValidationError("-T fields needs a field: -e NAME; `ringbridge fields` lists the names")
@@ -91,8 +97,8 @@ struct DecodeOutput: ParsableArguments {
         switch format {
         case .text:
             let opened = openedProtocols.map { Set($0.split(separator: ",").map(String.init)) }
-            let renderer: any PacketRenderer =
-                showsFields || opened != nil ? TreeRenderer(times: times, opened: opened) : TextRenderer(times: times)
+            let line = TextRenderer(times: isLocalTime && times == .relative ? .absoluteWithDate : times, isLocal: isLocalTime)
+            let renderer: any PacketRenderer = showsFields || opened != nil ? TreeRenderer(line: line, opened: opened) : line
             return showsBytes ? HexRenderer(after: renderer) : renderer
         case .fields: return FieldsRenderer(try references(names, catalogue()), options: try options())
         case .csv:

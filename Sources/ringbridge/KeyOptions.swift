@@ -37,7 +37,7 @@ struct KeyOptions: ParsableArguments {
             keys += loaded.keys
             warnings += loaded.warnings
         }
-        for warning in warnings { StandardError.write("warning: \(warning)\n") }
+        for warning in warnings { StandardError.report("warning: \(warning)") }
         return keys + clusterNames.map { SecurityKey(clusterName: $0) }
     }
 }

@@ -115,7 +115,7 @@ struct OpenedInput {
     /// Tells of files that ended before their end while others went on, but for the first: that one ends the command.
     func tellOtherFailures() {
         guard let merged = source as? MergedPackets else { return }
-        for failure in merged.failures.dropFirst() { StandardError.write("ringbridge: \(failure)\n") }
+        for failure in merged.failures.dropFirst() { StandardError.report("ringbridge: \(failure)") }
     }
 
     /// Tells how far the files have been read when `frame` has been reached and it is time to.

@@ -30,7 +30,8 @@ struct RingbridgeCommand: ParsableCommand {
             CommandGroup(
                 name: "Analysis",
                 subcommands: [
-                    AnalyzeCommand.self, DecodeCommand.self, FieldsCommand.self, DialectsCommand.self, WiresharkPluginCommand.self,
+                    RecordCommand.self, AnalyzeCommand.self, DecodeCommand.self, FieldsCommand.self, DialectsCommand.self,
+                    WiresharkPluginCommand.self,
                     ExtcapCommand.self,
                 ]
             ),
@@ -57,13 +58,12 @@ struct RingbridgeCommand: ParsableCommand {
         signal(SIGCHLD, SIG_DFL)
         linuxnet_resolve_without_modules()
         do {
-            var command = try parseAsRoot(TsharkArguments.separated(ExtcapCommand.named(Array(CommandLine.arguments.dropFirst()))))
+            var command = try TsharkArguments.parse(ExtcapCommand.named(Array(CommandLine.arguments.dropFirst())))
             try command.run()
         } catch {
             if exitCode(for: error).isSuccess { exit(withError: error) }
             if let code = error as? ExitCode { Glibc.exit(code.rawValue) }
-            let line = Array("ringbridge: \(message(for: error))\n".utf8)
-            _ = line.withUnsafeBytes { write(STDERR_FILENO, $0.baseAddress, $0.count) }
+            StandardError.report("ringbridge: \(message(for: error))")
             Glibc.exit(2)
         }
     }

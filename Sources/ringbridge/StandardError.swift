@@ -1,7 +1,13 @@
 import Glibc
+import Reporting
 
 /// What is told beside the output.
 enum StandardError {
+    /// Writes the lines of a message that may quote file names, with their control characters escaped.
+    static func report(_ message: String) {
+        write(message.split(separator: "\n", omittingEmptySubsequences: false).map { "\(String($0).visible)\n" }.joined())
+    }
+
     static func write(_ text: String) {
         var bytes = Array(text.utf8)[...]
         while !bytes.isEmpty {

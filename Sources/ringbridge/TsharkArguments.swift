@@ -7,9 +7,45 @@ enum TsharkArguments {
     private static let flags = Set("pVxqnlDh")
     private static let commands = ["decode", "analyze"]
 
+    /// The command that `arguments` ask for. If they are unusable and have an unknown option, that is the error: the parser would first
+    /// complain of what follows from it, such as a missing input.
+    static func parse(_ arguments: [String]) throws -> any ParsableCommand {
+        let arguments = try separated(arguments)
+        do {
+            return try RingbridgeCommand.parseAsRoot(arguments)
+        } catch {
+            guard !RingbridgeCommand.exitCode(for: error).isSuccess, let command = arguments.first, commands.contains(command),
+                let option = try firstUnknownOption(of: command, in: arguments.dropFirst())
+            else { throw error }
+            // The parser's own complaint suggests similar names.
+            guard !RingbridgeCommand.message(for: error).hasPrefix("Unknown option '\(option)'") else { throw error }
+            throw unknown(option, of: command)
+        }
+    }
+
+    private static func firstUnknownOption(of command: String, in arguments: ArraySlice<String>) throws -> String? {
+        let declared = try HelpDescription(of: RingbridgeCommand.self).command.subcommands?.first { $0.commandName == command }?.arguments
+        var takesValue = ["-h": false, "--help": false, "--version": false]
+        for argument in declared ?? [] {
+            for name in argument.names ?? [] { takesValue[(name.kind == .long ? "--" : "-") + name.name] = argument.kind == .option }
+        }
+        var rest = arguments
+        while let argument = rest.popFirst(), argument != "--" {
+            guard argument.hasPrefix("-"), argument.count > 1 else { continue }
+            let name = String(argument.prefix { $0 != "=" })
+            guard let hasValue = takesValue[name] else { return name }
+            if hasValue, name == argument { rest = rest.dropFirst() }
+        }
+        return nil
+    }
+
+    private static func unknown(_ option: String, of command: String) -> ValidationError {
+        ValidationError("there is no option \(option); `ringbridge \(command) --help` lists all")
+    }
+
     /// `arguments` with every option and value by itself. Throws for a letter that is none, before anything is concluded from what follows
     /// it.
-    static func separated(_ arguments: [String]) throws -> [String] {
+    private static func separated(_ arguments: [String]) throws -> [String] {
         guard let command = arguments.first, commands.contains(command) else { return arguments }
         if arguments.dropFirst().first == "--version" { return ["--version"] }
         var result = [command]
@@ -32,9 +68,7 @@ enum TsharkArguments {
                     }
                     break
                 }
-                guard flags.contains(letter) else {
-                    throw ValidationError("there is no option -\(letter); `ringbridge \(command) --help` lists all")
-                }
+                guard flags.contains(letter) else { throw unknown("-\(letter)", of: command) }
             }
         }
         return result

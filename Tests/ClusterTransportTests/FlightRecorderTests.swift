@@ -76,6 +76,48 @@ import WireFormat
         #expect(recorder.nextDeadline == start + .seconds(70))
     }
 
+    private func waitForWriter(_ recorder: FlightRecorder) throws {
+        for _ in 0..<6000 where recorder.isWriting { usleep(10_000) }
+        try #require(!recorder.isWriting)
+    }
+
+    /// Each packet is added once, also across the parts of the memory, and only while the file is open.
+    @Test func anOpenFileGrows() throws {
+        let recorder = recorder { $0.memory = 320_000 }
+        fill(recorder, 0..<10)
+        recorder.record("ring", at: start, keepingOpen: true)
+        var next = 10
+        for count in [3, 0, 1, 200, 9, 150, 5] {
+            fill(recorder, next..<next + count)
+            next += count
+            try waitForWriter(recorder)
+            recorder.extend(closing: count == 150)
+        }
+        try waitForWriter(recorder)
+        #expect(try numbers(in: try file(of: recorder)) == Array(0..<373))
+    }
+
+    @Test func framesKeepTheirLinkTypeAndLength() throws {
+        let recorder = recorder()
+        let bytes: [UInt8] = [1, 2, 3]
+        bytes.withUnsafeBytes {
+            recorder.add(CapturedPacket(frame: 1, time: 5, linkType: .linuxCooked, originalLength: 90, bytes: $0))
+        }
+        recorder.record("ring", at: start)
+        let reader = try PacketReader(path: try file(of: recorder))
+        let packet = try #require(try reader.next())
+        #expect(Array(packet.bytes) == [1, 2, 3] && packet.linkType == .linuxCooked && packet.originalLength == 90 && packet.time == 5)
+    }
+
+    @Test func theNewFileStaysWhenTheClockWasSetBack() throws {
+        try FileManager.default.createDirectory(atPath: "\(folder.path)/recordings", withIntermediateDirectories: false)
+        try folder.write("recordings/alpha-ring-29990101T000000Z.pcapng", "")
+        let recorder = recorder { $0.files = 1 }
+        fill(recorder, 0..<1)
+        recorder.record("ring", at: start)
+        #expect(try numbers(in: try file(of: recorder)) == [0])
+    }
+
     @Test func olderFilesGo() throws {
         let kept = "\(folder.path)/recordings"
         try FileManager.default.createDirectory(atPath: kept, withIntermediateDirectories: false)

@@ -59,6 +59,7 @@ import WireFormat
         try Self.renderAll(cut) { dissection in
             // What is known of a cut packet is said, and that it is cut.
             if dissection.dialect != nil { #expect(!dissection.problems.isEmpty) }
+            if case .cut? = dissection.content.problem { #expect(dissection.problems.count == 1, "\(dissection.problems.strings)") }
         }
     }
 

@@ -6,6 +6,7 @@ struct ServiceUnit {
     static let bridge = ServiceUnit(file: "ringbridge-bridge@.service")
     static let relay = ServiceUnit(file: "ringbridge-relay.service")
     static let guardian = ServiceUnit(file: "ringbridge-guard.service")
+    static let recorder = ServiceUnit(file: "ringbridge-recorder.service")
 
     private let capabilities: [String]
 

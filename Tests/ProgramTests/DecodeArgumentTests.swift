@@ -7,11 +7,12 @@ import Testing
     static let folder = "\(TestSupport.folder)/../Tests/Captures"
 
     /// Runs the program in the folder of small captures and returns its exit status, output and errors.
-    static func run(_ arguments: [String]) throws -> (status: Int32, output: String, errors: String) {
+    static func run(_ arguments: [String], zone: String = "UTC") throws -> (status: Int32, output: String, errors: String) {
         let process = Process()
         let (output, errors) = (Pipe(), Pipe())
         process.executableURL = URL(fileURLWithPath: BuiltProgram.path)
         process.arguments = arguments
+        process.environment = ProcessInfo.processInfo.environment.merging(["TZ": zone]) { $1 }
         process.currentDirectoryURL = URL(fileURLWithPath: folder)
         process.standardInput = FileHandle.nullDevice
         process.standardOutput = output
@@ -38,12 +39,30 @@ import Testing
         #expect(opened.contains("\n    totem\n") && !opened.contains("token_seq:"))
     }
 
+    @Test(arguments: [
+        ("-t ad", "2026-12-18 21:06:40"), ("--local-time", "2026-12-19 02:36:40"), ("-V --local-time -t a", "02:36:40"),
+    ])
+    func localTimeOnlyOnRequest(_ options: String, _ time: String) throws {
+        let result = try Self.run(["decode", "token.pcap"] + options.split(separator: " ").map(String.init), zone: "IST-5:30")
+        #expect(result.output.hasPrefix("1      \(time).000000000  "), "\(result.errors)")
+    }
+
+    @Test(arguments: [
+        ("decode --bogus", "--bogus"), ("decode -c 0 -T fields --bogus=1 token.pcap", "--bogus"), ("decode -i lo --color x", "--color"),
+        ("decode -T nothing --bogus", "--bogus"), ("analyze -V", "-V"),
+    ])
+    func anUnknownOptionComesFirst(_ arguments: String, _ option: String) throws {
+        let result = try Self.run(arguments.split(separator: " ").map(String.init))
+        #expect(result.status == 2 && result.errors.contains(/option '?\-/) && result.errors.contains(option), "\(result.errors)")
+    }
+
     /// What cannot be done is called by its name, with the way to go.
     @Test(arguments: [
         (["-Q", "x"], "there is no option -Q"), (["-i", "lo", "udp port 5405"], "a capture filter goes behind -f"),
         (["token.pcap.xz"], "xz -dc token.pcap.xz | ringbridge decode -"),
         (["-q", "-z", "conv,udp", "token.pcap"], "`-z conversations`"),
         (["-Y", "corosync_totemsrp", "token.pcap"], "here it is totem"), (["-i", "a", "-i", "a"], "-i a is given twice"),
+        (["--local-time", "-t", "u", "token.pcap"], "-t a or -t ad"), (["gone\u{202E}.pcap"], "gone\\xe2\\x80\\xae.pcap"),
     ])
     func refusals(_ arguments: [String], _ advice: String) throws {
         let result = try Self.run(["decode"] + arguments)

@@ -7,7 +7,7 @@ protocol FuzzTarget: Sendable {
 enum FuzzTargets {
     static let names = [
         "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector", "cman-node", "totem-node",
-        "knet-node", "relay", "tools", "cib", "logs",
+        "knet-node", "relay", "tools", "cib", "logs", "qdevice",
     ]
 
     static func named(_ name: String) -> (any FuzzTarget)? {
@@ -20,6 +20,7 @@ enum FuzzTargets {
         case "dlm": DLMTarget()
         case "dlm-controld": DLMControlTarget()
         case "sctp": SCTPTarget()
+        case "qdevice": QuorumDeviceTarget()
         case "capture": CaptureTarget()
         case "dissector": DissectorTarget()
         case "cman-node": CmanNodeTarget()

@@ -31,6 +31,13 @@ package final class FlightRecorder {
     private final class Outcome: Sendable {
         let isWriting = Atomic<Bool>(false)
         let latest = Mutex<String?>(nil)
+        /// The file that `extend` adds to.
+        let open = Mutex<OpenFile?>(nil)
+    }
+
+    /// A writer that only the one writing thread uses.
+    private struct OpenFile: @unchecked Sendable {
+        let writer: PcapngWriter
     }
 
     private let folder: String
@@ -39,9 +46,13 @@ package final class FlightRecorder {
     private let logger: Logger
     private let outcome = Outcome()
     /// Oldest first; the last one is being filled.
-    private var batches: [DatagramBatch]
+    private var batches: [PacketBatch]
     private var due: (event: String, at: Instant)?
     private var recorded: [String: Instant] = [:]
+    /// Packets that have come since the last write.
+    private var unwritten = 0
+    /// Bytes of memory that the packets of the latest file have taken, with those that `extend` would add. The file is somewhat smaller.
+    package private(set) var fileSize = 0
 
     /// In how many parts the memory is used again.
     private static let parts = 32
@@ -52,7 +63,7 @@ package final class FlightRecorder {
         self.name = name
         self.limits = limits
         self.logger = logger
-        batches = [DatagramBatch(capacity: limits.memory / Self.parts)]
+        batches = [PacketBatch(capacity: limits.memory / Self.parts)]
     }
 
     /// The file that was written last; nil when there is none yet.
@@ -60,12 +71,24 @@ package final class FlightRecorder {
 
     /// Keeps a copy of a datagram. `time` is in nanoseconds since 1970.
     func add(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, to target: Endpoint, time: Int64) {
-        if batches[batches.count - 1].byteCount + DatagramBatch.overhead + datagram.count > limits.memory / Self.parts { beginBatch() }
-        batches[batches.count - 1].append(datagram, from: source, to: target, time: time)
+        add(datagram, .datagram(source: source, target: target), time: time)
+    }
+
+    /// Keeps a copy of a captured frame.
+    package func add(_ frame: CapturedPacket) {
+        add(frame.bytes, .frame(frame.linkType, originalLength: frame.originalLength), time: frame.time)
+    }
+
+    private func add(_ packet: UnsafeRawBufferPointer, _ kind: PacketBatch.Kind, time: Int64) {
+        let size = PacketBatch.overhead + packet.count
+        if batches[batches.count - 1].byteCount + size > limits.memory / Self.parts { beginBatch() }
+        batches[batches.count - 1].append(packet, kind, time: time)
+        unwritten += 1
+        fileSize += size
     }
 
     private func beginBatch() {
-        guard batches.count >= Self.parts else { return batches.append(DatagramBatch(capacity: limits.memory / Self.parts)) }
+        guard batches.count >= Self.parts else { return batches.append(PacketBatch(capacity: limits.memory / Self.parts)) }
         var oldest = batches.removeFirst()
         oldest.removeAll()
         batches.append(oldest)
@@ -89,29 +112,59 @@ package final class FlightRecorder {
         record(due.event, at: now)
     }
 
-    /// Writes what there is into a file, in the background.
-    package func record(_ event: String, at now: Instant) {
+    /// Whether a write is under way. Another one would be refused.
+    package var isWriting: Bool { outcome.isWriting.load(ordering: .acquiring) }
+
+    /// Writes what there is into a file, in the background. With `keepingOpen`, `extend` can add to it.
+    package func record(_ event: String, at now: Instant, keepingOpen: Bool = false) {
         recorded[event] = now
-        guard !outcome.isWriting.exchange(true, ordering: .acquiring) else {
-            return logger.warning("no recording of this \(event): the last one is still being written")
-        }
+        guard !isWriting else { return logger.warning("no recording of this \(event): the last one is still being written") }
         let (batches, recording) = (batches, Recording(folder: folder, name: name, event: event, files: limits.files))
+        (unwritten, fileSize) = (0, batches.reduce(0) { $0 + $1.byteCount })
         // The writer has the memory of the others until it is done.
         beginBatch()
+        write(failing: "no recording of this \(event)") { [outcome, logger] in
+            let writer = try recording.write(batches)
+            let (file, path) = (keepingOpen ? OpenFile(writer: writer) : nil, writer.path)
+            outcome.open.withLock { $0 = file }
+            outcome.latest.withLock { $0 = path }
+            logger.notice("the last packets are in \(path)")
+        }
+    }
+
+    /// Adds the packets that have come since the last write to the file that `record` has kept open, in the background. It does nothing
+    /// while `isWriting`.
+    package func extend(closing: Bool) {
+        guard !isWriting else { return }
+        var (first, held) = (batches.count, 0)
+        while first > 0, held < unwritten {
+            first -= 1
+            held += batches[first].count
+        }
+        let (newest, surplus) = (Array(batches[first...]), held - unwritten)
+        unwritten = 0
+        write(failing: "the recording ends early") { [outcome, logger] in
+            guard let file = outcome.open.withLock({ $0.take() }) else { return }
+            if surplus < 0 {
+                logger.warning("\(-surplus) packets are missing in \(file.writer.path): they came faster than they were written")
+            }
+            for (index, batch) in newest.enumerated() { try batch.write(to: file.writer, skipping: index == 0 ? surplus : 0) }
+            try file.writer.synchronise()
+            if !closing { outcome.open.withLock { $0 = file } }
+        }
+    }
+
+    /// Runs `work` on a thread of its own, and logs an error behind `consequence`.
+    private func write(failing consequence: String, _ work: @escaping @Sendable () throws -> Void) {
+        outcome.isWriting.store(true, ordering: .releasing)
         do throws(SystemCallError) {
             try BackgroundThread.start { [outcome, logger] in
-                do {
-                    let path = try recording.write(batches)
-                    outcome.latest.withLock { $0 = path }
-                    logger.notice("the last packets are in \(path)")
-                } catch {
-                    logger.error("no recording of this \(event): \(error)")
-                }
+                do { try work() } catch { logger.error("\(consequence): \(error)") }
                 outcome.isWriting.store(false, ordering: .releasing)
             }
         } catch {
             outcome.isWriting.store(false, ordering: .releasing)
-            logger.error("no recording of this \(event): \(error)")
+            logger.error("\(consequence): \(error)")
         }
     }
 }
@@ -123,20 +176,24 @@ private struct Recording: Sendable {
     let event: String
     let files: Int
 
-    /// Writes the datagrams of `batches` into a new file, removes older files of the same kind, and returns the new one's path.
-    func write(_ batches: [DatagramBatch]) throws -> String {
+    /// Writes the packets of `batches` into a new file, removes older files of the same kind, and returns the new one.
+    func write(_ batches: [PacketBatch]) throws -> PcapngWriter {
         if mkdir(folder, 0o700) != 0, errno != EEXIST { throw SystemCallError("make folder \(folder)", code: errno) }
         // Names of one kind are in the order of time.
         let kind = "\(name)-\(event)-"
-        let path = "\(folder)/\(kind)\(Self.stamp()).pcapng"
-        let writer = try PcapngWriter(path: path)
-        for batch in batches {
-            try batch.forEach { (datagram, source, target, time) throws(CaptureError) in
-                try writer.write(datagram, from: source, to: target, time: time)
-            }
+        let file = "\(kind)\(Self.stamp()).pcapng"
+        do throws(CaptureError) {
+            let writer = try PcapngWriter(path: "\(folder)/\(file)")
+            for batch in batches { try batch.write(to: writer) }
+            // The host may be fenced the next moment.
+            try writer.synchronise()
+            removeOldest(of: kind, sparing: file)
+            return writer
+        } catch {
+            // It lacks the newest packets, and would later displace a whole file.
+            unlink("\(folder)/\(file)")
+            throw error
         }
-        removeOldest(of: kind)
-        return path
     }
 
     private static func stamp() -> String {
@@ -148,7 +205,8 @@ private struct Recording: Sendable {
         return String(decoding: text.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
     }
 
-    private func removeOldest(of kind: String) {
+    /// `new` stays even if the clock has been set back.
+    private func removeOldest(of kind: String, sparing new: String) {
         guard let entries = opendir(folder) else { return }
         defer { closedir(entries) }
         var found: [String] = []
@@ -156,8 +214,8 @@ private struct Recording: Sendable {
             let file = withUnsafePointer(to: &entry.pointee.d_name) {
                 $0.withMemoryRebound(to: CChar.self, capacity: Int(NAME_MAX) + 1) { String(cString: $0) }
             }
-            if file.hasPrefix(kind), file.hasSuffix(".pcapng") { found.append(file) }
+            if file.hasPrefix(kind), file.hasSuffix(".pcapng"), file != new { found.append(file) }
         }
-        for file in found.sorted().dropLast(files) { unlink("\(folder)/\(file)") }
+        for file in found.sorted().dropLast(max(0, files - 1)) { unlink("\(folder)/\(file)") }
     }
 }

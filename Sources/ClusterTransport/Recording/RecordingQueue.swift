@@ -11,7 +11,7 @@ final class RecordingQueue: Sendable {
     private struct State {
         /// Whose the datagrams are: first the event loop's, then the thread's. They change hands together with their memory, so that none is
         /// allocated for each.
-        var waiting = DatagramBatch()
+        var waiting = PacketBatch()
         /// Datagrams for which there was no room.
         var lost = 0
         var isClosing = false
@@ -57,7 +57,7 @@ final class RecordingQueue: Sendable {
                 state.lost += 1
                 return false
             }
-            state.waiting.append(datagram, from: source, to: target, time: time)
+            state.waiting.append(datagram, .datagram(source: source, target: target), time: time)
             return isFirst
         }
         if isFirst { work.raise() }
@@ -72,7 +72,7 @@ final class RecordingQueue: Sendable {
 
     private func write(into first: CaptureWriter, logger: Logger) {
         var writer = first
-        var batch = DatagramBatch()
+        var batch = PacketBatch()
         while true {
             let (isLast, lost) = state.withLock { state in
                 swap(&state.waiting, &batch)
@@ -82,9 +82,7 @@ final class RecordingQueue: Sendable {
             do throws(CaptureError) {
                 // Moved away, as logrotate does it: the next file begins.
                 if access(writer.path, F_OK) != 0 { writer = try CaptureWriter(path: writer.path, linkType: writer.linkType) }
-                try batch.forEach { (datagram, source, target, time) throws(CaptureError) in
-                    try writer.write(datagram, from: source, to: target, time: time)
-                }
+                try batch.write(to: writer)
             } catch {
                 // A full disk must not end a member of a cluster.
                 logger.error("recording ends: \(error)")

@@ -25,6 +25,8 @@ extension CatalogueBuilder {
         addRedHatPrograms()
         addDLMControl()
         addSCTP()
+        addQuorumDevice()
+        addRelay()
         let data = PacketDissector.dataProtocol
         add(data, dialects: []) { (describer: inout Describer) throws(WireError) in
             var bytes = ByteRange()
@@ -186,6 +188,24 @@ extension CatalogueBuilder {
         add(SCTPPacket.protocolName, dialects: []) { (describer: inout Describer) throws(WireError) in
             var packet = SCTPPacket()
             try packet.visit(&describer)
+        }
+    }
+
+    private mutating func addQuorumDevice() {
+        for name in QuorumDeviceMessage.names + [QuorumDeviceMessage.unknownName] {
+            add(QuorumDeviceMessage.protocolName, message: name.description, isCarried: true, dialects: []) {
+                (describer: inout Describer) throws(WireError) in
+                var message = QuorumDeviceMessage()
+                try message.visit(&describer)
+            }
+        }
+    }
+
+    private mutating func addRelay() {
+        add(DecodedGreeting.protocolName, message: DecodedGreeting.messageName.description, dialects: []) {
+            (describer: inout Describer) throws(WireError) in
+            var greeting = DecodedGreeting()
+            try greeting.visit(&describer)
         }
     }
 

@@ -127,7 +127,10 @@ struct FieldReader {
         case .frameRelativeTime: _ = body(.time(packet.relativeTime), Style())
         case .frameTimeDelta: _ = body(.time(packet.timeSincePrevious), Style())
         case .frameInterface, .interface: Self.hand(packet.interfaceName, to: body)
-        case .frameComment: Self.hand(packet.comment, to: body)
+        case .frameComment:
+            for var comment in packet.comments {
+                guard comment.withUTF8({ body(.text(UnsafeRawBufferPointer($0)), Style(format: .text)) }) else { return }
+            }
         case .file: Self.hand(packet.fileName, to: body)
         case .frameLength: _ = body(.unsigned(UInt64(packet.frameLength.original)), Style())
         case .frameRecordedLength: _ = body(.unsigned(UInt64(packet.frameLength.recorded)), Style())

@@ -123,6 +123,7 @@ extension FieldCatalogue {
         [
             TotemDissector.protocolName, KnetPacket.protocolName, EnvelopeLayout.protocolName, GroupdMessage.protocolName,
             ClvmdMessage.protocolName, DLMRecord.protocolName, SCTPPacket.protocolName, PacketDissector.dataProtocol,
+            QuorumDeviceMessage.protocolName, DecodedGreeting.protocolName,
         ].contains { $0.isEqual(to: protocolName) }
     }
 

@@ -168,8 +168,12 @@ extension FieldCatalogue {
     func knownValues(of key: PacketKey) -> [String]? {
         switch key {
         case .message:
-            // A segment of the DLM is called like the first record that it completes.
-            Self.otherMessages + messages.filter { !$0.isCarried || $0.protocol.isEqual(to: DLMRecord.protocolName) }.map(\.name)
+            // A segment of the DLM or of the quorum device is called like the first message that it completes.
+            Self.otherMessages
+                + messages.filter {
+                    !$0.isCarried || $0.protocol.isEqual(to: DLMRecord.protocolName)
+                        || $0.protocol.isEqual(to: QuorumDeviceMessage.protocolName)
+                }.map(\.name)
         case .carriedMessage: messages.filter(\.isCarried).map(\.name)
         case .dialect, .alternatives: Dialect.allCases.map(\.name.description)
         default: nil
@@ -177,5 +181,7 @@ extension FieldCatalogue {
     }
 
     /// What packets are called that are no message of any dialect.
-    static let otherMessages = ["unknown", "encrypted", "icmp", "arp", "fragment", "other", "dlm.segment"]
+    static let otherMessages = [
+        "unknown", "encrypted", "icmp", "arp", "fragment", "other", "dlm.segment", "qdevice.segment", "qdevice.tcp", "qdevice.tls",
+    ]
 }

@@ -1,4 +1,6 @@
-/// A point in time as date and time of day in UTC.
+import Glibc
+
+/// A point in time as date and time of day, in UTC unless it is made as `local`.
 package struct CalendarTime {
     let year: Int
     let month: Int
@@ -11,13 +13,24 @@ package struct CalendarTime {
     private static let secondsPerDay: Int64 = 86_400
 
     /// The time `nanoseconds` after 1970-01-01 00:00 UTC.
-    package init(nanoseconds: Int64) {
+    package init(nanoseconds: Int64) { self.init(nanoseconds: nanoseconds, offset: 0) }
+
+    /// The same time in this process's time zone (tzset(3)).
+    init(local nanoseconds: Int64) {
+        var seconds = time_t(nanoseconds / 1_000_000_000)
+        var parts = tm()
+        localtime_r(&seconds, &parts)
+        self.init(nanoseconds: nanoseconds, offset: Int64(parts.tm_gmtoff))
+    }
+
+    /// `offset` is in seconds east of UTC.
+    private init(nanoseconds: Int64, offset: Int64) {
         func floored(_ number: Int64, _ divisor: Int64) -> (quotient: Int64, remainder: Int64) {
             let (quotient, remainder) = number.quotientAndRemainder(dividingBy: divisor)
             return remainder < 0 ? (quotient - 1, remainder + divisor) : (quotient, remainder)
         }
         let (seconds, fraction) = floored(nanoseconds, 1_000_000_000)
-        let (days, time) = floored(seconds, Self.secondsPerDay)
+        let (days, time) = floored(seconds + offset, Self.secondsPerDay)
         hour = Int(time / 3600)
         minute = Int(time / 60 % 60)
         second = Int(time % 60)

@@ -22,6 +22,8 @@ enum ProtocolTitles {
         case "cfg": "Configuration service"
         case "cmap": "Configuration map"
         case "pacemaker": "Pacemaker"
+        case "qdevice": "Corosync quorum device"
+        case "relay": "Ringbridge relay"
         case "groupd1": "groupd of RHEL 5"
         case "data": "Data"
         default: name

@@ -7,7 +7,7 @@ public struct TextRenderer {
     public enum TimeColumn: String, CaseIterable, Sendable {
         /// Seconds since the first frame.
         case relative = "r"
-        /// Time of day, and with the date; both in UTC.
+        /// Time of day, and with the date. They are in UTC, unless the renderer has `isLocal` for the first two.
         case absolute = "a", absoluteWithDate = "ad", utc = "u", utcWithDate = "ud"
         /// Seconds since the frame before, and since the one that was shown before.
         case delta = "d", deltaDisplayed = "dd"
@@ -21,11 +21,18 @@ public struct TextRenderer {
     }
 
     private let times: TimeColumn
+    private let isLocal: Bool
     private let memory = Memory()
 
     /// A renderer.
     public init(times: TimeColumn = .relative) {
+        self.init(times: times, isLocal: false)
+    }
+
+    /// With `isLocal`, `absolute` and `absoluteWithDate` are in the local time zone.
+    public init(times: TimeColumn, isLocal: Bool) {
         self.times = times
+        self.isLocal = isLocal && (times == .absolute || times == .absoluteWithDate)
     }
 
     /// Appends a line for `packet` to `text`: frame, time since the first frame, source and destination, dialect, message and detail,
@@ -87,7 +94,7 @@ public struct TextRenderer {
             memory.time = packet.time
         case .absolute, .utc, .absoluteWithDate, .utcWithDate:
             var text = TextBuffer()
-            let time = CalendarTime(nanoseconds: packet.time)
+            let time = isLocal ? CalendarTime(local: packet.time) : CalendarTime(nanoseconds: packet.time)
             if times == .absoluteWithDate || times == .utcWithDate {
                 text.append(dateOf: time)
                 text.append(" ")
@@ -132,9 +139,9 @@ public struct TextRenderer {
 
     /// Where the packet is from.
     private func append(_ origin: String?, to text: inout TextBuffer) {
-        guard var origin else { return }
+        guard let origin else { return }
         text.append("  <")
-        origin.withUTF8 { text.append(foreign: UnsafeRawBufferPointer($0)) }
+        text.append(foreign: origin)
         text.append(">")
     }
 }

@@ -9,7 +9,12 @@ public struct TreeRenderer {
 
     /// A renderer of all fields, or of those of the protocols `opened`; of the others the name is shown.
     public init(times: TextRenderer.TimeColumn = .relative, opened: Set<String>? = nil) {
-        line = TextRenderer(times: times)
+        self.init(line: TextRenderer(times: times), opened: opened)
+    }
+
+    /// The same, with `line` for each packet's first line.
+    public init(line: TextRenderer, opened: Set<String>?) {
+        self.line = line
         self.opened = opened
     }
 
@@ -43,7 +48,7 @@ public struct TreeRenderer {
             text.append(envelope.scheme.description)
             if let keyName = envelope.keyName {
                 text.append(", key ")
-                text.append(keyName)
+                text.append(foreign: keyName)
             }
         }
         text.append("\n")

@@ -7,7 +7,7 @@ import WireFormat
 struct TotemDissector {
     /// What became of a datagram.
     enum Outcome {
-        /// It is Totem's, and the result says what it means.
+        /// It is Totem's or a relay's, and the result says what it means.
         case recognised
         /// It is not Totem's.
         case foreign
@@ -169,6 +169,11 @@ struct TotemDissector {
     @inline(never)
     private mutating func dissectEnvelope(_ payload: UnsafeRawBufferPointer, into result: Dissection) -> Outcome {
         guard var arrival = arrival(of: result) else { return .foreign }
+        if DecodedGreeting.matches(payload) {
+            beginBytes(payload, into: result)
+            DecodedGreeting.dissect(payload, into: result)
+            return .recognised
+        }
         switch opener.open(payload, from: arrival.source, to: arrival.destination, wholeCount: result.content.length) {
         case .plain:
             return .foreign
@@ -181,7 +186,7 @@ struct TotemDissector {
             describe(scheme, keyName, payload, into: result)
             result.problems.add {
                 $0.append("bad digest: the key ")
-                $0.append(keyName)
+                $0.append(foreign: keyName)
                 $0.append(" fitted before, and does not fit this packet")
             }
         case .unsupported(let scheme, let keyName):
@@ -189,7 +194,7 @@ struct TotemDissector {
             result.notes.add {
                 if let keyName {
                     $0.append("authentic by the key ")
-                    $0.append(keyName)
+                    $0.append(foreign: keyName)
                     $0.append("; ")
                 }
                 $0.append("what is inside is no packet of Totem")
@@ -230,6 +235,12 @@ struct TotemDissector {
         into result: Dissection
     ) -> Bool {
         let bytes = content.plaintext
+        if content.scheme.envelope == .knet, RelayDatagram.isGreeting(bytes) {
+            appendEnvelope(content.layout, content.keyName, payload, into: result)
+            beginBytes(bytes, content.scheme.cipher == .none ? nil : .decrypted, into: result)
+            DecodedGreeting.dissect(bytes, into: result)
+            return true
+        }
         let generation: TotemGeneration
         // openais has had the same envelope since 2005.
         let isOf2005 = content.scheme.envelope == .openais && arrival.conversation.generation == .totem2005
@@ -241,7 +252,7 @@ struct TotemDissector {
         case (.corosync20, .addressed?), (.corosync20, .ringTest?), (.corosync22, .addressed?), (.corosync22, .ringTest?),
             (.corosync23, .addressed?), (.corosync23, .ringTest?):
             generation = .corosync2
-        case (.knet, .knet?): generation = .corosync3
+        case (.knet, .knet?), (.knet, .corosync3?): generation = .corosync3
         default: return false
         }
         appendEnvelope(content.layout, content.keyName, payload, into: result)
@@ -255,6 +266,8 @@ struct TotemDissector {
         case (.openais080, _): dissect(messages.openais080.place, bytes, into: result)
         case (.corosync1, _): dissect(messages.corosync1.place, bytes, into: result)
         case (.corosync2, _): dissect(messages.corosync2.place, bytes, into: result)
+        // From one relay to another.
+        case (.corosync3, .corosync3?): dissect(messages.corosync3.place, bytes, into: result)
         case (.corosync3, _): dissectKnet(bytes, from: arrival.source, to: arrival.destination, into: result)
         }
         return true
@@ -290,14 +303,14 @@ struct TotemDissector {
             // Of a cut packet nothing tells which digest it had.
             result.notes.add {
                 $0.append("decrypted with the key ")
-                $0.append(keyName)
+                $0.append(foreign: keyName)
                 $0.append("; cut, so that its digest cannot be checked")
             }
         } else if let keyName = content.keyName {
             result.notes.add {
                 $0.append(content.scheme.description)
                 $0.append(" by the key ")
-                $0.append(keyName)
+                $0.append(foreign: keyName)
             }
         } else if content.scheme.hash != .none, !content.isAuthentic {
             result.notes.add {

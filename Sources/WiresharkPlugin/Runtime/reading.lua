@@ -73,9 +73,15 @@ local characters = {
   "[\194-\223][\128-\191]", "\224[\160-\191][\128-\191]", "\237[\128-\159][\128-\191]", "[\225-\239][\128-\191][\128-\191]",
   "\240[\144-\191][\128-\191][\128-\191]", "\244[\128-\143][\128-\191][\128-\191]", "[\241-\243][\128-\191][\128-\191][\128-\191]",
 }
+-- Unicode's control characters and separators, and the format characters that hide text or change its direction.
+local controls = {
+  "\194[\128-\159\173]", "\216\156", "\225\160\142", "\226\128[\139-\143\168-\174]", "\226\129[\160-\164\166-\175]", "\239\187\191",
+  "\239\191[\185-\187]", "\243\160[\128\129][\128-\191]",
+}
 local function printable(text)
   text = text:match("^[^%z]*")
   local plain = text
+  for _, control in ipairs(controls) do plain = plain:gsub(control, "\1") end
   for _, character in ipairs(characters) do plain = plain:gsub(character, "?") end
   if not plain:find("[^\32-\126]") then return text end
   text = text:gsub("\\", "\\\\")

@@ -3,7 +3,7 @@ enum FieldDescriptions {
     /// The tables of all protocols. A key is a full name, or the end of one for what several messages have alike.
     static let tables: [String: String] = [
         headers, security, cman, programs, dlm, totem, knet, services, cmanOnTotem, olderServices, pacemaker, redHatPrograms,
-        sctp, dlmControl,
+        sctp, dlmControl, quorumDevice, relay,
     ].reduce(into: [:]) { all, table in
         all.merge(table) { _, second in second }
     }

@@ -1,0 +1,41 @@
+import EngineKit
+import Glibc
+import LinuxRuntime
+import Synchronization
+
+/// Asks corosync for its membership on a thread of its own, so that a daemon that hangs costs no packets.
+final class MembershipPoll: Sendable {
+    /// Raised when `take` has something.
+    let news: WakeUp
+
+    private let states = Mutex<[MembershipState]>([])
+
+    /// No change is missed between two polls, because every new ring has a new id.
+    private static let seconds: UInt32 = 2
+
+    /// Polls until the process ends.
+    init() throws(SystemCallError) {
+        news = try WakeUp()
+        try BackgroundThread.start { [self] in
+            var last: MembershipState?
+            while true {
+                let state = MembershipState.ask()
+                if state != last {
+                    last = state
+                    states.withLock { $0.append(state) }
+                    news.raise()
+                }
+                sleep(Self.seconds)
+            }
+        }
+    }
+
+    /// The states since the last call. Each differs from the one before it.
+    func take() -> [MembershipState] {
+        news.wait(atMost: .seconds(0))
+        return states.withLock { states in
+            defer { states = [] }
+            return states
+        }
+    }
+}
