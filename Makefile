@@ -8,7 +8,7 @@ RELEASE := --manifest-cache none -c release -Xswiftc -cross-module-optimization 
 
 # Suites by the target that runs them. `make test` runs every suite that is not named here, so a new one cannot be left out.
 # `make test-long`: those that compute for half a minute or more, and those that run programs against real timers.
-LONG := Fixtures|Simulation|WiresharkPlugin
+LONG := Fixtures|Simulation|WiresharkPlugin|RingGateway
 PROGRAMS := Laboratory|Program
 # `make check` does not optimise and installs no programs, so it skips these as well.
 NOT_IN_CHECK := Compatibility|Dissection|Sides

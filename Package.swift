@@ -37,7 +37,7 @@ let internals: [Product] =
     : [
         .library(
             name: "RingbridgeInternals",
-            targets: ["KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs"]
+            targets: ["KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs", "RingGateway"]
         )
     ]
 
@@ -84,6 +84,9 @@ let package = Package(
 
         // The relay: one ring over two wires.
         hotModule("RingRelay", ["KnetNode", "TotemWire", "EngineKit", "WireFormat"]),
+
+        // The gateway: CPG groups between two rings.
+        hotModule("RingGateway", ["ClusterServices", "TotemNode", "EngineKit", "WireFormat", "TotemWire"]),
 
         // Packets.
         .systemLibrary(name: "CPcap", pkgConfig: "libpcap", providers: [.apt(["libpcap-dev"])]),
@@ -166,7 +169,7 @@ let package = Package(
             "ClusterTransport",
             [
                 "Configuration", "Captures", "CLinuxNet", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit",
-                "WireFormat", "LinuxRuntime", .product(name: "Logging", package: "swift-log"),
+                "WireFormat", "LinuxRuntime", "ClusterServices", "Reporting", .product(name: "Logging", package: "swift-log"),
             ]
         ),
 
@@ -237,6 +240,14 @@ let package = Package(
                 "UpgradeAgent", "UpgradeModel", "UpgradePreparation", "WireFormat", "ClusterServices",
             ]
         ),
+        .systemLibrary(name: "CSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
+        hotModule(
+            "GatewayProgram",
+            [
+                "CSSL", "ClusterServices", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "Reporting", "RingGateway",
+                "StatusAPI", "TotemNode", "TotemWire", "UpgradeModel", "WireFormat", .product(name: "Logging", package: "swift-log"),
+            ]
+        ),
         // The only module that speaks HTTP.
         .target(
             name: "MonitorProgram",
@@ -269,7 +280,7 @@ let package = Package(
                 "CBuild", "CLinuxNet", "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram", "Configuration",
                 "Fixtures", "Analysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "UpgradePreparation", "UpgradeSurvey",
                 "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI", "PacemakerPreflight", "UpgradeAgent",
-                "UpgradeEngine", "UpgradeProgram", "ClusterLogs", "TotemWire", "RecorderProgram",
+                "UpgradeEngine", "UpgradeProgram", "ClusterLogs", "TotemWire", "RecorderProgram", "GatewayProgram",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: settings
@@ -419,6 +430,19 @@ let package = Package(
             [
                 "RecorderProgram", "Captures", "ClusterTransport", "EngineKit", "TestSupport",
                 .product(name: "Logging", package: "swift-log"),
+            ]
+        ),
+        // Simulates whole rings.
+        .testTarget(
+            name: "RingGatewayTests",
+            dependencies: ["ClusterServices", "EngineKit", "RingGateway", "TotemNode", "TotemWire", "VirtualNetworking", "WireFormat"],
+            swiftSettings: settings + optimised
+        ),
+        tests(
+            "GatewayProgram",
+            [
+                "Configuration", "EngineKit", "GatewayProgram", "LaboratorySupport", "LinuxRuntime", "RingGateway", "TestSupport",
+                "WireFormat",
             ]
         ),
         tests("NodeProgram", ["NodeProgram", "EngineKit"]),

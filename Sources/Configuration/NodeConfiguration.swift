@@ -61,6 +61,8 @@ public struct NodeConfiguration: Sendable {
         public var knet: KnetSettings?
         /// Whether members ask the filter `ykd` which ring is primary.
         public var usesYKD = false
+        /// Whether the quorum section has a device.
+        package var hasQuorumDevice = false
 
         /// The node with `id`, after every node was found to have an address on every network.
         package func own(_ id: UInt32, place: ConfigurationPlace) throws(ConfigurationError) -> Peer {
@@ -293,6 +295,7 @@ public struct NodeConfiguration: Sendable {
             )
         }
         totem.knet = conf.knet
+        totem.hasQuorumDevice = conf["quorum.device.model"] != nil
         totem.usesYKD = conf.usesYKD && totem.cman == nil
         try conf.knet?.check(peers.map(\.id))
         totem.redundantRing.nodeID = id

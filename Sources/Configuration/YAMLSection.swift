@@ -4,15 +4,15 @@ import WireFormat
 import YAMLReading
 
 /// A mapping in a YAML file that knows where it stands, and which of its keys are allowed.
-struct YAMLSection {
+package struct YAMLSection {
     private let node: YAMLNode
     private let file: String
     /// How the mapping is called in messages, e.g. `legacy`; empty for the file itself.
     private let path: String
-    let place: ConfigurationPlace
+    package let place: ConfigurationPlace
 
     /// Reads the text of a file whose outermost node is a mapping.
-    init(text: String, file: String) throws(ConfigurationError) {
+    package init(text: String, file: String) throws(ConfigurationError) {
         try Self.refuseWhatIsNotMeantAsYAML(text, file: file)
         let root: YAMLNode?
         do throws(YAMLProblem) {
@@ -56,7 +56,7 @@ struct YAMLSection {
     }
 
     /// Refuses keys that are not in `known`: a misspelt key must not be taken for an absent one.
-    func allowOnly(_ known: Set<String>) throws(ConfigurationError) {
+    package func allowOnly(_ known: Set<String>) throws(ConfigurationError) {
         for key in (node.mapping ?? []).map(\.key) {
             guard let name = key.text, known.contains(name) else {
                 throw ConfigurationError(
@@ -72,10 +72,10 @@ struct YAMLSection {
     var keys: [String] { (node.mapping ?? []).compactMap(\.key.text) }
 
     /// Where the value of `key` stands.
-    func place(of key: String) -> ConfigurationPlace { node[key].map(at) ?? place }
+    package func place(of key: String) -> ConfigurationPlace { node[key].map(at) ?? place }
 
     /// The text of `key`; nil when it is not there.
-    func text(_ key: String) throws(ConfigurationError) -> String? {
+    package func text(_ key: String) throws(ConfigurationError) -> String? {
         guard let value = node[key] else { return nil }
         guard let text = value.text, !text.isEmpty else {
             throw ConfigurationError(at(value), "\(qualified(key)) is no text", remedy: "write `\(key): value`")
@@ -84,10 +84,10 @@ struct YAMLSection {
     }
 
     /// Whether `key` is there, whatever it holds.
-    func has(_ key: String) -> Bool { node[key] != nil }
+    package func has(_ key: String) -> Bool { node[key] != nil }
 
     /// The text of a key that must be there.
-    func requiredText(_ key: String) throws(ConfigurationError) -> String {
+    package func requiredText(_ key: String) throws(ConfigurationError) -> String {
         guard let text = try text(key) else {
             throw ConfigurationError(place, "\(qualified(key)) is missing", remedy: "add it")
         }
@@ -95,7 +95,7 @@ struct YAMLSection {
     }
 
     /// The number of `key`; nil when it is not there.
-    func number<T: FixedWidthInteger>(_ key: String, _ range: ClosedRange<T>) throws(ConfigurationError) -> T? {
+    package func number<T: FixedWidthInteger>(_ key: String, _ range: ClosedRange<T>) throws(ConfigurationError) -> T? {
         guard let text = try text(key) else { return nil }
         guard let number = T(text), range.contains(number) else {
             throw ConfigurationError(
@@ -108,7 +108,7 @@ struct YAMLSection {
     }
 
     /// `true` or `false` of `key`; nil when it is not there.
-    func flag(_ key: String) throws(ConfigurationError) -> Bool? {
+    package func flag(_ key: String) throws(ConfigurationError) -> Bool? {
         guard let text = try text(key) else { return nil }
         switch text.lowercased() {
         case "true", "yes", "on": return true
@@ -128,7 +128,7 @@ struct YAMLSection {
     }
 
     /// The length of time of `key`, in milliseconds, or with the unit s or ms; nil when it is not there.
-    func interval(_ key: String) throws(ConfigurationError) -> Interval? {
+    package func interval(_ key: String) throws(ConfigurationError) -> Interval? {
         guard let text = try text(key) else { return nil }
         let digits = text.prefix { $0.isNumber }
         let unit = text.dropFirst(digits.count).trimmingPrefix { $0 == " " }
@@ -143,7 +143,7 @@ struct YAMLSection {
     }
 
     /// The mapping of `key`; nil when it is not there.
-    func section(_ key: String) throws(ConfigurationError) -> YAMLSection? {
+    package func section(_ key: String) throws(ConfigurationError) -> YAMLSection? {
         guard let value = node[key] else { return nil }
         guard value.mapping != nil else {
             throw ConfigurationError(at(value), "\(qualified(key)) is no mapping", remedy: "write its keys below it, indented")
@@ -160,7 +160,7 @@ struct YAMLSection {
     }
 
     /// The mappings in the list of `key`; nil when it is not there.
-    func sections(_ key: String) throws(ConfigurationError) -> [YAMLSection]? {
+    package func sections(_ key: String) throws(ConfigurationError) -> [YAMLSection]? {
         guard let value = node[key] else { return nil }
         guard let sequence = value.sequence else {
             throw ConfigurationError(at(value), "\(qualified(key)) is no list", remedy: "write its elements with leading dashes")
@@ -176,7 +176,7 @@ struct YAMLSection {
     }
 
     /// The texts in the list of `key`; nil when it is not there.
-    func texts(_ key: String) throws(ConfigurationError) -> [String]? {
+    package func texts(_ key: String) throws(ConfigurationError) -> [String]? {
         guard let value = node[key] else { return nil }
         guard let sequence = value.sequence else {
             throw ConfigurationError(at(value), "\(qualified(key)) is no list", remedy: "write e.g. [1, 2]")

@@ -25,24 +25,6 @@ protocol ClusterMember: AnyObject {
     func perform(_ command: NodeCommand, at now: Instant)
 }
 
-/// Tokens of a member's sockets. A group's comes before that of its node, so that multicasts are read before a ring's token.
-enum MemberToken {
-    static let input = EventLoop.Token(rawValue: 1)
-    static let group = EventLoop.Token(rawValue: 2)
-    static let node = EventLoop.Token(rawValue: 3)
-
-    /// Of a Totem processor, network by network.
-    static func node(of network: Int) -> EventLoop.Token { EventLoop.Token(rawValue: node.rawValue + 2 * UInt64(network)) }
-
-    static func group(of network: Int) -> EventLoop.Token { EventLoop.Token(rawValue: group.rawValue + 2 * UInt64(network)) }
-
-    /// Which network's socket is watched under `token`.
-    static func network(of token: EventLoop.Token) -> (number: Int, viaGroup: Bool)? {
-        guard token.rawValue >= group.rawValue, let offset = Int(exactly: token.rawValue - group.rawValue) else { return nil }
-        return (offset / 2, offset % 2 == 0)
-    }
-}
-
 /// Messages that wait until the engine has room: a burst is longer than any engine's queue.
 struct WaitingMessages {
     /// A message, or `count` numbered ones.

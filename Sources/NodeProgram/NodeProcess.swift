@@ -72,7 +72,7 @@ public struct NodeProcess: LoopParticipant {
         }
         guard case .totem(let totem) = configuration.side else { throw refusal("a legacy member has no ring", "leave it out") }
         switch rule {
-        case .quorum where totem.cman == nil && TotemMember.settings(configuration, totem).quorum == nil:
+        case .quorum where totem.cman == nil && ProcessorConfiguration(configuration, totem).quorum == nil:
             throw refusal("nobody counts votes in this ring", "give every member a quorum provider, or cman")
         case .ykd where !totem.usesYKD:
             throw refusal("the members of this ring do not decide so", "it takes openais-0.80 with vsftype: ykd on every member")

@@ -61,13 +61,9 @@ final class TotemMember: ClusterMember {
         self.logger = logger
         tracking = MembershipTracking(output: output)
         filter = rule.map { QuorumFilter($0) }
-        let (id, log) = (configuration.id, logger)
-        transport =
-            if let knet = totem.knet {
-                try KnetTransport(id, totem, knet, registry: registry, recorder: recorder, output: output, logger: log)
-            } else {
-                try RingTransport(id, totem, registry: registry, recorder: recorder, output: output, logger: log)
-            }
+        transport = try totem.openTransport(of: configuration.id, registry: registry, recorder: recorder, logger: logger) {
+            output.report(NodeReport($0))
+        }
         state = try StateFile.ofMember(configuration)
         engine = Self.engine(configuration, totem, state)
     }
@@ -78,40 +74,9 @@ final class TotemMember: ClusterMember {
         _ state: StateFile?,
         lastRing: UInt64 = 0
     ) -> ClusterProcessor {
-        var settings = settings(configuration, totem)
-        settings.bootTime = UInt64(max(0, WallClock.now()))
-        settings.totem.storedRingSequence = state?.all(.ringSequence)[configuration.id] ?? lastRing
-        settings.quorum?.storedExpectedVotes = UInt32(clamping: state?.all(.expectedVotes)[configuration.id] ?? 0)
+        let settings = ProcessorConfiguration(starting: configuration, totem, state: state, lastRing: lastRing)
         // A processor that starts twice in a row must not use the same ring sequence numbers for different rings.
         return ClusterProcessor(of: totem.generation, configuration: settings, seed: UInt64.random(in: 0 ... .max))
-    }
-
-    /// What the engine is told of `configuration`.
-    static func settings(_ configuration: NodeConfiguration, _ totem: NodeConfiguration.Totem) -> ProcessorConfiguration {
-        var settings = ProcessorConfiguration(nodeID: configuration.id, nodes: totem.peers.map(\.id).sorted())
-        settings.totem.timers = totem.timers
-        settings.totem.addresses = Dictionary(totem.peers.map { ($0.id, $0.addresses) }, uniquingKeysWith: { first, _ in first })
-        settings.totem.networkMTU = totem.generation.networkMTU(
-            ofPackets: totem.networkMTU,
-            family: configuration.local.address.family,
-            networks: totem.networks.count,
-            envelope: totem.security.map { $0.scheme.largestOverhead } ?? 0
-        )
-        // MESSAGE_QUEUE_MAX: as many packets as hold four of the largest messages.
-        settings.totem.queueLimit = min(settings.totem.queueLimit, (4 << 20) / settings.totem.networkMTU)
-        settings.configurationVersion = totem.configVersion == 0 ? nil : totem.configVersion
-        settings.usesYKD = totem.usesYKD
-        settings.addCman(configuration, totem)
-        if totem.hasQuorum, totem.generation >= .corosync1 {
-            settings.quorum = VoteQuorumConfiguration(
-                votes: configuration.votes,
-                expectedVotes: configuration.expectedVotes,
-                options: totem.quorumOptions
-            )
-        } else {
-            settings.quorum = nil
-        }
-        return settings
     }
 
     var nextDeadline: Instant? {
@@ -343,20 +308,8 @@ final class TotemMember: ClusterMember {
     private func carryOut(at now: Instant) {
         guard !effects.isEmpty else { return }
         let members = ask(&engine) { $0.settledMembers }
-        // The token must not wait until this node's client has been told of what came before it; but what concerns the sending itself
-        // keeps its place, and a new ring's number is stored before anybody hears of it.
-        for effect in effects.effects {
-            switch effect {
-            case .transmit(let range, let destination):
-                effects.withBytes(range) { transport.send($0, to: destination, members: members, at: now) }
-            case .event(.storeRingSequence(let sequence)): state?.store(sequence, .ringSequence, of: configuration.id)
-            case .event(.storeExpectedVotes(let votes)): state?.store(UInt64(votes), .expectedVotes, of: configuration.id)
-            case .event(.membership(let membership)) where !membership.isTransitional:
-                transport.membersChanged(to: membership.members)
-            case .event: break
-            }
-        }
-        transport.flush()
+        // The token must not wait until this node's client has been told of what came before it.
+        transport.transmit(effects, of: configuration.id, members: members, state: state, at: now)
         handleEvents()
         effects.removeAll()
         if mustReenable {
@@ -512,7 +465,7 @@ final class TotemMember: ClusterMember {
                 .with("state", engine.state.rawValue).with("ring", engine.ring.description)
                 .with("members", engine.members).with("synchronised", engine.isSynchronised).with("sent", transport.sent)
                 .with("send_failures", transport.failed).with("unconfirmed", transport.unconfirmed)
-                .with("networks", transport.networkReports)
+                .with("networks", transport.networkStates.map { NodeReport($0) })
         )
     }
 }

@@ -149,35 +149,3 @@ extension CmanOnTotemFile {
         )
     }
 }
-
-extension ProcessorConfiguration {
-    /// Puts cman above the ring, as far as `totem` has it. Each start is another life: it has a join time of its own.
-    mutating func addCman(_ configuration: NodeConfiguration, _ totem: NodeConfiguration.Totem) {
-        guard let cman = totem.cman else { return }
-        guard totem.generation > .totem2005 else {
-            var settings = FirstCmanConfiguration(
-                clusterName: configuration.cluster,
-                nodeName: configuration.name,
-                nodeID: cman.nodeID,
-                votes: configuration.votes,
-                expectedVotes: configuration.expectedVotes
-            )
-            settings.clusterID = cman.clusterID
-            settings.twoNode = totem.quorumOptions.twoNode
-            settings.configVersion = UInt32(clamping: totem.configVersion)
-            firstCman = settings
-            return
-        }
-        var settings = CmanOnTotemConfiguration(
-            totem.generation == .openais080 ? .cman2 : .cman3,
-            clusterName: configuration.cluster,
-            votes: Dictionary(totem.peers.map { ($0.id, $0.votes) }, uniquingKeysWith: { first, _ in first }),
-            joinTime: UInt64(time(nil))
-        )
-        settings.clusterID = cman.clusterID
-        settings.expectedVotes = configuration.expectedVotes
-        settings.twoNode = totem.quorumOptions.twoNode
-        settings.configVersion = UInt32(clamping: totem.configVersion)
-        self.cman = settings
-    }
-}

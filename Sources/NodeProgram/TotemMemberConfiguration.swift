@@ -1,4 +1,5 @@
 import ClusterServices
+import ClusterTransport
 import Configuration
 import EngineKit
 import Logging
@@ -20,25 +21,14 @@ extension TotemMember {
             fail("the configuration cannot be read")
             return false
         }
-        guard case .totem(var ring) = new.side, ring.generation == totem.generation,
-            ring.networks.count == totem.networks.count,
-            let own = totem.peers.first(where: { $0.id == configuration.id }),
-            ring.peers.contains(where: { $0.id == own.id && $0.addresses == own.addresses })
-        else {
-            logger.error("\(new.place.file): this node has another id, address or dialect there, or more networks: start it again")
+        guard let ring = totem.reloaded(from: new, of: configuration.id, logger: logger) else {
             fail("the configuration is that of another node")
             return false
         }
-        if ring.networks != totem.networks || ring.security != totem.security {
-            logger.warning("\(new.place.file): ports, groups and security stay as they were until this node's process starts again")
-        }
-        ring.networks = totem.networks
-        ring.security = totem.security
-        ring.redundantRing = totem.redundantRing
         configuration = new
         totem = ring
         transport.setPeers(ring.peers)
-        engine.reconfigure(Self.settings(new, ring), at: now, into: &effects)
+        engine.reconfigure(ProcessorConfiguration(new, ring), at: now, into: &effects)
         output.report(NodeReport("configuration").with("version", ring.configVersion).with("nodes", ring.peers.map(\.id)))
         return true
     }

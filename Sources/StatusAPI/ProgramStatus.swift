@@ -7,6 +7,7 @@ public enum ProgramStatus: Sendable {
     case bridge(StatusDocument)
     case relay(RelayStatus)
     case node(NodeStatus)
+    case gateway(GatewayStatus)
 
     /// The status as lines for people. Its tables fit into `width` columns if they can.
     public func text(width: Int = .max) -> String {
@@ -14,6 +15,7 @@ public enum ProgramStatus: Sendable {
         case .bridge(let status): StatusText.render(status, width: width)
         case .relay(let status): ClusterText.render(status, width: width)
         case .node(let status): ClusterText.render(status, width: width)
+        case .gateway(let status): status.text(width: width)
         }
     }
 
@@ -24,11 +26,12 @@ public enum ProgramStatus: Sendable {
             case .bridge(let status): try StatusCoding.encode(status)
             case .relay(let status): try JSON.line(status)
             case .node(let status): try JSON.line(status)
+            case .gateway(let status): try JSON.line(status)
             }
         }
     }
 
-    /// What all three kinds have.
+    /// What all kinds have.
     package struct Summary {
         package var program: String
         package var cluster: String
@@ -60,6 +63,15 @@ public enum ProgramStatus: Sendable {
                 events: status.events ?? [],
                 process: (status.processID, status.started)
             )
+        case .gateway(let status):
+            Summary(
+                program: "gateway",
+                cluster: status.cluster,
+                problems: status.problems,
+                nextStep: status.nextStep,
+                events: status.events,
+                process: (status.processID, status.started)
+            )
         case .node(let status): Summary(program: "node", cluster: status.cluster, problems: status.problems, nextStep: status.nextStep)
         }
     }
@@ -74,6 +86,7 @@ public enum ProgramStatus: Sendable {
             switch self {
             case .bridge(let status): (status.age(at: now, clock: clock), StatusDocument.ageLimit)
             case .relay(let status): (status.age(at: now, clock: clock), RelayStatus.ageLimit)
+            case .gateway(let status): (status.age(at: clock), GatewayStatus.ageLimit)
             case .node(let status): (Double(now) / 1e9 - status.time, RelayStatus.ageLimit)
             }
         return (age, age <= limit)

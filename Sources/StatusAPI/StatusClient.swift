@@ -41,6 +41,7 @@ public struct StatusClient: Sendable {
                 status.assess(observe(), age: age, guardAction: .recorded(beside: path))
                 return .relay(status)
             }
+            if let status = GatewayStatus(answer: answer, at: MonotonicClock.now()) { return .gateway(status) }
             if var document = try? StatusCoding.decode(answer) {
                 document.noteAge(at: WallClock.now(), clock: MonotonicClock.now())
                 return .bridge(document)
@@ -60,7 +61,7 @@ public struct StatusClient: Sendable {
     /// The answer of the bridge at the Unix socket `path`.
     public static func ask(_ path: String) throws -> StatusDocument {
         guard case .bridge(let document) = try StatusClient(path).ask() else {
-            throw Failure(description: "\(path) is the socket of a relay")
+            throw Failure(description: "\(path) is the socket of a relay or gateway")
         }
         return document
     }

@@ -20,6 +20,10 @@ public struct StatusEvent: Codable, Sendable, Equatable {
         case refused
         /// What an operator has to look at.
         case alarm
+        /// The connection between two gateways has come up or gone down.
+        case link
+        /// A gateway has lost messages, or may have.
+        case gap
     }
 
     /// Counts up from 1 since the process began.

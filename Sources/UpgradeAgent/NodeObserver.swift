@@ -46,6 +46,7 @@ final class NodeObserver {
         var problems: [Problem] = []
         switch status {
         case .bridge: report.observed = ClusterObservation(corosync: .unknown("a bridge answers at the relay's socket"))
+        case .gateway: report.observed = ClusterObservation(corosync: .unknown("a gateway answers at the relay's socket"))
         case .node(let node):
             report.observed = node.observed
             problems = zip(node.problemKinds, node.problems).map(Problem.init)

@@ -8,7 +8,10 @@ struct ProgramChoice: ParsableArguments {
     var config: String?
 
     @Option(
-        help: ArgumentHelp("The socket of a bridge or relay; without it and --config the only one in /run/ringbridge.", valueName: "path"),
+        help: ArgumentHelp(
+            "The socket of a bridge, relay or gateway; without it and --config the only one in /run/ringbridge.",
+            valueName: "path"
+        ),
         completion: .file()
     )
     var socket: String?

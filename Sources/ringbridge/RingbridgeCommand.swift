@@ -23,7 +23,8 @@ struct RingbridgeCommand: ParsableCommand {
             CommandGroup(
                 name: "Service",
                 subcommands: [
-                    RelayCommand.self, GuardCommand.self, RunCommand.self, MonitorCommand.self, WaitForRingCommand.self,
+                    RelayCommand.self, GuardCommand.self, RunCommand.self, GatewayCommand.self, MonitorCommand.self,
+                    WaitForRingCommand.self,
                     SetCIBAsideCommand.self,
                 ]
             ),

@@ -4,6 +4,7 @@ import Foundation
 /// but for its own folder, the capabilities that the unit names, and no way to others.
 struct ServiceUnit {
     static let bridge = ServiceUnit(file: "ringbridge-bridge@.service")
+    static let gateway = ServiceUnit(file: "ringbridge-gateway@.service")
     static let relay = ServiceUnit(file: "ringbridge-relay.service")
     static let guardian = ServiceUnit(file: "ringbridge-guard.service")
     static let recorder = ServiceUnit(file: "ringbridge-recorder.service")

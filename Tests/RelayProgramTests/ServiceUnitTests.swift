@@ -38,7 +38,7 @@ import Testing
         for unit in units { #expect(try values(of: "SystemCallErrorNumber", in: "Service", of: unit) == ["ENOSYS"], "\(unit)") }
     }
 
-    @Test(arguments: ["ringbridge-relay.service", "ringbridge-bridge@.service"])
+    @Test(arguments: ["ringbridge-relay.service", "ringbridge-bridge@.service", "ringbridge-gateway@.service"])
     func servicesThatNeedAnAddressWaitForTheNetwork(_ unit: String) throws {
         for key in ["Wants", "After"] { #expect(try values(of: key, in: "Unit", of: unit).contains("network-online.target"), "\(key)") }
     }

@@ -7,7 +7,7 @@ protocol FuzzTarget: Sendable {
 enum FuzzTargets {
     static let names = [
         "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector", "cman-node", "totem-node",
-        "knet-node", "relay", "tools", "cib", "logs", "qdevice",
+        "knet-node", "relay", "tools", "cib", "logs", "qdevice", "gateway",
     ]
 
     static func named(_ name: String) -> (any FuzzTarget)? {
@@ -30,6 +30,7 @@ enum FuzzTargets {
         case "tools": ToolsTarget()
         case "cib": CIBTarget()
         case "logs": LogsTarget()
+        case "gateway": GatewayTarget()
         default: nil
         }
     }

@@ -13,6 +13,7 @@ enum ProgramMetrics {
         switch status {
         case .bridge(let status): add(status, to: &metrics)
         case .relay(let status): add(status, to: &metrics)
+        case .gateway(let status): add(status, to: &metrics)
         case .node(let status): add(status.observed, to: &metrics)
         }
         return metrics.text

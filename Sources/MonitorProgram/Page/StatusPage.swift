@@ -18,10 +18,11 @@ struct StatusPage {
     var html: String {
         let upgrade = picture.status.map { UpgradePicture($0) }
         let cluster = upgrade?.cluster ?? ""
+        let subject = if case .gateway = picture.status { "Gateway" } else { "Upgrade" }
         return Page.head(title: "\(verdict.title)\(cluster.isEmpty ? "" : ": cluster \(cluster)")", style: Self.style)
             + """
             <header>
-            <h1 id="name">\(cluster.isEmpty ? "Upgrade" : "Upgrade of cluster \(PageText.html(cluster))")</h1>
+            <h1 id="name">\(cluster.isEmpty ? subject : "\(subject) of cluster \(PageText.html(cluster))")</h1>
             <p><span id="source">\(PageText.html(source(upgrade)))</span><span id="live" role="status"></span></p>
             <noscript><p>Load the page again to see what is new.</p></noscript>
             </header>

@@ -37,6 +37,7 @@ struct UpgradePicture {
         case .bridge(let status): self.init(status)
         case .relay(let status): self.init(status)
         case .node(let status): self.init(status)
+        case .gateway(let status): self.init(status)
         }
     }
 
@@ -88,6 +89,16 @@ struct UpgradePicture {
                 case .silent, .unknown: [.gone("not heard"), .gone("not heard")]
                 }
             return (node.name, places)
+        }
+    }
+
+    private init(_ status: GatewayStatus) {
+        (cluster, program) = (status.cluster, "gateway, process \(status.processID)")
+        progress = status.sides.map(\.summary).joined(separator: " · ")
+        let rings = status.rings
+        sides = rings.map { Side(name: $0.name, votes: ($0.quorumText, $0.quorum?.isQuorate != false)) }
+        nodes = Set(rings.flatMap(\.members)).sorted().map { id in
+            ("node \(id)", rings.map { $0.members.contains(id) ? ($0.node == id ? .standIn("gateway") : .home("member")) : .nothing })
         }
     }
 

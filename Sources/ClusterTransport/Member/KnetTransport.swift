@@ -1,4 +1,3 @@
-import ClusterTransport
 import Configuration
 import EngineKit
 import KnetNode
@@ -14,7 +13,7 @@ final class KnetTransport: TotemTransport {
     private let id: UInt32
     private var totem: NodeConfiguration.Totem
     private let logger: Logger
-    private let output: ReportOutput
+    private let report: (NetworkChange) -> Void
     /// Where the other hosts are, by their first links: the processor tells them by it.
     private var endpoints: [UInt16: Endpoint] = [:]
     private var refusals = RefusalLog()
@@ -28,8 +27,9 @@ final class KnetTransport: TotemTransport {
         _ settings: KnetSettings,
         registry: EventLoop.Registry,
         recorder: PacketRecorder?,
-        output: ReportOutput,
-        logger: Logger
+        tokenBase: UInt64,
+        logger: Logger,
+        report: @escaping (NetworkChange) -> Void
     ) throws {
         let addresses = try totem.own(id, place: settings.place).addresses
         host = try KnetHost(
@@ -44,8 +44,8 @@ final class KnetTransport: TotemTransport {
         self.id = id
         self.totem = totem
         self.logger = logger
-        self.output = output
-        try host.watch(with: registry) { MemberToken.node(of: $0) }
+        self.report = report
+        try host.watch(with: registry) { MemberToken.node(of: $0).moved(by: tokenBase) }
         setPeers(totem.peers)
     }
 
@@ -53,12 +53,7 @@ final class KnetTransport: TotemTransport {
     var sent: UInt64 { room.sent }
     var failed: UInt64 { room.failed }
 
-    var networkReports: [NodeReport] {
-        host.status.map {
-            NodeReport("link").with("node", $0.host).with("number", $0.link).with("up", $0.isUp)
-                .with("microseconds", UInt64(clamping: $0.latency.nanoseconds / 1000)).with("mtu", UInt64($0.packetSize))
-        }
-    }
+    var networkStates: [NetworkState] { host.status.map(NetworkState.link) }
 
     func setPeers(_ peers: [NodeConfiguration.Peer]) {
         var new = totem
@@ -87,8 +82,8 @@ final class KnetTransport: TotemTransport {
     private func handle(_ event: KnetEvent, _ message: UnsafeRawBufferPointer, at now: Instant, _ receiver: Receiver) {
         switch event {
         case .received(_, let host): if let source = endpoints[host] { receiver(message, source, Arrival()) }
-        case .linkUp(let host, let link): report(host, link, isUp: true)
-        case .linkDown(let host, let link): report(host, link, isUp: false)
+        case .linkUp(let host, let link): linkChanged(host, link, isUp: true)
+        case .linkDown(let host, let link): linkChanged(host, link, isUp: false)
         case .packetSize(let size, let host, let link): logger.info("packets to node \(host) over link \(link) carry \(size) bytes")
         case .compressed: break
         case .refused(let refusal, let source):
@@ -98,9 +93,9 @@ final class KnetTransport: TotemTransport {
         }
     }
 
-    private func report(_ host: UInt16, _ link: UInt8, isUp: Bool) {
+    private func linkChanged(_ host: UInt16, _ link: UInt8, isUp: Bool) {
         logger.info("link \(link) to node \(host) is \(isUp ? "up" : "down")")
-        output.report(NodeReport("link").with("node", host).with("number", link).with("up", isUp))
+        report(.link(link, host: host, isUp: isUp))
     }
 
     // MARK: Sending

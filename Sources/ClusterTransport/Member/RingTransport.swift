@@ -1,4 +1,3 @@
-import ClusterTransport
 import Configuration
 import EngineKit
 import LinuxRuntime
@@ -17,7 +16,7 @@ final class RingTransport: TotemTransport {
     private let opener: EnvelopeOpener?
     private let generation: TotemGeneration
     private let logger: Logger
-    private let output: ReportOutput
+    private let report: (NetworkChange) -> Void
 
     private var ring: RedundantRing
     private var effects = RedundantRing.Output()
@@ -42,15 +41,16 @@ final class RingTransport: TotemTransport {
         _ totem: NodeConfiguration.Totem,
         registry: EventLoop.Registry,
         recorder: PacketRecorder?,
-        output: ReportOutput,
-        logger: Logger
+        tokenBase: UInt64,
+        logger: Logger,
+        report: @escaping (NetworkChange) -> Void
     ) throws {
         let security = totem.security
         sealer = try security.map { try EnvelopeSealer($0.scheme, key: $0.key) }
         opener = sealer.map { EnvelopeOpener(for: $0) }
         self.logger = logger
         generation = totem.generation
-        self.output = output
+        self.report = report
         var configuration = totem.redundantRing
         configuration.nodeID = id
         ring = RedundantRing(configuration: configuration)
@@ -69,8 +69,8 @@ final class RingTransport: TotemTransport {
                 isSealed: security?.scheme.needsKey ?? false,
                 recorder: recorder
             )
-            try registry.watch(sockets.node.descriptor, as: MemberToken.node(of: number))
-            if let group = sockets.group { try registry.watch(group.descriptor, as: MemberToken.group(of: number)) }
+            try registry.watch(sockets.node.descriptor, as: MemberToken.node(of: number).moved(by: tokenBase))
+            if let group = sockets.group { try registry.watch(group.descriptor, as: MemberToken.group(of: number).moved(by: tokenBase)) }
             networks.append(sockets)
         }
         self.networks = networks
@@ -95,10 +95,8 @@ final class RingTransport: TotemTransport {
     var failed: UInt64 { networks.reduce(0) { $0 + $1.failed } }
 
     /// Each network: whether it is faulty, and its problem counter.
-    var networkReports: [NodeReport] {
-        networks.indices.map {
-            NodeReport("network").with("faulty", ring.isFaulty($0)).with("problems", UInt64(ring.problemCount(of: $0)))
-        }
+    var networkStates: [NetworkState] {
+        networks.indices.map { .network(isFaulty: ring.isFaulty($0), problems: UInt64(ring.problemCount(of: $0))) }
     }
 
     // MARK: Receiving
@@ -191,10 +189,10 @@ final class RingTransport: TotemTransport {
         case .problemForgotten(let interface, let count): logger.info("network \(interface) has \(count) problems left")
         case .faulty(let interface):
             logger.error("network \(interface) is faulty")
-            output.report(NodeReport("network").with("number", UInt64(interface)).with("faulty", true))
+            report(.network(interface, isFaulty: true))
         case .recovered(let interface):
             logger.notice("network \(interface) is used again")
-            output.report(NodeReport("network").with("number", UInt64(interface)).with("faulty", false))
+            report(.network(interface, isFaulty: false))
         case .refused(let error, let source): logger.warning("refused: a ring test of \(source): \(error)")
         }
     }

@@ -1,0 +1,29 @@
+import ArgumentParser
+import GatewayProgram
+
+/// `ringbridge gateway`: carries CPG groups between two rings.
+struct GatewayCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "gateway",
+        abstract: "Carry CPG groups between two independent rings, on one network or across a WAN.",
+        discussion: """
+            Joins each ring as a member without votes. Keeps each sender's order and causal order, but no total order, so it is not for \
+            Pacemaker, the DLM or pmxcfs. Exit status: 0 stopped, 2 the configuration or a ring is unsuitable, or another gateway carries \
+            the groups. See docs/gateway.md.
+
+            Files:
+              /etc/ringbridge/NAME.yaml  the configuration of the service ringbridge-gateway@NAME
+            """
+    )
+
+    @Option(help: ArgumentHelp("The gateway's YAML file.", valueName: "file"), completion: .file())
+    var config: String
+
+    @Flag(help: "Only check the configuration, and join no ring.")
+    var check = false
+
+    func run() throws {
+        let settings = try GatewaySettings(contentsOf: config)
+        if !check { try GatewayProcess.run(settings) }
+    }
+}

@@ -1,0 +1,45 @@
+import EngineKit
+import Foundation
+import RingGateway
+import Testing
+import TotemWire
+
+@Suite struct GatewaySimulationTests {
+    private static func number(_ name: String) -> UInt64? { ProcessInfo.processInfo.environment[name].flatMap { UInt64($0) } }
+
+    @Test(arguments: SimulatedSites.Family.allCases) func promisesHold(_ family: SimulatedSites.Family) {
+        let (first, count) = (Self.number("SIMULATION_FIRST_SEED") ?? 1, Self.number("SIMULATION_SEEDS") ?? 40)
+        var (crossings, reasons, rivals) = (0, Set<GapReason>(), 0)
+        for seed in first..<first + count {
+            let sites = SimulatedSites(family, seed: seed)
+            let violations = sites.run()
+            #expect(violations.isEmpty, "seed \(seed) of \(family), \(sites.generations): \(violations.prefix(3))")
+            crossings += sites.judge.crossings
+            for event in sites.hosts.flatMap(\.events) {
+                if case .gap(let reason, _, _) = event { reasons.insert(reason) }
+                if case .rival = event { rivals += 1 }
+            }
+        }
+        // The seeds must have exercised what the family is for.
+        guard count >= 40 else { return }
+        #expect(crossings > 100 * count)
+        switch family {
+        case .link: #expect(reasons == [.start])
+        case .overflow: #expect(reasons == [.start, .overflow])
+        case .crashes, .everything: #expect(reasons == [.start, .restart, .overflow, .partition])
+        case .rival: #expect(rivals > count / 2)
+        }
+    }
+
+    @Test(arguments: [([0, 1, 2], nil), ([0, 0], "twice"), ([1, 0], "depends on it"), ([0, 2], "announced gap")] as [([Int], String?)])
+    func theJudgeFindsFaults(order: [Int], fault: String?) {
+        let judge = Judge()
+        let (one, other, far) = (judge.addApplication(ring: 0), judge.addApplication(ring: 0), judge.addApplication(ring: 1))
+        let time = Instant(nanoseconds: 1)
+        let cause = judge.nextMessage(of: one, padding: 1, at: time)
+        judge.deliver(cause, to: other)
+        let messages = [cause, judge.nextMessage(of: other, padding: 1, at: time), judge.nextMessage(of: other, padding: 1, at: time)]
+        for index in order { judge.deliver(messages[index], to: far) }
+        #expect(fault.map { text in judge.violations.contains { $0.contains(text) } } ?? judge.violations.isEmpty)
+    }
+}
