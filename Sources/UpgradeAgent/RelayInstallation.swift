@@ -70,7 +70,9 @@ struct RelayInstallation {
 
     func deleteRecordings() throws {
         let directory = "\(RuntimeFolder.persistent)/recordings"
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [] { try NodeFiles.remove("\(directory)/\(name)") }
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+        // The flight recorder's are there too.
+        for name in names where name.contains("relay-old") || name.contains("relay-daemon") { try NodeFiles.remove("\(directory)/\(name)") }
         rmdir(directory)
         rmdir(RuntimeFolder.persistent)
     }
