@@ -209,6 +209,18 @@ let package = Package(
         module("Laboratory"),
         .executableTarget(name: "ringbridge-lab", dependencies: ["Laboratory"], swiftSettings: settings),
 
+        // Whether two builds of corosync can share a cluster: the cases, and what runs them.
+        module("CompatCases"),
+        .target(name: "CCompat"),
+        .target(
+            name: "Compat",
+            dependencies: [
+                "CompatCases", "CCompat", "Laboratory", "Captures", "Dissection", "Fixtures", "LinuxRuntime", "Reporting", "WireFormat",
+            ],
+            resources: [.embedInCode("Report/compat.css")],
+            swiftSettings: settings
+        ),
+
         // Programs.
         hotModule(
             "NodeProgram",
@@ -280,7 +292,7 @@ let package = Package(
                 "CBuild", "CLinuxNet", "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram", "Configuration",
                 "Fixtures", "Analysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "UpgradePreparation", "UpgradeSurvey",
                 "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI", "PacemakerPreflight", "UpgradeAgent",
-                "UpgradeEngine", "UpgradeProgram", "ClusterLogs", "TotemWire", "RecorderProgram", "GatewayProgram",
+                "UpgradeEngine", "UpgradeProgram", "ClusterLogs", "TotemWire", "RecorderProgram", "GatewayProgram", "Compat", "CompatCases",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: settings
@@ -304,6 +316,7 @@ let package = Package(
             swiftSettings: settings
         ),
         tests("Laboratory", ["ringbridge-lab", "Laboratory", "LaboratorySupport", "TestSupport", "EngineKit"]),
+        tests("Compat", ["Compat", "CompatCases", "Dissection", "EngineKit", "Fixtures", "TestSupport"]),
         tests("WireFormat", ["WireFormat"]),
         tests("EngineKit", ["EngineKit", "WireFormat"]),
         tests("CmanWire", ["CmanWire", "TestSupport", "Captures", "WireFormat"]),
@@ -348,7 +361,7 @@ let package = Package(
             exclude: ["Results"],
             swiftSettings: settings + optimised
         ),
-        tests("Fixtures", ["Fixtures", "DaemonReplay", "CmanNode", "TestSupport", "Captures", "Dissection", "WireFormat"]),
+        tests("Fixtures", ["Fixtures", "DaemonReplay", "CmanNode", "TestSupport", "Captures", "Dissection", "WireFormat", "EngineKit"]),
         // Reads all that tshark writes of all captures.
         .testTarget(
             name: "WiresharkPluginTests",
@@ -470,7 +483,7 @@ let package = Package(
         // Whole programs against real corosync in network namespaces; needs root.
         .testTarget(
             name: "InteropTests",
-            dependencies: ["ringbridge", "Laboratory", "LaboratorySupport", "TestSupport", "Captures"],
+            dependencies: ["ringbridge", "Laboratory", "LaboratorySupport", "TestSupport", "Captures", "CompatCases"],
             exclude: ["Client", "Pacemaker/Host"],
             swiftSettings: settings
         ),

@@ -39,6 +39,9 @@ public final class Laboratory: Sendable {
     /// with the laboratory at the latest. Signals and the exit status are passed on as with ``Host/Access/enter``.
     public var enterSwitch: [String] { networkSwitch.namespaces.enterNetworkAndPID }
 
+    /// The path of the switch's network namespace, for setns(2).
+    public var switchNamespace: String { networkSwitch.namespaces.network }
+
     /// Adds a host, which is off, and creates its disk. A disk that exists keeps its contents.
     ///
     /// - Parameters:

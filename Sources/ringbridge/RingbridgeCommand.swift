@@ -36,7 +36,10 @@ struct RingbridgeCommand: ParsableCommand {
                     ExtcapCommand.self,
                 ]
             ),
-            CommandGroup(name: "Test", subcommands: [DemoCommand.self, NodeSubcommand.self, FixturesCommand.self, ManualCommand.self]),
+            CommandGroup(
+                name: "Test",
+                subcommands: [CompatCommand.self, DemoCommand.self, NodeSubcommand.self, FixturesCommand.self, ManualCommand.self]
+            ),
         ]
     )
 

@@ -70,7 +70,7 @@ import Testing
         parser.delegate = counter
         #expect(parser.parse())
         #expect(counter.counts == ["testsuites": 1, "testsuite": 1, "testcase": 3, "failure": 1, "skipped": 1])
-        #expect(counter.message == "1 < 2 & «3»\u{FFFD}\n\"")
+        #expect(counter.message == "1 < 2 & «3»[U+1][U+A]\"")
     }
 
     private final class ElementCounter: NSObject, XMLParserDelegate {

@@ -8,5 +8,6 @@ enum Ringbridge {
     static let program = URL(fileURLWithPath: BuiltProgram.path).path
 
     /// Runs it to its end and gives what it printed.
+    @discardableResult
     static func run(_ arguments: [String]) throws -> String { try LaboratorySupport.run([program] + arguments) }
 }

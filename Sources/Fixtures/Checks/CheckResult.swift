@@ -16,7 +16,7 @@ public enum CheckOutcome: Sendable, Hashable {
 }
 
 /// A check of a fixture, by name: `dialect`, `problems`, `bytes`, `roundtrip`, `summary`, `counts`, `views`, `formations`, `departures`, `deliveries`,
-/// `requirements`, `replay`.
+/// `behaviour`, `expectations`, `requirements`, `replay`.
 public struct CheckResult: Sendable, Hashable {
     /// Its name.
     public var check: String

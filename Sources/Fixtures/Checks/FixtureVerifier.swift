@@ -56,6 +56,7 @@ public struct FixtureVerifier: Sendable {
         add("summary", summary.outcome)
         add("counts", CountCheck(timeline: timeline).outcome(expected))
         let isTold = !expected.isDraft && expected.source != "decoder"
+        if !expected.behaviour.isEmpty { add("behaviour", BehaviourCheck(timeline: timeline).outcome(expected.behaviour)) }
         if isTold {
             add("views", membership.views(expected.views))
             add("formations", membership.formations(expected.formations, incompleteLogs: expected.incompleteLogs))
@@ -64,12 +65,22 @@ public struct FixtureVerifier: Sendable {
         } else {
             add("views", .skipped("expected.yaml is a draft: its values come from the decoder itself"))
         }
+        if let reason = vacuity(of: result.checks) { result.checks.append(CheckResult("expectations", .failed(reason))) }
         if let replay { add("replay", try replay(fixture)) }
         evidence.add(result.checks)
         if let requirements {
             result.requirements = evidence.exercised(of: requirements.requirements, named: fixture.settings.requirements)
             add("requirements", check(fixture.settings.requirements, exercised: Set(result.requirements), requirements))
         }
+    }
+
+    /// Why the fixture would pass whatever its daemons did; nil if it does check something.
+    private func vacuity(of checks: [CheckResult]) -> String? {
+        let ofDecoder: Set<String> = ["dialect", "problems", "bytes", "roundtrip"]
+        let isChecked = checks.contains { check in
+            if case .skipped = check.outcome { false } else { !ofDecoder.contains(check.check) }
+        }
+        return isChecked ? nil : "it checks nothing; add expectations to expected.yaml, or remove `skips` from fixture.yaml"
     }
 
     private func dialect(of timeline: CaptureTimeline, _ fixture: Fixture) -> CheckOutcome {

@@ -4,7 +4,7 @@ public struct Expectations: Sendable, Hashable {
     public var source = ""
     /// True until someone has confirmed values that only the decoder gave.
     public var isDraft = false
-    /// Packets of the capture.
+    /// Packets of the capture; 0 if they are not counted.
     public var packets = 0
     /// Packets that are wrong on purpose.
     public var malformed = 0
@@ -20,6 +20,11 @@ public struct Expectations: Sendable, Hashable {
     public var departures: [Departure] = []
     /// What programs received.
     public var receptions: [Reception] = []
+    /// What holds for any recording of the same scenario.
+    public var behaviour = Behaviour()
+
+    /// Whether anything is expected of members or deliveries.
+    var hasEvents: Bool { !(views.isEmpty && formations.isEmpty && departures.isEmpty && receptions.isEmpty && behaviour.isEmpty) }
 
     /// Nothing expected.
     public init() {}

@@ -4,6 +4,7 @@ extension Expectations {
         let root = try YAMLFile(text: text, path: file)
         try root.allowOnly([
             "source", "draft", "packets", "malformed", "messages", "views", "formations", "incomplete_logs", "departures", "receptions",
+            "behaviour",
         ])
         self.init()
         source = try root.text("source")
@@ -16,13 +17,14 @@ extension Expectations {
         incompleteLogs = try root.numbers("incomplete_logs")
         departures = try root.list("departures").map { try Departure($0) }
         receptions = try root.list("receptions").map { try Reception($0) }
+        if let section = try root.section("behaviour") { behaviour = try Behaviour(section) }
     }
 
     /// The text of `expected.yaml`; what is read from it again is equal.
     public var yaml: String {
         var text = "source: \(yamlText(source))\n"
         if isDraft { text += "draft: true\n" }
-        text += "packets: \(packets)\n"
+        if packets > 0 { text += "packets: \(packets)\n" }
         if malformed > 0 { text += "malformed: \(malformed)\n" }
         if !messages.isEmpty {
             text += "messages:\n"
@@ -33,7 +35,7 @@ extension Expectations {
         if !incompleteLogs.isEmpty { text += "incomplete_logs: \(list(incompleteLogs))\n" }
         text += Self.section("departures", departures.map(\.yaml))
         text += Self.section("receptions", receptions.map(\.yaml))
-        return text
+        return text + behaviour.yaml
     }
 
     private static func section(_ name: String, _ lines: [String]) -> String {

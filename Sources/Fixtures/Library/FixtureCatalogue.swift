@@ -10,9 +10,23 @@ public struct Fixture: Sendable {
     public let settings: FixtureSettings
     /// The folder that its paths begin at unless they are files of its own folder.
     package let capturesFolder: String
+    /// Whether its captures are another recording of the scenario, to which only `behaviour` applies.
+    var isOtherRecording = false
+
+    /// The fixture with another recording of its scenario. Paths are those of the file system.
+    public func with(captures: [String], keys: [String]) throws -> Fixture {
+        guard !(try expectations().behaviour.isEmpty) else {
+            throw FixtureError("\(folder)/expected.yaml", "has no `behaviour`, the only expectation that applies to another recording")
+        }
+        var other = FixtureSettings()
+        (other.captures, other.keys, other.clusters) = (captures, keys, settings.clusters)
+        (other.dialect, other.provenance, other.skips) = (settings.dialect, settings.provenance, settings.skips)
+        return Fixture(name: name, folder: folder, settings: other, capturesFolder: capturesFolder, isOtherRecording: true)
+    }
 
     /// The path of a capture, key or report that `fixture.yaml` names.
     public func path(of file: String) -> String {
+        guard !isOtherRecording else { return file }
         let own = "\(folder)/\(file)"
         return FileManager.default.fileExists(atPath: own) ? own : "\(capturesFolder)/\(file)"
     }
@@ -20,7 +34,11 @@ public struct Fixture: Sendable {
     /// What it must mean.
     public func expectations() throws -> Expectations {
         let path = "\(folder)/expected.yaml"
-        return try Expectations(yaml: LibraryFile.text(path), file: path)
+        let expected = try Expectations(yaml: LibraryFile.text(path), file: path)
+        guard isOtherRecording else { return expected }
+        var lasting = Expectations()
+        (lasting.source, lasting.behaviour) = (expected.source, expected.behaviour)
+        return lasting
     }
 
     /// Whether it has a `replay.yaml`, the results of a check that there is no more.
@@ -29,7 +47,7 @@ public struct Fixture: Sendable {
     /// What the decoder must print, a line a packet; nil where no such text is kept.
     public func summary() throws -> String? {
         let path = "\(folder)/summary.txt"
-        return FileManager.default.fileExists(atPath: path) ? try LibraryFile.text(path) : nil
+        return !isOtherRecording && FileManager.default.fileExists(atPath: path) ? try LibraryFile.text(path) : nil
     }
 }
 

@@ -135,8 +135,10 @@ public struct FixtureDraft {
         let settings = fixture.settings
         let reading = try Self.read(fixture)
         // Without a report the values stand that somebody has confirmed.
-        let expected = try expectations(settings, reading.timeline, folder: fixture.folder) ?? fixture.expectations()
-        try write(fixture.name, settings, expected, summary: reading.summary, replaces: true)
+        var expected = try expectations(settings, reading.timeline, folder: fixture.folder) ?? fixture.expectations()
+        if let earlier = try? fixture.expectations() { expected.behaviour = earlier.behaviour }
+        // A fixture without counts must also stay free of the packets' lines.
+        try write(fixture.name, settings, expected, summary: expected.packets > 0 ? reading.summary : nil, replaces: true)
         // The requirements that it shows are known once everything else is there.
         guard let requirements = try catalogue.requirements() else { return }
         let verifier = FixtureVerifier(requirements: requirements)

@@ -73,15 +73,34 @@ public struct FixtureProposal {
         }
     }
 
-    /// Writes the fixture and says what was written and what is left to do.
-    public func write(as name: String) throws -> String {
+    /// Writes the fixture and says what was written and what is left to do. With `behaviourOnly` it holds for any recording of the scenario.
+    public func write(as name: String, behaviourOnly: Bool = false) throws -> String {
         guard !settings.dialect.isEmpty else {
             throw FixtureError(settings.captures.joined(separator: ", "), "no packet of a known dialect; nothing can be said about it")
         }
         let draft = FixtureDraft(catalogue)
         let full = "\(settings.dialect)/\(name)"
         let folder = "\(catalogue.fixturesFolder)/\(full)"
+        if behaviourOnly {
+            var expected = Expectations()
+            (expected.source, expected.behaviour) = ("decoder", BehaviourCheck(timeline: reading.timeline).draft)
+            guard !expected.behaviour.isEmpty else {
+                throw FixtureError(
+                    settings.captures.joined(separator: ", "),
+                    "shows no Totem ring that lasts 2 s, and no LEAVE; capture for longer"
+                )
+            }
+            try draft.write(full, settings, expected, summary: nil)
+            return "written: \(folder)/fixture.yaml, expected.yaml\n" + expected.behaviour.yaml
+                + "Remove what the scenario does not guarantee. Check another recording with: ringbridge fixtures verify \(full) --capture FILE\n"
+        }
         let reported = try draft.expectations(settings, reading.timeline, folder: folder)
+        guard settings.reports.isEmpty || reported?.hasEvents == true else {
+            throw FixtureError(
+                settings.reports.joined(separator: ", "),
+                "yields no expectation within the capture; see docs/fixtures.md for the format, or use --behaviour instead of --report"
+            )
+        }
         try draft.write(full, settings, reported ?? reading.timeline.draft(), summary: reading.summary)
         var text = "written: \(folder)/fixture.yaml, expected.yaml\(reading.summary == nil ? "" : ", summary.txt")\n"
         if reported == nil {

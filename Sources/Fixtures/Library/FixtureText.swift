@@ -29,7 +29,7 @@ public enum FixtureText {
         if !settings.reports.isEmpty { text += "reports     \(settings.reports.joined(separator: ", "))\n" }
         for node in settings.nodes { text += "node        \(node.id) \(node.name) \(node.addresses.joined(separator: " "))\n" }
         text += "\nexpected by \(expected.source)\(expected.isDraft ? " (draft: nobody has confirmed it)" : "")\n"
-        text += "packets     \(expected.packets)"
+        text += expected.behaviour.yaml + "packets     \(expected.packets > 0 ? "\(expected.packets)" : "not counted")"
         if !expected.messages.isEmpty {
             text += ": " + expected.messages.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", ")
         }

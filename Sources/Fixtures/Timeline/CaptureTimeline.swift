@@ -135,9 +135,12 @@ public struct CaptureTimeline {
         draft.messages = messages
         draft.views = cman.views
         for node in addresses.keys.sorted() { draft.formations += ringsInUse(by: node).map(\.formation) }
-        draft.departures =
-            cman.leaves.map { Departure(at: $0.at, node: $0.node, manner: $0.reason & 0xF == 3 ? .removed : .left) }
-            + totemLeaves.map { Departure(at: $0.at, node: $0.node, manner: .left) }
+        draft.departures = cman.leaves.map { Departure(at: $0.at, node: $0.node, manner: $0.reason & 0xF == 3 ? .removed : .left) }
+        // A LEAVE is captured once for each member that it is sent to.
+        var lastLeaves: [UInt32: Double] = [:]
+        for (at, node) in totemLeaves where at - (lastLeaves.updateValue(at, forKey: node) ?? -.infinity) > 1 {
+            draft.departures.append(Departure(at: at, node: node, manner: .left))
+        }
         return draft
     }
 }

@@ -52,6 +52,15 @@ struct FixturesAddCommand: ParsableCommand {
     @Option(help: ArgumentHelp("What reports call a node: co1=10.77.2.1, or with its id 1:oanode1=10.77.4.1.", valueName: "name=address"))
     var node: [String] = []
 
+    @Flag(help: "Expect only what holds for any recording of the scenario: no packet counts and no times.")
+    var behaviour = false
+
+    func validate() throws {
+        guard !behaviour || report.isEmpty else {
+            throw ValidationError("--report describes one recording; leave out --report or --behaviour")
+        }
+    }
+
     func run() throws {
         let catalogue = options.catalogue
         var proposal = try FixtureProposal(captures: captures, keys: key, clusters: cluster, catalogue: catalogue)
@@ -65,7 +74,7 @@ struct FixturesAddCommand: ParsableCommand {
         proposal.settings.provenance.by = try answer(by, "by", "Who recorded it")
         proposal.settings.provenance.when = try answer(when, "when", "When was it recorded", default: proposal.suggestedTime)
         proposal.settings.provenance.versions = try answer(versions, "versions", "What ran, with versions")
-        let written = try proposal.write(as: chosen)
+        let written = try proposal.write(as: chosen, behaviourOnly: behaviour)
         print(written, terminator: "")
     }
 

@@ -11,7 +11,7 @@ struct FixturesCommand: ParsableCommand {
             """,
         subcommands: [
             FixturesListCommand.self, FixturesShowCommand.self, FixturesVerifyCommand.self, FixturesAddCommand.self,
-            FixturesRefreshCommand.self,
+            FixturesImportCommand.self, FixturesRefreshCommand.self,
         ]
     )
 }

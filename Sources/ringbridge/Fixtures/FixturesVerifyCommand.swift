@@ -35,7 +35,17 @@ struct FixturesVerifyCommand: ParsableCommand {
     @Flag(help: "Name the requirements that no fixture exercises.")
     var coverage = false
 
+    @Option(
+        help: ArgumentHelp("Check this recording against the behaviour of one fixture; repeatable, for each network.", valueName: "file"),
+        completion: .file()
+    )
+    var capture: [String] = []
+
+    @Option(help: ArgumentHelp("A key file for --capture.", valueName: "file"), completion: .file())
+    var key: [String] = []
+
     func validate() throws {
+        guard key.isEmpty || !capture.isEmpty else { throw ValidationError("--key needs --capture; a fixture names its own keys") }
         guard (1...64).contains(jobs) else { throw ValidationError("--jobs needs a number from 1 to 64") }
     }
 
@@ -43,7 +53,16 @@ struct FixturesVerifyCommand: ParsableCommand {
         if replay == true { StandardError.write("ringbridge: --replay has no effect: `make test` replays the recorded daemons\n") }
         let catalogue = options.catalogue
         let requirements = try catalogue.requirements()
-        let fixtures = try catalogue.fixtures(matching: names + only)
+        var fixtures = try catalogue.fixtures(matching: names + only)
+        guard !fixtures.isEmpty else { throw ValidationError("\(catalogue.fixturesFolder) holds no fixture, so nothing was checked") }
+        if !capture.isEmpty {
+            // A name can also be a part of other names.
+            let exact = fixtures.filter { names.contains($0.name) }
+            guard exact.count == 1 || fixtures.count == 1 else {
+                throw ValidationError("--capture needs the name of one fixture, but \(fixtures.count) match")
+            }
+            fixtures = [try (exact.first ?? fixtures[0]).with(captures: capture, keys: key)]
+        }
         // Earlier versions checked them unless they were told not to.
         if replay != false, case let count = fixtures.count(where: \.hasReplay), count > 0 {
             StandardError.write("ringbridge: replay.yaml is not checked (fixtures that have one: \(count))\n")

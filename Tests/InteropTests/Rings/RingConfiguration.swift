@@ -1,3 +1,5 @@
+import CompatCases
+
 /// The configuration files of a ring, as the daemons of each generation want them.
 struct RingConfiguration {
     let scenario: RingScenario

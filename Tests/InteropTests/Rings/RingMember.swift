@@ -1,3 +1,4 @@
+import CompatCases
 import Foundation
 import LaboratorySupport
 

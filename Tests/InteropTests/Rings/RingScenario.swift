@@ -1,3 +1,4 @@
+import CompatCases
 import Testing
 
 /// What happens in one ring: who runs what, and what befalls them, in order.
@@ -133,6 +134,25 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         /// Nothing happens, but these nodes must all say so of quorum.
         case quorum(RingQuorum, of: [Int])
 
+        /// A step of a case of `ringbridge compat`. A long pause lasts `longPause` seconds.
+        init(_ step: ClusterStep, longPause: Double = 6) {
+            switch step {
+            case .start(let node): self = .start(node)
+            case .leave(let node): self = .leave(node)
+            case .kill(let node): self = .kill(node)
+            case .pause(let node, let isLong): self = .freeze(node, isLong ? longPause : 0.7)
+            case .part(let parts): self = .part(parts)
+            case .heal: self = .heal
+            case .fail(let network): self = .fail(network: network)
+            case .mend: self = .mend
+            case .lose(let percent): self = .lose(percent)
+            case .burst(let count, let bytes): self = .burst(count, bytes: bytes)
+            case .expect(let votes, let node): self = .expect(votes, by: node)
+            case .quorum(let quorum, let nodes): self = .quorum(quorum, of: nodes)
+            case .install, .restartQuickly, .joinStale, .reload: preconditionFailure("only `ringbridge compat` can \(step)")
+            }
+        }
+
         /// Whether those who can hear each other may part for a while.
         var mayBreakTheRing: Bool {
             switch self {
@@ -180,7 +200,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         self.network = network
         extra = .none
         self.rule = rule
-        steps = rule.steps
+        steps = rule.steps.map { Step($0) }
     }
 
     /// Old nodes over `old` that become nodes of corosync 3 over `network`. Where that is encrypted, old nodes with one network are,
@@ -260,7 +280,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
     }
 }
 
-/// What can befall a ring, as lists of steps for rings of any size.
+/// The cases of `ringbridge compat` that every generation of daemons can run, and heavier ones, for rings of any size.
 enum RingProcedure: String, Sendable, CaseIterable {
     case form
     case joinAndLeave = "join and leave"
@@ -291,19 +311,14 @@ enum RingProcedure: String, Sendable, CaseIterable {
         let (first, last) = (1, nodes)
         // Until the others have a ring of their own.
         let long: Double = nodes > 4 ? 8 : 6
+        func steps(of scenario: CompatCase) -> [RingScenario.Step] { scenario.steps(nodes: nodes).map { .init($0, longPause: long) } }
         switch self {
-        case .form: return []
-        case .joinAndLeave: return [.leave(first), .start(first), .leave(last), .start(last)]
-        case .kill: return [.kill(first), .start(first), .kill(last), .start(last)]
-        // Shorter than the loss of the token, and longer.
-        case .freeze: return [.freeze(first, 0.7), .freeze(first, long), .freeze(last, 0.7), .freeze(last, long)]
-        case .partition:
-            let middle = (nodes + 1) / 2
-            return [
-                .part([Array(all[..<middle]), Array(all[middle...])]), .heal,
-                .part([all.filter { $0 % 2 == 1 }, all.filter { $0 % 2 == 0 }]), .heal,
-            ]
-        case .loss: return [.lose(1), .lose(5)]
+        case .form: return steps(of: .form)
+        case .joinAndLeave: return steps(of: .leave)
+        case .kill: return steps(of: .kill)
+        case .freeze: return steps(of: .pause)
+        case .partition: return steps(of: .partition)
+        case .loss: return steps(of: .loss)
         case .heavyLoss: return [.lose(10), .lose(20)]
         case .burst: return [.burst(1000, bytes: 100), .burst(60, bytes: 60_000), .burst(20, bytes: 100_000)]
         case .networkFailure: return [.fail(network: 1), .mend]
@@ -336,7 +351,6 @@ extension RingScenario {
         RingScenario(.heavyLoss, "rcr", .udp),
         RingScenario(.burst, "rccrr", .udpu),
         RingScenario(.burst, "crc", .udp6),
-        RingScenario(.waitForAll, "crc", .udpu),
         RingScenario(.upgrade, "ooo", to: .udpu),
         RingScenario(.upgradeFromFirst, "oooo", to: .knet, .knetAES256),
         RingScenario(.relays, "oooo", to: .knet),
@@ -350,7 +364,6 @@ extension RingScenario {
         RingScenario(.relays, "ooo", from: .udp, to: .knet).fromCorosync2,
         RingScenario(.upgrade, "ooo", from: .udpu6, to: .knet6).fromCorosync2,
         RingScenario(.half, "oooonnnn", to: .knet).fromCorosync2,
-        RingScenario(.kill, "crc", .knet),
         RingScenario(.form, "rcc", .knet, .zstd),
         RingScenario(.burst, "rcc", .knet, .knetAES256),
         RingScenario(.networkFailure, "ccr", .knet, .active),

@@ -1,14 +1,18 @@
 /// What the votes of a ring come to.
-struct RingQuorum: Sendable, Hashable, CustomStringConvertible {
-    var expectedVotes = 0
-    var neededVotes = 0
-    var isQuorate = false
+package struct RingQuorum: Sendable, Hashable, CustomStringConvertible {
+    package var expectedVotes = 0
+    package var neededVotes = 0
+    package var isQuorate = false
 
-    var description: String { "\(neededVotes) votes of \(expectedVotes) needed, quorate \(isQuorate)" }
+    package init(expectedVotes: Int = 0, neededVotes: Int = 0, isQuorate: Bool = false) {
+        (self.expectedVotes, self.neededVotes, self.isQuorate) = (expectedVotes, neededVotes, isQuorate)
+    }
+
+    package var description: String { "\(neededVotes) votes of \(expectedVotes) needed, quorate \(isQuorate)" }
 }
 
 /// What votequorum can be told since corosync 2, and what has to come of it (votequorum.5). Rings of daemons alone show the same numbers.
-enum QuorumRule: String, Sendable, CaseIterable {
+package enum QuorumRule: String, Sendable, CaseIterable {
     case twoNode = "two_node"
     case waitForAll = "wait_for_all"
     case lastManStanding = "last_man_standing"
@@ -16,25 +20,25 @@ enum QuorumRule: String, Sendable, CaseIterable {
     case tieBreaker = "auto_tie_breaker"
 
     /// What section `quorum` says of it.
-    var settings: [String] {
+    package var settings: [String] {
         switch self {
         case .lastManStanding: ["last_man_standing: 1", "last_man_standing_window: 2000"]
         case .twoNode, .waitForAll, .allowDownscale, .tieBreaker: ["\(rawValue): 1"]
         }
     }
 
-    /// Rings to run it in: ours first, last and in the middle, and of one kind alone.
-    var rings: [String] {
+    /// How many nodes the steps need.
+    package var nodes: Int {
         switch self {
-        case .twoNode: ["rc", "cr", "cc", "rr"]
-        case .waitForAll: ["rcc", "crc", "ccr", "ccc", "rrr"]
-        case .lastManStanding, .allowDownscale, .tieBreaker: ["rccr", "crrc", "rcrc", "crcc", "cccc", "rrrr"]
+        case .twoNode: 2
+        case .waitForAll: 3
+        case .lastManStanding, .allowDownscale, .tieBreaker: 4
         }
     }
 
-    /// The steps for a ring of `rings`.
-    var steps: [RingScenario.Step] {
-        func quorum(_ needed: Int, of expected: Int, _ isQuorate: Bool, _ nodes: [Int]) -> RingScenario.Step {
+    /// Failures that exercise the option, each with the quorum that must result.
+    package var steps: [ClusterStep] {
+        func quorum(_ needed: Int, of expected: Int, _ isQuorate: Bool, _ nodes: [Int]) -> ClusterStep {
             .quorum(RingQuorum(expectedVotes: expected, neededVotes: needed, isQuorate: isQuorate), of: nodes)
         }
         return switch self {

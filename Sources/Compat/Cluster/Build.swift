@@ -1,0 +1,146 @@
+import FoundationEssentials
+import Laboratory
+
+/// A corosync to test: an install prefix, a root directory, or Ringbridge's own member.
+package struct Build: Sendable, Hashable {
+    enum Kind: String, Sendable {
+        case prefix, root, ours
+    }
+
+    /// What `--old`, `--new` and `--build` call Ringbridge's own member.
+    package static let ours = "ours"
+
+    package let name: String
+    let kind: Kind
+    /// The absolute path of its directory, or `ours`.
+    let location: String
+    /// The version, and the lines that `corosync -v` prints. Empty until the build has been identified.
+    var version = ""
+    var banner: [String] = []
+
+    /// Checks the name, and that the directory holds a corosync.
+    package init(name: String, location: String) throws(CompatError) {
+        let isWord = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
+        guard isWord, (1...32).contains(name.count), !name.hasPrefix("."), !name.hasPrefix("-") else {
+            throw CompatError("'\(name)' is not a name for a build: use up to 32 letters, digits, dots, hyphens and underscores")
+        }
+        self.name = name
+        guard location != Self.ours else {
+            (kind, self.location) = (.ours, location)
+            return
+        }
+        let resolved = URL(fileURLWithPath: location).resolvingSymlinksInPath().path
+        let path = resolved == "/usr" ? "/" : resolved
+        let isRoot = Files.exists(path + "/usr/bin/env")
+        let places = isRoot ? ["usr/local/sbin", "usr/sbin", "sbin"] : ["sbin"]
+        for program in ["corosync", "corosync-quorumtool", "corosync-cfgtool", "corosync-cmapctl"]
+        where location.isEmpty || !places.contains(where: { Files.exists("\(path)/\($0)/\(program)") }) {
+            throw CompatError(
+                "the build \(name) has no \(places.count == 1 ? "sbin" : "usr/sbin")/\(program) in '\(location)'; "
+                    + "name the --prefix that corosync and its tools were installed to, a root directory, or '\(Self.ours)'"
+            )
+        }
+        (kind, self.location) = (isRoot ? .root : .prefix, path)
+    }
+
+    /// Reads `NAME=DIRECTORY`, or a directory that lends its last component as the name.
+    package init(argument: String) throws(CompatError) {
+        let parts = argument.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+        let name = parts.count == 2 ? parts[0] : argument.split(separator: "/").last.map(String.init) ?? "system"
+        try self.init(name: name, location: parts.last ?? "")
+    }
+
+    /// The major version; nil for our member, which speaks either.
+    var generation: Int? { kind == .ours ? nil : Int(version.prefix { $0 != "." }) }
+
+    /// What `ringbridge node --dialect` calls its packets.
+    var dialect: String {
+        guard generation == 2 else { return "corosync-3" }
+        return version.hasPrefix("2.0.") || version.hasPrefix("2.1.")
+            ? "corosync-2.0" : version.hasPrefix("2.2.") ? "corosync-2.2" : "corosync-2"
+    }
+
+    var system: Laboratory.System {
+        Laboratory.System(root: kind == .root && location != "/" ? location : nil, prefix: kind == .prefix ? location : nil)
+    }
+
+    /// The directories of a prefix that may hold its libraries.
+    var libraryDirectories: [String] {
+        guard kind == .prefix else { return [] }
+        let multiarch = Files.names(in: location + "/lib").filter { $0.hasSuffix("-linux-gnu") }.map { "lib/" + $0 }
+        return (["lib", "lib64"] + multiarch).map { location + "/" + $0 }.filter(Files.exists)
+    }
+
+    /// How to run one of its programs on a host.
+    func command(_ program: String) -> [String] {
+        guard kind == .prefix else { return [program] }
+        return ["env", "LD_LIBRARY_PATH=" + libraryDirectories.joined(separator: ":"), "\(location)/sbin/\(program)"]
+    }
+
+    /// A script that gives a prefix the host's own configuration and state: without `--sysconfdir` and `--localstatedir`, corosync has both
+    /// inside its prefix, which is read-only.
+    var preparation: [String]? {
+        guard kind == .prefix else { return nil }
+        let script = """
+            mkdir /run/prefix /run/prefix/upper /run/prefix/work
+            cd "$0"
+            mount -n -t overlay -o lowerdir=.,upperdir=/run/prefix/upper,workdir=/run/prefix/work prefix "$0"
+            mkdir -p "$0/etc/corosync" "$0/var"
+            mount -n --bind /etc/corosync "$0/etc/corosync"
+            mount -n --rbind /var "$0/var"
+            """
+        return ["sh", "-ec", script, location]
+    }
+
+    /// Runs `corosync -v` on a host whose disk is in `directory`, which is removed afterwards.
+    func identified(program: CompatProgram, in directory: String) throws -> Build {
+        var build = self
+        guard kind != .ours else {
+            (build.version, build.banner) = (program.version, ["ringbridge node \(program.version)"])
+            return build
+        }
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        let laboratory = try Laboratory(directory: directory)
+        let host = try laboratory.addHost("probe", number: 1, interfaces: [])
+        defer { host.powerOff() }
+        let answer = try Command.run(try host.boot(system).enter + command("corosync") + ["-v"])
+        build.banner = answer.lines.filter { !$0.hasPrefix("Copyright") }
+        // Corosync Cluster Engine, version '3.1.7'
+        build.version = answer.lines.first?.split(separator: "'").dropFirst().first.map(String.init) ?? ""
+        guard answer.status == 0 else {
+            throw CompatError("the corosync of \(name) does not run: \(answer.lines.joined(separator: "; ")); install what it needs")
+        }
+        guard let generation = build.generation, generation >= 2 else {
+            throw CompatError(
+                "the corosync of \(name) has the version '\(build.version)', but 2.0 or later is needed; "
+                    + "a build from an archive without tags takes its version from the file .tarball-version"
+            )
+        }
+        return build
+    }
+}
+
+/// The running `ringbridge`, which also provides our member, the relay and `analyze`.
+package struct CompatProgram: Sendable {
+    let path: String
+    let version: String
+    /// The paths of its shared libraries; none for the released program.
+    private let libraries: [String]
+
+    package init(path: String, version: String) {
+        (self.path, self.version) = (path, version)
+        let lines = (try? Command.run(["ldd", path]).lines) ?? []
+        libraries = lines.flatMap { $0.split(whereSeparator: \.isWhitespace) }.filter { $0.hasPrefix("/") }.map(String.init)
+    }
+
+    /// `system` with this program, and with those of its libraries that a host would lack.
+    func added(to system: Laboratory.System) -> Laboratory.System {
+        var system = system
+        system.binds += [path]
+        system.binds += libraries.filter { library in
+            let isOfSystem = library.hasPrefix("/lib") || library.hasPrefix("/usr/lib")
+            return !isOfSystem || (try? FileManager.default.attributesOfItem(atPath: (system.root ?? "") + library)) == nil
+        }
+        return system
+    }
+}

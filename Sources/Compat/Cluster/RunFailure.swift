@@ -1,0 +1,23 @@
+/// Why a run of a cell has not passed.
+struct RunFailure: Error, Sendable, Equatable {
+    enum Kind: String, Sendable {
+        /// The daemons have misbehaved.
+        case failed
+        /// A build refuses the configuration.
+        case unsupported
+        /// The run says nothing about the builds.
+        case laboratory = "laboratory failure"
+    }
+
+    var kind: Kind
+    var reason: String
+
+    init(_ kind: Kind, _ reason: String) { (self.kind, self.reason) = (kind, reason) }
+}
+
+/// A request that `ringbridge compat` cannot carry out. The text gives the cause and the remedy.
+package struct CompatError: Error, CustomStringConvertible {
+    package let description: String
+
+    init(_ description: String) { self.description = description }
+}

@@ -1,0 +1,59 @@
+import Fixtures
+
+/// The results that a run is expected to have (`--expect`). A cell that no entry matches is expected to pass.
+package struct KnownResults: Sendable {
+    struct Entry: Sendable, Equatable {
+        /// A cell's name, in which `*` matches anything.
+        var pattern: String
+        var results: [String]
+    }
+
+    private(set) var entries: [Entry] = []
+
+    private static let words = ["pass", "incompatible", "defect", "unsupported", "flaky"]
+
+    package init(contentsOf path: String) throws { try self.init(yaml: LibraryFile.text(path), file: path) }
+
+    init(yaml: String, file: String) throws {
+        let root = try YAMLFile(text: yaml, path: file)
+        try root.allowOnly(["cells"])
+        for (pattern, value) in try root.mapping("cells") {
+            let results = try value.scalarText().split(separator: ",").map { String($0.drop { $0 == " " }) }
+            guard !results.isEmpty, results.allSatisfy({ Self.words.contains($0) || $0.hasPrefix("defect of ") }) else {
+                throw value.error("the result of \(pattern) is unknown; use \(Self.words.joined(separator: ", ")) or 'defect of BUILD'")
+            }
+            entries.append(Entry(pattern: pattern, results: results))
+        }
+    }
+
+    /// What a run has found. A laboratory failure is never a known result.
+    init(_ results: [CellResult]) {
+        entries = results.filter { ![.pass, .laboratoryFailure].contains($0.verdict) }.map {
+            Entry(pattern: $0.cell.name, results: [$0.verdict.word])
+        }
+    }
+
+    var yaml: String {
+        let lines = entries.map { "  \(yamlText($0.pattern)): \(yamlText($0.results.joined(separator: ", ")))\n" }
+        return lines.isEmpty ? "cells: {}\n" : "cells:\n" + lines.joined()
+    }
+
+    /// The results that the first matching entry allows.
+    func expected(of cell: String) -> [String] { entries.first { Self.matches(cell, $0.pattern) }?.results ?? ["pass"] }
+
+    func allows(_ verdict: Verdict, of cell: String) -> Bool {
+        expected(of: cell).contains { $0 == verdict.word || $0 == verdict.kind || $0 == "flaky" && verdict == .pass }
+    }
+
+    static func matches(_ name: String, _ pattern: String) -> Bool {
+        let parts = pattern.split(separator: "*", omittingEmptySubsequences: false)
+        guard parts.count > 1, let first = parts.first, let last = parts.last else { return name == pattern }
+        guard name.hasPrefix(first) else { return false }
+        var rest = name.dropFirst(first.count)
+        for part in parts.dropFirst().dropLast() where !part.isEmpty {
+            guard let range = rest.firstRange(of: part) else { return false }
+            rest = rest[range.upperBound...]
+        }
+        return rest.hasSuffix(last)
+    }
+}

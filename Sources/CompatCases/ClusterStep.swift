@@ -1,0 +1,69 @@
+/// One of the two builds of a pair.
+package enum BuildRole: String, Sendable, CaseIterable {
+    case old, new
+
+    package var other: BuildRole { self == .old ? .new : .old }
+}
+
+/// One event in a cluster whose nodes are numbered from 1. After each, the connected nodes must agree on members and quorum, and receive each
+/// other's messages in one order.
+package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
+    /// A node starts, for the first time or again.
+    case start(Int)
+    /// A node that is down starts with this build.
+    case install(Int, BuildRole)
+    /// A node shuts down cleanly.
+    case leave(Int)
+    case kill(Int)
+    /// A node is killed, and starts again before the others have lost the token.
+    case restartQuickly(Int)
+    /// A node that is down starts with an outdated `config_version` and a CPG client, joins, and must exit.
+    case joinStale(Int)
+    /// `config_version` is raised in every file, and node 1 asks for a reload.
+    case reload
+    /// A node gets SIGSTOP: briefly, or until the others have formed a ring without it.
+    case pause(Int, isLong: Bool)
+    /// The network splits in two.
+    case part([[Int]])
+    case heal
+    /// One of two networks fails.
+    case fail(network: Int)
+    /// The failed network recovers.
+    case mend
+    /// This percentage of all datagrams is lost while every node sends.
+    case lose(Int)
+    /// Every node sends this many messages at once.
+    case burst(Int, bytes: Int)
+    /// An administrator sets the expected votes on a node.
+    case expect(Int, by: Int)
+    /// Nothing happens, but these nodes must report this quorum.
+    case quorum(RingQuorum, of: [Int])
+
+    package var description: String {
+        switch self {
+        case .start(let node): "start node \(node)"
+        case .install(let node, let role): "start node \(node) with the \(role) build"
+        case .leave(let node): "stop node \(node)"
+        case .kill(let node): "kill node \(node)"
+        case .restartQuickly(let node): "kill and restart node \(node)"
+        case .joinStale(let node): "start node \(node) with a stale config_version"
+        case .reload: "reload the configuration"
+        case .pause(let node, let isLong): "pause node \(node) \(isLong ? "beyond the token timeout" : "briefly")"
+        case .part(let parts): "partition into \(parts.map { "\($0)" }.joined(separator: " and "))"
+        case .heal: "heal the partition"
+        case .fail(let network): "cut link \(network)"
+        case .mend: "restore the link"
+        case .lose: "lose packets"
+        case .burst(let count, let bytes): "send \(count) messages of \(bytes) bytes"
+        case .expect(let votes, let node): "set expected votes to \(votes) on node \(node)"
+        case .quorum(_, let nodes): "check the quorum of \(nodes)"
+        }
+    }
+
+    /// The nodes that run from the beginning: all but those whose first step starts them.
+    package static func initialNodes(of steps: [ClusterStep], nodes: Int) -> [Int] {
+        (1...nodes).filter { node in
+            steps.first { [.start(node), .leave(node), .kill(node)].contains($0) } != .start(node)
+        }
+    }
+}

@@ -1,0 +1,116 @@
+/// A scenario that two builds must get through together. The names are stable: files of known results refer to them.
+package enum CompatCase: String, Sendable, CaseIterable {
+    case form
+    case rollForward = "roll-forward"
+    case rollBack = "roll-back"
+    case leave
+    case quickRestart = "quick-restart"
+    case staleConfig = "stale-config"
+    case reload
+    case kill
+    case pause
+    case partition
+    case loss
+    case largeMessages = "large-messages"
+    case linkFailure = "link-failure"
+    case twoNode = "two-node"
+    case waitForAll = "wait-for-all"
+    case lastManStanding = "last-man-standing"
+    case allowDownscale = "allow-downscale"
+    case autoTieBreaker = "auto-tie-breaker"
+
+    /// The votequorum option that the case exercises.
+    package var rule: QuorumRule? {
+        switch self {
+        case .twoNode: .twoNode
+        case .waitForAll: .waitForAll
+        case .lastManStanding: .lastManStanding
+        case .allowDownscale: .allowDownscale
+        case .autoTieBreaker: .tieBreaker
+        default: nil
+        }
+    }
+
+    /// In a ring of three, a stale node completes the synchronisation before it exits.
+    package var nodes: Int { rule?.nodes ?? (self == .staleConfig ? 5 : 3) }
+
+    /// Whether corosync.conf needs a `config_version`.
+    package var usesConfigVersion: Bool { self == .staleConfig || self == .reload }
+
+    /// What happens, and the ids in docs/requirements.md that this tests.
+    package var purpose: (summary: String, requirements: [String]) {
+        switch self {
+        case .form: ("all nodes start at once", ["SRP-3-1", "SRP-4-1", "SRP-5.5-1", "SVC-7.1-3"])
+        case .rollForward: ("every node is upgraded in turn", ["SRP-2-2", "SRP-7-2", "SVC-7.2-5"])
+        case .rollBack: ("all nodes but one are upgraded, then rolled back", ["SRP-2-2", "SRP-7-2", "SVC-7.2-5"])
+        case .leave: ("the first node, then the last, stops and returns", ["SRP-8-1", "SVC-7.2-4"])
+        case .quickRestart: ("a killed node returns within the token timeout", ["SRP-2-2", "SRP-6-1"])
+        case .staleConfig: ("a node with an old config_version joins and exits", ["SVC-7.5-1", "SVC-7.2-4", "SVC-7.2-5"])
+        case .reload: ("config_version is raised and reloaded", ["SVC-7.5-1"])
+        case .kill: ("the first node, then the last, is killed and returns", ["SRP-8-2", "SRP-3-2", "SRP-6-2"])
+        case .pause: ("the first node, then the last, gets SIGSTOP", ["SRP-3-2", "SRP-7-2", "SVC-7.2-4"])
+        case .partition: ("two different partitions, each healed", ["SRP-7-1", "SRP-7-2", "SRP-6-2"])
+        case .loss: ("every node sends during packet loss", ["SRP-5.3-1", "SRP-5.5-1"])
+        case .largeMessages: ("messages of 60 and 300 kB", ["TOTEM-1.3-1", "TOTEM-5.3-2", "TOTEM-6.1-2"])
+        case .linkFailure: ("the first of two links fails and recovers", ["TOTEM-6.2-1", "TOTEM-6.3-1"])
+        case .twoNode: ("two_node: one node keeps quorum, but cannot gain it", ["SVC-7.3-1", "SVC-7.3-2"])
+        case .waitForAll: ("wait_for_all: no quorum until every node was seen", ["SVC-7.3-1", "SVC-7.3-2"])
+        case .lastManStanding: ("last_man_standing: expected votes follow failures", ["SVC-7.3-1", "SVC-7.3-2"])
+        case .allowDownscale: ("allow_downscale: expected votes follow clean stops", ["SVC-7.3-1", "SVC-7.3-3"])
+        case .autoTieBreaker: ("auto_tie_breaker: the lowest id wins an even split", ["SVC-7.3-1", "SVC-7.3-2"])
+        }
+    }
+
+    /// The build that a node begins with. Node 1 is the representative; in a rolling upgrade it changes first or last.
+    package func initialRole(of node: Int, representative: BuildRole) -> BuildRole {
+        self == .rollForward || self == .rollBack ? .old : node % 2 == 1 ? representative : representative.other
+    }
+
+    /// The steps that follow the first ring, for the nodes 1 to `nodes`. A quorum rule has a fixed number of nodes.
+    package func steps(nodes: Int, representative: BuildRole = .old) -> [ClusterStep] {
+        let all = Array(1...nodes)
+        let (first, last) = (1, nodes)
+        let order = representative == .new ? all : all.reversed()
+        func install(_ role: BuildRole, on nodes: [Int]) -> [ClusterStep] { nodes.flatMap { [.leave($0), .install($0, role)] } }
+        switch self {
+        case .form: return []
+        case .rollForward: return install(.new, on: order)
+        case .rollBack: return install(.new, on: order.dropLast()) + install(.old, on: order.dropLast().reversed())
+        case .leave: return [.leave(first), .start(first), .leave(last), .start(last)]
+        case .quickRestart: return [.restartQuickly(first), .restartQuickly(last)]
+        // Where in the synchronisation the node exits is a race, so it gets several attempts.
+        case .staleConfig: return [.leave(first)] + [ClusterStep](repeating: .joinStale(first), count: 8) + [.start(first)]
+        case .reload: return [.reload, .leave(last), .start(last)]
+        case .kill: return [.kill(first), .start(first), .kill(last), .start(last)]
+        case .pause: return [first, last].flatMap { [.pause($0, isLong: false), .pause($0, isLong: true)] }
+        case .partition:
+            let middle = (nodes + 1) / 2
+            return [
+                .part([Array(all[..<middle]), Array(all[middle...])]), .heal,
+                .part([all.filter { $0 % 2 == 1 }, all.filter { $0 % 2 == 0 }]), .heal,
+            ]
+        case .loss: return [.lose(1), .lose(5)]
+        case .largeMessages: return [.burst(3, bytes: 60_000), .burst(1, bytes: 300_000)]
+        case .linkFailure: return [.fail(network: 0), .mend]
+        case .twoNode, .waitForAll, .lastManStanding, .allowDownscale, .autoTieBreaker: return rule?.steps ?? []
+        }
+    }
+
+    /// The profiles that the case can run with.
+    package var profiles: [CompatProfile] { self == .linkFailure ? [.twoLinks] : CompatProfile.allCases }
+
+    /// The profiles of the default set. Encryption is the one setting that every corosync accepts.
+    package var defaultProfiles: [CompatProfile] { [.form, .largeMessages, .linkFailure].contains(self) ? profiles : [.encrypted] }
+}
+
+/// A kind of corosync.conf.
+package enum CompatProfile: String, Sendable, CaseIterable {
+    /// Sets no transport, timer or cipher, so that a changed default shows.
+    case defaults
+    case plain
+    /// A hash without a cipher.
+    case hashed
+    case encrypted
+    /// Encrypted, on two links.
+    case twoLinks = "two-links"
+}

@@ -1,0 +1,48 @@
+/// What holds for every recording of a scenario, whatever its packet counts, times, ring numbers and addresses.
+public struct Behaviour: Sendable, Hashable {
+    /// Rings by their members. Each node goes through those that it belongs to in this order; other rings may come between.
+    public var rings: [[UInt32]] = []
+    /// Rings that never form.
+    public var absentRings: [[UInt32]] = []
+    /// Nodes that announce that they leave.
+    public var leaves: [UInt32] = []
+    /// Kinds of messages that occur, such as `token` or `cpg.mcast`.
+    public var messages: [String] = []
+    /// Kinds of messages that never occur.
+    public var absentMessages: [String] = []
+
+    /// Nothing expected.
+    public init() {}
+
+    /// Whether nothing is expected.
+    public var isEmpty: Bool { self == Behaviour() }
+
+    init(_ section: YAMLFile) throws {
+        try section.allowOnly(["rings", "absent_rings", "leaves", "messages", "absent_messages"])
+        func rings(_ key: String) throws -> [[UInt32]] {
+            try section.list(key).map { ring in
+                try ring.allowOnly(["members"])
+                let members = Set(try ring.numbers("members")).sorted()
+                guard !members.isEmpty else { throw ring.error("name at least one node", key: "members") }
+                return members
+            }
+        }
+        (self.rings, absentRings) = (try rings("rings"), try rings("absent_rings"))
+        leaves = try section.numbers("leaves")
+        (messages, absentMessages) = (try section.texts("messages"), try section.texts("absent_messages"))
+    }
+
+    /// Its section of `expected.yaml`.
+    var yaml: String {
+        guard !isEmpty else { return "" }
+        var text = "behaviour:\n"
+        for (key, list) in [("rings", rings), ("absent_rings", absentRings)] where !list.isEmpty {
+            text += "  \(key):\n" + list.map { "    - {members: \($0)}\n" }.joined()
+        }
+        if !leaves.isEmpty { text += "  leaves: \(leaves)\n" }
+        for (key, list) in [("messages", messages), ("absent_messages", absentMessages)] where !list.isEmpty {
+            text += "  \(key): [\(list.map(yamlText).joined(separator: ", "))]\n"
+        }
+        return text
+    }
+}

@@ -1,0 +1,47 @@
+import EngineKit
+import Fixtures
+import Testing
+
+@testable import Compat
+
+@Suite struct KnownResultsTests {
+    @Test func onlyAChangeFails() throws {
+        let failing = try Samples.run { $0.has("b") ? RunFailure(.failed, "ghost") : nil }.results
+        let known = try KnownResults(yaml: KnownResults(failing).yaml, file: "known.yaml")
+        #expect(try Samples.report(failing).exitStatus == 1)
+        #expect(try Samples.report(failing, known: known).exitStatus == 0)
+        let fixed = try Samples.report(Samples.run { _ in nil }.results, known: known)
+        #expect(fixed.exitStatus == 1)
+        #expect(fixed.text.contains("changed: a+b/kill/encrypted/old: pass; expected defect of b"))
+        let moved = try Samples.run { $0.has("a") ? RunFailure(.failed, "ghost") : nil }.results
+        #expect(try Samples.report(moved, known: known).exitStatus == 1)
+    }
+
+    @Test func theFirstPatternThatMatchesCounts() throws {
+        let known = try KnownResults(yaml: "cells:\n  '*/kill/plain/*': unsupported\n  '*/kill/*': defect, flaky\n", file: "known.yaml")
+        #expect(known.expected(of: "a+b/kill/plain/old") == ["unsupported"])
+        #expect(known.allows(.defect(of: ["a"]), of: "a+b/kill/hashed/old"))
+        #expect(known.allows(.pass, of: "a+b/kill/hashed/old"))
+        #expect(!known.allows(.incompatible, of: "a+b/kill/hashed/old"))
+        #expect(!known.allows(.unsupported, of: "a+b/form/plain/old"))
+        #expect(try KnownResults(yaml: KnownResults([]).yaml, file: "known.yaml").entries.isEmpty)
+    }
+
+    @Test(arguments: ["cells:\n  a: laboratory failure\n", "cells:\n  a: passs\n", "cell:\n  a: pass\n", "cells:\n  a: ''\n", "- a\n", ""])
+    func aMistakeIsRefused(_ text: String) {
+        #expect(throws: FixtureError.self) { try KnownResults(yaml: text, file: "known.yaml") }
+    }
+
+    @Test(arguments: 0..<4 as Range<UInt64>)
+    func patternsMatchLikeRegularExpressions(seed: UInt64) throws {
+        var random = RandomSource(seed: seed)
+        func word(_ letters: String) -> String {
+            String((0..<Int.random(in: 0...6, using: &random)).compactMap { _ in letters.randomElement(using: &random) })
+        }
+        for _ in 0..<200 {
+            let (name, pattern) = (word("ab/"), word("ab/**"))
+            let isMatch = try Regex(pattern.replacing("*", with: ".*")).wholeMatch(in: name) != nil
+            #expect(KnownResults.matches(name, pattern) == isMatch, "\(name) against \(pattern)")
+        }
+    }
+}

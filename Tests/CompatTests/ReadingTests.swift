@@ -1,0 +1,92 @@
+import CompatCases
+import EngineKit
+import Fixtures
+import Foundation
+import TestSupport
+import Testing
+
+@testable import Compat
+
+@Suite struct ReadingTests {
+    @Test func everyCaseNamesRequirementsThatExist() throws {
+        let requirements = try #require(try FixtureCatalogue(folder: TestSupport.folder + "/..").requirements())
+        for scenario in CompatCase.allCases {
+            #expect(!scenario.purpose.requirements.isEmpty)
+            for id in scenario.purpose.requirements { #expect(requirements[id] != nil, "\(scenario) names \(id)") }
+        }
+    }
+
+    @Test func theDefaultsProfileSetsNothingThatHasADefault() throws {
+        let pair = Pair(old: try Samples.build("a"), new: try Samples.build("b"), throughRelay: false)
+        let text = Cell(pair: pair, scenario: .form, profile: .defaults, representative: .old).trial.configuration(.direct, version: 1)
+        #expect(text.hasPrefix("totem {\n    version: 2\n    cluster_name: compat\n}\n"))
+    }
+
+    @Test func aDirectoryWithoutCorosyncIsRefused() throws {
+        let folder = try TemporaryFolder()
+        #expect(throws: CompatError.self) { try Build(name: "a", location: folder.path) }
+        #expect(throws: CompatError.self) { try Build(argument: "../a=ours") }
+        #expect(try Build(argument: "ours").name == "ours")
+    }
+
+    @Test func aPrefixMustLoadItsOwnKnetAndACryptoModule() throws {
+        let folder = try TemporaryFolder()
+        try FileManager.default.createDirectory(atPath: folder.path + "/sbin", withIntermediateDirectories: true)
+        for tool in ["", "-quorumtool", "-cfgtool", "-cmapctl"] { try Files.write("", to: "\(folder.path)/sbin/corosync\(tool)") }
+        let build = try Build(name: "a", location: folder.path)
+        func fault(_ paths: Set<String>, ownsKnet: Bool = true) -> RunFailure.Kind? {
+            LoadedLibraries.fault(
+                in: paths.union(["/usr/lib/libqb.so.100"]),
+                of: build,
+                ownsKnet: ownsKnet,
+                profile: .hashed,
+                usesKnet: true
+            )?.kind
+        }
+        let own = build.location + "/lib"
+        #expect(fault([own + "/libknet.so.1", own + "/kronosnet/crypto_nss.so"]) == nil)
+        #expect(fault([own + "/libknet.so.1", "/usr/lib/kronosnet/crypto_nss.so"]) == .laboratory)
+        #expect(fault(["/usr/lib/libknet.so.1", "/usr/lib/kronosnet/crypto_nss.so"], ownsKnet: false) == nil)
+        #expect(fault([own + "/libknet.so.1"]) == .failed)
+    }
+
+    @Test(arguments: 0..<4 as Range<UInt64>)
+    func eventsAreReadWholeOrNotAtAll(seed: UInt64) {
+        var random = RandomSource(seed: seed)
+        let head = [UInt8](repeating: 0, count: 152)
+        for _ in 0..<100 {
+            let nodes = (0..<Int.random(in: 1...5, using: &random)).map { _ in UInt32.random(in: 1...UInt32.max, using: &random) }
+            let view = [UInt8](aligned: [4]) + head + [UInt8](aligned: [UInt32(nodes.count), 0, 0] + nodes.flatMap { [$0, 7, 1] })
+            #expect(CPGConnection.entry(of: view) == .view(nodes.sorted()))
+            let load = Load(tag: "t", count: 1, size: Int.random(in: 1...600, using: &random))
+            let message = [UInt8](aligned: [5]) + head + [UInt8](aligned: [UInt32(load.size), nodes[0], 7]) + load.contents[0]
+            #expect(CPGConnection.entry(of: message) == .message(load.messages(of: nodes[0])[0]))
+            for event in [view, message] {
+                #expect(CPGConnection.entry(of: Array(event.prefix(Int.random(in: 0..<event.count, using: &random)))) == nil)
+            }
+        }
+    }
+
+    @Test(arguments: 0..<4 as Range<UInt64>)
+    func quorumtoolIsReadInAnyOrderOfNodes(seed: UInt64) {
+        var random = RandomSource(seed: seed)
+        let nodes = Array(UInt32(1)...UInt32.random(in: 1...9, using: &random))
+        let head = ["Quorate:          No", "Expected votes:   12", "Quorum:           7 Activity blocked", "    Nodeid      Votes Name"]
+        let report = QuorumReport(quorumtool: head + nodes.shuffled(using: &random).map { "         \($0)          1 node\($0)" })
+        #expect(report.members == nodes)
+        #expect(report.quorum == RingQuorum(expectedVotes: 12, neededVotes: 7, isQuorate: false))
+        #expect(QuorumReport(quorumtool: ["Cannot initialize QUORUM service"]) == QuorumReport())
+    }
+
+    @Test func logsContradictEachOtherByOrderOrWithinAMembership() {
+        let (a, b) = (
+            DeliveryLog.Entry.message(.init(sender: 1, length: 1, hash: 1)), DeliveryLog.Entry.message(.init(sender: 2, length: 1, hash: 2))
+        )
+        func contradicts(_ one: [DeliveryLog.Entry], _ other: [DeliveryLog.Entry]) -> Bool {
+            DeliveryLog(entries: one).contradiction(since: 0, with: DeliveryLog(entries: other), since: 0) != nil
+        }
+        #expect(!contradicts([a, b, .view([1])], [a, .view([2])]))
+        #expect(contradicts([a, b, .view([1])], [b, a, .view([2])]))
+        #expect(contradicts([a, b, .view([1, 2])], [a, .view([1, 2]), b]))
+    }
+}
