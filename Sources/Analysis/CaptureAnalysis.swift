@@ -1,4 +1,5 @@
 import Captures
+import ClusterLogs
 import Dissection
 import TotemWire
 import WireFormat
@@ -10,7 +11,10 @@ public struct CaptureAnalysis {
     public static let interest: Interest = [.message, .origin, .carried, .text, .facts]
 
     private(set) var nodes = NodeDirectory()
+    private(set) var traffic = TrafficWatch()
+    private(set) var network = NetworkWatch()
     private(set) var tokens = TokenWatch()
+    private(set) var rotations = RotationWatch()
     private(set) var membership = MembershipWatch()
     private(set) var links = LinkWatch()
     private(set) var messages = MessageWatch()
@@ -23,6 +27,19 @@ public struct CaptureAnalysis {
     /// What a page shows beside the findings; nil when none is wanted.
     private(set) var history: ActivityHistory?
     private(set) var excerpt: PacketExcerpt?
+
+    /// The logs of the nodes, on the clock of the packets.
+    public var log = ClusterLog()
+    /// What corosync.conf says.
+    public var cluster: ClusterDescription?
+    /// The `ClusterDescription.settings` of the hosts of `log`, by name.
+    public var configured: [String: [String: String]] = [:]
+    /// The hosts that recorded, by node id, name or address, where the packets do not show it.
+    public var recordedOn: [String] = []
+    /// Whether reports give local time beside UTC.
+    public var usesLocalTime = false
+    /// Whether a page leaves out what the messages of the ring say.
+    public var hidesContent = false
 
     /// The recorded places, by the names of their files.
     let inputs: [String]
@@ -41,60 +58,108 @@ public struct CaptureAnalysis {
     /// The longest time that a node had the token since the last call.
     mutating func takeLongestHolding() -> (duration: Int64, node: UInt32, frame: Int)? { tokens.takeLongest() }
 
-    /// Takes the next packet; `message` is what it says when it is one of ICMP.
-    public mutating func take(_ packet: Dissection, _ message: ICMPMessage? = nil) {
-        recording.take(packet)
-        if let message {
-            if message.failure != nil { excerpt?.take(packet, isRemarkable: true) }
-            return links.take(message, packet)
+    /// When each ring was first used, by which logs are put on the clock of the packets.
+    public var ringTimes: [(representative: UInt32, sequence: UInt64, time: Int64)] {
+        membership.changes.all.map { ($0.ring.representative, $0.ring.sequence, $0.moment.time) }
+    }
+
+    /// The entries of `recordedOn` that name no known host, or have no capture.
+    public var unknownRecorders: [String] {
+        guard !recordedOn.isEmpty else { return [] }
+        let roster = Roster(self)
+        return recordedOn.prefix(inputs.count).filter { roster.host(called: $0).flatMap { roster.addresses[$0] } == nil }
+            + recordedOn.dropFirst(inputs.count)
+    }
+
+    /// Takes the next packet. With its `frame`, link headers, ARP and ICMP count too.
+    public mutating func take(_ packet: Dissection, frame: CapturedPacket? = nil) {
+        var kind = PacketKind(packet)
+        let content = packet.content
+        // A node with an unusual port, which the decoder cannot know.
+        if kind == .foreign, content.kind == .datagram, content.sourcePort == content.destinationPort, content.sourcePort >= 1024,
+            packet.message.isEqual(to: "unknown"), traffic.knows(content.source), traffic.knows(content.destination),
+            traffic[content.source]?.profile.map({ $0.port == content.destinationPort }) ?? true
+        {
+            kind = .locked
         }
-        guard packet.dialect != nil else { return }
+        recording.take(packet, kind)
+        if let frame { takeNetwork(packet, frame, isCluster: kind != .foreign) }
+        guard kind != .foreign, let source = content.source, let destination = content.destination else { return }
         places.take(packet)
         // What was recorded twice happened once.
-        guard packet.earlierRecording == nil, let node = nodes.take(packet) else { return }
-        if packet.dialect?.generation == nil {
+        guard packet.earlierRecording == nil else { return }
+        let route = TrafficWatch.Route(source: source, destination: destination)
+        if kind != .cman, !source.isLoopback, !isOfRelay(packet, kind), traffic.take(packet, kind, route) {
+            for trip in links.takeProbe(route, length: content.length, at: Moment(packet)) { history?.take(packet, trip.link, trip.delay) }
+        }
+        if kind == .cman { legacy.takeJoin(packet) }
+        guard kind != .locked, let node = nodes.take(packet, kind) else { return }
+        switch kind {
+        case .cman:
             history?.take(packet, from: node)
-            excerpt?.take(packet, isRemarkable: !packet.message.isOne(of: "hello", "ack") || packet.facts.repetition != nil)
-            return legacy.take(packet, from: node, to: nodes[packet.content.destination], nodes.activities, &quorum)
-        }
-        identities.take(packet, node)
-        if packet.message.isOne(of: "ping", "pong") {
-            membership.takeSign(packet, of: node)
-            excerpt?.take(packet, isRemarkable: false)
-        }
-        if packet.message.isOne(of: "ping") {
-            links.takePing(packet, from: node)
-        } else if packet.message.isOne(of: "pong") {
-            let delay = links.takePong(packet, from: node, to: nodes[packet.content.destination])
-            if let delay { nodes.takePong(of: node, at: Moment(packet), after: delay) }
-        } else {
+            keep(packet, kind, isRemarkable: !packet.message.isOne(of: "hello", "ack") || packet.facts.repetition != nil)
+            legacy.take(packet, from: node, to: nodes[destination], nodes.activities, &quorum)
+        case .ping:
+            identities.take(packet, node)
+            let link = LinkWatch.Link(from: source, to: destination)
+            links.takePing(on: link, number: packet.facts.link, clock: packet.facts.pingTime, at: Moment(packet))
+            keep(packet, kind, isRemarkable: false)
+        case .pong:
+            let link = LinkWatch.Link(from: destination, to: source)
+            if let delay = links.takePong(on: link, clock: packet.facts.pingTime, at: Moment(packet)) { history?.take(packet, link, delay) }
+            keep(packet, kind, isRemarkable: false)
+        default:
             // knet's copies over other links say nothing new of the ring.
-            if packet.facts.repetition?.kind == .copy { return }
-            membership.take(packet, from: node, nodes.activities, &tokens)
-            if packet.message.isOne(of: "token") {
-                tokens.take(packet, from: node, to: nodes[packet.content.destination], nodes.activities[node])
-                history?.take(packet, from: node, holding: tokens.newest.holding, rotation: tokens.newest.rotation)
-            } else if packet.message.isOne(of: "mcast") {
-                messages.take(packet, from: packet.node ?? node)
-                history?.take(packet, from: packet.node ?? node)
-                if !packet.carries.isEmpty {
-                    quorum.take(packet)
-                    fencing.take(packet)
-                }
-            }
-            if excerpt != nil {
-                let isRemarkable = isRemarkable(packet)
-                excerpt?.take(packet, isRemarkable: isRemarkable)
-            }
+            if packet.facts.repetition?.kind != .copy { takeTotem(packet, kind, from: node) }
         }
     }
 
-    /// Whether a packet of Totem shows that something happens, and is not one of thousands.
-    private func isRemarkable(_ packet: Dissection) -> Bool {
-        if packet.message.isOne(of: "token") {
-            return packet.facts.repetition != nil || tokens.newest.holding.map { $0 >= TokenWatch.longHolding } == true
+    /// Without the key, the greetings of relays are unreadable packets from hosts whose ring is readable on another port.
+    private func isOfRelay(_ packet: Dissection, _ kind: PacketKind) -> Bool {
+        guard kind == .locked, recording.clusterPackets > 0, let profile = traffic[packet.content.source]?.profile else { return false }
+        return profile.protection != .locked && profile.port != packet.content.destinationPort
+    }
+
+    private mutating func takeNetwork(_ packet: Dissection, _ frame: CapturedPacket, isCluster: Bool) {
+        network.takeFrame(packet, frame, isCluster: isCluster)
+        if packet.content.kind == .segment { network.takeSegment(packet) }
+        guard packet.content.kind == .icmp, let message = ICMPMessage(packet.content, in: frame),
+            let route = network.take(message, packet, traffic)
+        else { return }
+        // A packet whose receiver does not answer ARP never leaves, so only the error shows that it was sent.
+        if message.destinationPort != ClusterPorts.cman { traffic.flow(route, at: Moment(packet)) }
+        keep(packet, .foreign, isRemarkable: true)
+    }
+
+    private mutating func takeTotem(_ packet: Dissection, _ kind: PacketKind, from node: UInt32) {
+        membership.take(packet, kind, from: node, nodes.activities)
+        var isRemarkable = packet.facts.repetition != nil || kind == .join || kind == .commitToken
+        switch kind {
+        case .token:
+            tokens.take(packet, from: node, to: nodes[packet.content.destination])
+            rotations.takeToken(packet, from: node)
+            history?.take(packet, from: node, holding: tokens.newest.holding, rotation: tokens.newest.rotation)
+            isRemarkable = isRemarkable || tokens.newest.holding ?? 0 >= TokenWatch.longHolding
+        case .mcast:
+            messages.take(packet, from: packet.node ?? node)
+            history?.take(packet, from: packet.node ?? node)
+            if !packet.carries.isEmpty {
+                quorum.take(packet)
+                fencing.take(packet)
+            }
+        case .join:
+            if packet.facts.isLeave { rotations.takeLeave() } else { rotations.takeJoin(at: Moment(packet)) }
+            identities.take(packet, node)
+        case .mergeDetect: identities.take(packet, node)
+        case .holdCancel: rotations.takeHoldCancel(at: Moment(packet))
+        default: break
         }
-        return packet.facts.repetition != nil || packet.message.isOne(of: "join", "commit-token")
+        keep(packet, kind, isRemarkable: isRemarkable)
+    }
+
+    private mutating func keep(_ packet: Dissection, _ kind: PacketKind, isRemarkable: Bool) {
+        let showsDetail = !hidesContent || (kind != .mcast && kind != .cman)
+        excerpt?.take(packet, isRemarkable: isRemarkable, showsDetail: showsDetail)
     }
 }
 
@@ -102,7 +167,8 @@ public struct CaptureAnalysis {
 struct IdentityWatch {
     private struct Place: Hashable {
         var node: UInt32
-        /// Redundant rings and links have ports of their own, so that a node has one address for each.
+        /// Redundant rings and links have networks or ports of their own, and a node has one address for each.
+        var destination: IPAddress?
         var port: UInt16
     }
 
@@ -121,11 +187,8 @@ struct IdentityWatch {
     private static let limit = 16_384
 
     mutating func take(_ packet: Dissection, _ node: UInt32) {
-        // Only what names its sender itself counts.
-        guard let source = packet.content.source, packet.dialect != .totem2005,
-            packet.message.isOne(of: "join", "merge-detect", "ping"), packet.node == node
-        else { return }
-        let place = Place(node: node, port: packet.content.destinationPort)
+        guard let source = packet.content.source, packet.dialect != .totem2005, packet.node == node else { return }
+        let place = Place(node: node, destination: packet.content.destination, port: packet.content.destinationPort)
         guard let known = addresses[place] else {
             if addresses.count < Self.limit { addresses[place] = source }
             return
@@ -152,12 +215,12 @@ struct RecordingWatch {
     private(set) var firstCut: Int?
     private(set) var dialects: [Dialect: Int] = [:]
 
-    mutating func take(_ packet: Dissection) {
+    mutating func take(_ packet: Dissection, _ kind: PacketKind) {
         packets += 1
         let now = Moment(packet)
         if first == nil { first = now }
-        last = now
-        if packet.message.isOne(of: "encrypted") {
+        if now.time >= last?.time ?? 0 { last = now }
+        if kind == .locked {
             encrypted += 1
             if firstEncrypted == nil { firstEncrypted = packet.frame }
         } else if let dialect = packet.dialect {

@@ -1,20 +1,27 @@
 import Analysis
 import ArgumentParser
 import Captures
+import ClusterLogs
+import ClusterServices
+import Configuration
 import Dissection
+import EngineKit
 import Glibc
 import Reporting
+import TotemNode
 import TotemSecurity
+import TotemWire
+import WireFormat
 
-/// `ringbridge analyze`: what happened to a cluster, from its packets alone.
+/// `ringbridge analyze`: what happened to a cluster, from its packets and logs.
 struct AnalyzeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "analyze",
-        abstract: "Say what happened to a cluster, from capture files.",
+        abstract: "Diagnose a cluster's outage from captures and logs.",
         discussion: """
-            Follows members, token, messages and links through the packets, and tells what went wrong, the worst first, with the frames that \
-            show it and what to do. Several files are several places that recorded the same cluster: their clocks are aligned, and what got \
-            lost between them is told. `ringbridge decode` shows the frames. See docs/analysis.md.
+            Reports each incident with its cause, the evidence and the consequences, worst first. Where the evidence cannot decide, it lists \
+            the possible causes and what to record next. Several captures are taken for the same cluster, recorded on different hosts. See \
+            docs/analysis.md.
             """
     )
 
@@ -23,6 +30,31 @@ struct AnalyzeCommand: ParsableCommand {
 
     @OptionGroup(title: "Keys")
     var keys: KeyOptions
+
+    @OptionGroup(title: "Logs")
+    var logs: LogOptions
+
+    @Option(
+        name: .customLong("config"),
+        help: ArgumentHelp("The cluster's corosync.conf, for names, links, votes and the nodes that should be there.", valueName: "file"),
+        completion: .file()
+    )
+    var configuration: String?
+
+    @Option(
+        name: .customLong("recorded-on"),
+        help: ArgumentHelp(
+            "The id, name or address of the node that recorded, once for each capture. Usually the packets show it.",
+            valueName: "node"
+        )
+    )
+    var recordedOn: [String] = []
+
+    @Flag(name: .customLong("local-time"), help: "Give times in the local time zone instead of UTC.")
+    var usesLocalTime = false
+
+    @Flag(name: .customLong("mask-addresses"), help: "Replace IP addresses and leave out the content of messages, for a public ticket.")
+    var masksAddresses = false
 
     @Flag(name: .customLong("json"), help: "Write the report as one JSON object, for programs.")
     var isJSON = false
@@ -35,49 +67,106 @@ struct AnalyzeCommand: ParsableCommand {
     var page: String?
 
     func validate() throws {
-        try input.requireInput()
+        if logs.isEmpty { try input.requireInput() }
         if let page { try PageFile.check(page) }
     }
 
     func run() throws {
         let keys = try keys.load()
+        var input = input
+        let logPaths = input.files.filter { $0 != "-" && LogInput.holdsLogs($0) }
+        input.files.removeAll(where: logPaths.contains)
+        var log = logs.isEmpty && logPaths.isEmpty ? ClusterLog() : try logs.read(also: logPaths, configuration: configuration)
+        let cluster =
+            try configuration.map { try Self.cluster(in: try ConfigurationFile.text(of: $0), file: $0) } ?? Self.commonCluster(in: log)
         let offsets = input.paths.count > 1 ? ClockAlignment.offsets(of: input.paths) : []
-        var opened = try input.open(offsets: offsets.map { $0 ?? 0 })
-        defer { opened.finish() }
-        var dissector = PacketDissector(source: opened.source, keys: keys)
-        dissector.interest = CaptureAnalysis.interest
-        let dissection = Dissection()
-        var analysis = CaptureAnalysis(inputs: opened.source.inputs, clockOffsets: offsets, keepsPackets: page != nil)
+        var opened = input.paths.isEmpty && input.interfaces.isEmpty ? nil : try input.open(offsets: offsets.map { $0 ?? 0 })
+        defer { opened?.finish() }
+        var analysis = CaptureAnalysis(inputs: opened?.source.inputs ?? [], clockOffsets: offsets, keepsPackets: page != nil)
+        (analysis.cluster, analysis.recordedOn) = (cluster, recordedOn)
+        (analysis.usesLocalTime, analysis.hidesContent) = (usesLocalTime, masksAddresses)
         var failure: (any Error)?
-        do {
-            while let packet = try opened.source.next() {
-                dissector.dissect(packet, into: dissection)
-                analysis.take(dissection, ICMPMessage(dissection.content, in: packet))
-                opened.showProgress(frame: packet.frame)
+        if let source = opened?.source {
+            var dissector = PacketDissector(source: source, keys: keys)
+            dissector.interest = CaptureAnalysis.interest
+            let dissection = Dissection()
+            do {
+                while let packet = try source.next() {
+                    dissector.dissect(packet, into: dissection)
+                    analysis.take(dissection, frame: packet)
+                    opened?.showProgress(frame: packet.frame)
+                }
+            } catch {
+                // What came before the damage is worth a report.
+                failure = error
             }
-        } catch {
-            // What came before the damage is worth a report.
-            failure = error
+            if !log.events.isEmpty { log.align(withCapturedRings: analysis.ringTimes) }
         }
-        if let page {
-            var text = TextBuffer()
-            analysis.appendPage(to: &text)
-            try PageFile.write(String(decoding: text.bytes, as: UTF8.self), to: page)
+        analysis.log = log
+        for (host, text) in log.configurations {
+            analysis.configured[host] = (try? Self.cluster(in: text, file: "corosync.conf"))?.settings
         }
-        do { try write(analysis.report()) } catch is StandardOutput.Closed { return }
+        if let unknown = analysis.unknownRecorders.first {
+            throw ValidationError(
+                "--recorded-on \(unknown.visible): no such node in the input, or no capture left for it; give its id or address"
+            )
+        }
+        do { try write(analysis) } catch is StandardOutput.Closed { return }
         if let failure {
-            opened.tellOtherFailures()
+            opened?.tellOtherFailures()
             throw failure
         }
     }
 
-    private func write(_ report: AnalysisReport) throws {
+    private func write(_ analysis: CaptureAnalysis) throws {
+        var mask = AddressMask()
+        func finished(_ text: TextBuffer) -> String {
+            let string = String(decoding: text.bytes, as: UTF8.self)
+            return masksAddresses ? mask.apply(to: string) : string
+        }
+        var text = TextBuffer()
+        if isJSON { text.append(try JSON.indented(analysis.report())) } else { analysis.report().append(to: &text) }
         var output = StandardOutput()
-        if isJSON {
-            output.text.append(try JSON.indented(report))
-        } else {
-            report.append(to: &output.text)
+        output.text.append(finished(text))
+        if let page {
+            var html = TextBuffer()
+            analysis.appendPage(to: &html)
+            try PageFile.write(finished(html), to: page)
         }
         try output.flush()
+    }
+
+    /// The configuration that most nodes of an archive have.
+    private static func commonCluster(in log: ClusterLog) -> ClusterDescription? {
+        let texts = Dictionary(grouping: log.configurations, by: \.text)
+        return texts.max { ($0.value.count, $0.key) < ($1.value.count, $1.key) }.flatMap { try? cluster(in: $0.key, file: "corosync.conf") }
+    }
+
+    /// Reads a file of corosync 3 or 2. Its faults may be what is being looked for, so they are tolerated. Host names are not resolved,
+    /// since this is seldom a node of that cluster.
+    private static func cluster(in text: String, file: String) throws -> ClusterDescription {
+        var conf = try CorosyncConf(tolerating: text, file: file, generation: .corosync3, knownIDs: [:])
+        if !conf.unread.isEmpty, let older = try? CorosyncConf(tolerating: text, file: file, generation: .corosync2, knownIDs: [:]),
+            older.unread.count < conf.unread.count
+        {
+            conf = older
+        }
+        var cluster = ClusterDescription(
+            nodes: conf.nodes.map {
+                .init(id: $0.id, name: $0.pacemakerName, addresses: $0.addresses.map { IPAddress($0) }, votes: $0.votes)
+            }
+        )
+        (cluster.token, cluster.expectedVotes) = (conf.timers.token.nanoseconds, conf.configuredExpectedVotes)
+        cluster.isTwoNode = conf.quorumOptions.twoNode
+        cluster.survivesWithoutMajority = conf.quorumOptions.tieBreaker != nil || conf.quorumOptions.lastManStanding
+        cluster.hasQuorumDevice = conf.entries["quorum.device.model"] != nil
+        cluster.settings["port"] = "\(conf.port)"
+        cluster.settings["timeouts"] = "\(conf.timers.token.nanoseconds / 1_000_000) ms"
+        cluster.settings["nodelist"] = conf.nodes.map(\.id).sorted().map { "\($0)" }.joined(separator: " ")
+        // What secauth implies depends on the version.
+        let implied: String? = conf.entries["totem.secauth"] == nil ? "none" : nil
+        cluster.settings["cipher"] = conf.entries["totem.crypto_cipher"]?.value ?? implied
+        cluster.settings["hash"] = conf.entries["totem.crypto_hash"]?.value ?? implied
+        return cluster
     }
 }

@@ -1,6 +1,8 @@
 import ArgumentParser
 import ClusterLogs
+import Configuration
 import Reporting
+import TotemWire
 
 /// The options that say which logs to read, and what their times mean.
 struct LogOptions: ParsableArguments {
@@ -33,14 +35,29 @@ struct LogOptions: ParsableArguments {
 
     func validate() throws { _ = try reader() }
 
-    /// Reads the logs of `--log`, and those at `paths`.
-    func read(also paths: [String] = []) throws -> ClusterLog {
-        let reader = try reader()
+    /// Reads the logs of `--log`, and those at `paths`. `configuration` is the path of the cluster's corosync.conf.
+    func read(also paths: [String] = [], configuration: String? = nil) throws -> ClusterLog {
+        var reader = try self.reader()
+        let given: [String] = try configuration.map { [try ConfigurationFile.text(of: $0)] } ?? []
+        reader.nodelist = { found in (given + found).flatMap(LogOptions.nodelist) }
         do {
             return try reader.read(logs.map(LogInput.init(argument:)) + paths.map { LogInput(path: $0) })
         } catch {
             throw ValidationError(error.description.visible)
         }
+    }
+
+    private static func nodelist(in text: String) -> [(node: UInt32, name: String)] {
+        var entries: [(node: UInt32, name: String)] = []
+        for generation in [TotemGeneration.corosync3, .corosync2] where entries.isEmpty {
+            guard let conf = try? CorosyncConf(tolerating: text, file: "corosync.conf", generation: generation, knownIDs: [:]) else {
+                continue
+            }
+            for node in conf.nodes where node.id != 0 {
+                for name in node.addresses + [node.name] { entries.append((node.id, name)) }
+            }
+        }
+        return entries
     }
 
     private func reader() throws -> LogReader {

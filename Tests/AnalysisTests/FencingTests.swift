@@ -22,10 +22,12 @@ import Testing
 
     @Test func whoWasFencedAndWhoAskedForIt() throws {
         let analysis = try Self.analysis(try PacketReader(path: "\(TestSupport.folder)/../Tests/Captures/pacemaker.pcap"))
-        let incident = try #require(analysis.findings().first { $0.finding.subject == "node-fenced" })
-        #expect(incident.finding.summary == "node 2 (node2) was fenced (reboot) by node 1 (node1)")
-        #expect(incident.finding.details.first == "pacemaker-controld.50 on node 1 (node1) asked for it")
-        #expect(incident.frames.last == 3)
+        let fencing = try #require(analysis.findings().flatMap(\.consequences).first { $0.kind == .nodeFenced })
+        #expect(
+            fencing.text
+                == "node 2 (node2) was fenced (reboot) by node 1 (node1), at the request of pacemaker-controld.50 on node 1 (node1)"
+        )
+        #expect(fencing.moment.frame == 3)
     }
 
     /// cman of RHEL 5 says what fenced has done. In a recording in which node 3 dies, node 1 says so in place of a message of its own, which
@@ -39,15 +41,15 @@ import Testing
             let start = try #require(bytes.indices.first { bytes[$0...].starts(with: old) })
             bytes.replaceSubrange(start..<start + message.count, with: message)
         }
-        let incident = try Self.analysis(source).findings().first { $0.finding.subject == "node-fenced" }
+        let incident = try Self.analysis(source).findings().first { $0.consequences.contains { $0.kind == .nodeFenced } }
         guard isNews == 1 else {
             // A node that is back is told of it once more.
             #expect(incident == nil)
             return
         }
-        #expect(incident?.finding.summary == "node 3 was fenced by node 1 with the device \(String(decoding: device, as: UTF8.self))")
-        #expect(incident?.finding.details.first?.hasPrefix("it had left ring 1.32, ") == true, "\(incident?.finding.details ?? [])")
-        #expect(incident?.frames.last == 228)
+        let fencing = incident?.consequences.first { $0.kind == .nodeFenced }
+        #expect(fencing?.text == "node 3 was fenced by node 1 with the device \(String(decoding: device, as: UTF8.self))")
+        #expect(incident?.hosts == [.node(3)] && incident?.consequences.contains { $0.kind == .membershipChanged } == true)
     }
 }
 

@@ -23,7 +23,7 @@ import Testing
         var analysis = CaptureAnalysis(inputs: source.inputs)
         while let packet = try source.next() {
             dissector.dissect(packet, into: dissection)
-            analysis.take(dissection, ICMPMessage(dissection.content, in: packet))
+            analysis.take(dissection, frame: packet)
         }
         return (analysis, fixture)
     }
@@ -50,7 +50,7 @@ import Testing
         ("3.1.7-udp-pause", "node-paused", "node 2"), ("3.1.7-udpu-pause", "node-paused", "node 2"),
         ("3.1.7-udp-kill", "node-restarted", "node 3"), ("3.1.7-udpu6-kill", "daemon-ended", "node 3"),
         ("3.1.7-udp-partition", "node-cut-off", "node 3"), ("3.1.7-udp-stop", "node-left", "node 3"),
-        ("3.1.7-udp-recovery", "large-packets-lost", "bytes and more"), ("3.1.7-udp-loss", "token-lost", "did not arrive"),
+        ("3.1.7-udp-recovery", "large-packets-lost", "large packets"), ("3.1.7-udp-loss", "token-lost", "loses packets"),
     ])
     func theFirstFindingNamesTheCause(_ name: String, _ kind: String, _ subject: String) throws {
         let first = try #require(try Self.report("corosync-3/\(name)").report.findings.first)

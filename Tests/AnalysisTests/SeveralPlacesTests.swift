@@ -62,6 +62,7 @@ import WireFormat
         #expect(losses.map(\.source) == [Self.hosts.0, Self.hosts.1])
         #expect(losses.map(\.lost) == [10, 0])
         #expect(abs(losses[0].passage.shortest - Self.delay) < 1000 && abs(losses[0].passage.longest - Self.delay) < 1000)
-        #expect(Set(analysis.findings().map(\.finding.subject)).isSuperset(of: ["packets-lost", "clock"]))
+        let findings = analysis.findings().map(\.finding)
+        #expect(findings.contains { $0.subject == "clock" } && findings.flatMap(\.details).contains { $0.hasPrefix("10 of ") })
     }
 }

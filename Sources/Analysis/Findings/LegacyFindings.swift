@@ -1,21 +1,45 @@
 import CmanWire
 import Dissection
 import Reporting
+import WireFormat
 
-/// What happened to a cluster with legacy cman.
+/// What happened to a cluster with kernel cman, whose messages state the reason for each change.
 struct LegacyFindings {
     let analysis: CaptureAnalysis
     let wording: Wording
 
+    /// cman gives up a transition step after 15 s and starts over, so one that lasts for twice that long is stuck.
+    private static let longTransition = 30 * Span.second
+
     func findings() -> [Incident] {
         let split = analysis.legacy.split
-        return analysis.legacy.departures.filter { !isAcross(split, $0) }.map { finding($0) }
-            + [split.map { finding($0) }, repetitions(), dissent(), elections()].compactMap { $0 }
+        var changes = analysis.legacy.departures.filter { !isAcross(split, $0) }.map { finding($0) } + (split.map { [finding($0)] } ?? [])
+        changes.sort { $0.time < $1.time }
+        var quorate: Set<UInt32> = []
+        var orphans: [Incident] = []
+        for change in analysis.quorum.changes.all where analysis.dialect?.generation == nil {
+            if change.state.isQuorate { quorate.insert(change.node) }
+            guard !change.state.isQuorate, quorate.remove(change.node) != nil else { continue }
+            let loss = Consequence(
+                kind: .quorumLost,
+                moment: change.moment,
+                hosts: [.node(change.node)],
+                text: "\(wording.node(change.node)) lost quorum"
+            )
+            let index = changes.from(change.moment.time + 1, by: \.time).startIndex - 1
+            guard index >= 0 else {
+                orphans += [Incident(loss)].compactMap { $0 }
+                continue
+            }
+            changes[index].consequences.append(loss)
+            changes[index].finding.severity = .critical
+        }
+        return changes + orphans + refusals() + stuckTransitions() + [repetitions(), dissent(), elections()].compactMap { $0 }
     }
 
     /// Whether the two parts of a broken cluster explain why a node was declared dead.
     private func isAcross(_ split: LegacyWatch.Split?, _ departure: LegacyWatch.Departure) -> Bool {
-        guard let split else { return false }
+        guard let split, !LegacyWatch.isOnPurpose(departure.reason) else { return false }
         return split.first.contains(departure.node) != split.first.contains(departure.by)
             && split.second.contains(departure.node) != split.second.contains(departure.by)
     }
@@ -26,68 +50,133 @@ struct LegacyFindings {
         return Incident(
             .critical,
             "cluster-split",
+            [.partition],
+            of: sides[1].map(Host.node),
             at: deaths.first?.moment.time ?? split.moment.time,
             "the cluster broke in two: \(wording.set(sides[0])) and \(wording.set(sides[1])) took each other for dead, and both went on",
             details: deaths.prefix(8).map {
-                "\(wording.node($0.by)) declared \(wording.node($0.node)) dead in frame \($0.moment.frame) (NODEDOWN, "
-                    + "\(CmanLeave.name(ofReason: $0.reason)))"
+                "\(wording.node($0.by)) declared \(wording.node($0.node)) dead (NODEDOWN, \(CmanLeave.name(ofReason: $0.reason)))"
             },
             frames: deaths.prefix(8).map(\.moment.frame) + [split.moment.frame],
-            advice: "look at the network between the two parts (switch, VLAN, firewall); then restart cman on the nodes of one part, which "
-                + "do not come back by themselves",
-            weight: 1000
+            advice: "check the network between the two parts, then restart cman on the nodes of one part: they do not merge by themselves"
         )
     }
 
     private func finding(_ departure: LegacyWatch.Departure) -> Incident {
-        let name = wording.node(departure.node)
-        let reason = CmanLeave.name(ofReason: departure.reason)
-        guard departure.by != departure.node else {
+        let (name, reason) = (wording.node(departure.node), CmanLeave.name(ofReason: departure.reason))
+        let message = "\(departure.by == departure.node ? "LEAVE" : "NODEDOWN"), \(reason)"
+        func incident(_ severity: Finding.Severity, _ kind: String, _ cause: Cause, _ summary: String, advice: String? = nil) -> Incident {
+            let moment = departure.moment
             return Incident(
-                .notice,
-                "node-left",
-                at: departure.moment.time,
-                "\(name) left in an orderly way (LEAVE, \(reason))",
-                frames: [departure.moment.frame],
-                advice: "nothing, if somebody stopped cman there"
+                severity,
+                kind,
+                [cause],
+                of: [.node(departure.node)],
+                at: moment.time,
+                summary,
+                frames: [moment.frame],
+                advice: advice
             )
+        }
+        if LegacyWatch.isOnPurpose(departure.reason) {
+            if departure.killer != nil || reason == "killed" {
+                return incident(
+                    .critical,
+                    "node-killed",
+                    .nodeKilled,
+                    "\(name) was killed\(departure.killer.map { " by \(wording.node($0))" } ?? "") (\(message))"
+                )
+            }
+            guard reason.hasPrefix("down") || reason.hasPrefix("removed") else {
+                let advice = "read the reason in its kernel log, and restart cman there"
+                return incident(
+                    .critical,
+                    "node-killed",
+                    .daemonDied,
+                    "cman on \(name) gave up its membership (\(message))",
+                    advice: advice
+                )
+            }
+            return incident(.notice, "node-left", .plannedLeave, "\(name) was stopped cleanly (\(message))")
         }
         let last = departure.lastPacket
         let silence = last.map { departure.moment.time - $0.time }
-        var details = last.map { ["its last packet before was frame \($0.frame), \(Wording.duration(silence ?? 0)) earlier"] } ?? []
+        var details = silence.map { ["its last packet had been recorded \(Wording.duration($0)) earlier"] } ?? []
         if let comeback = departure.comeback { details.append("it sent again from frame \(comeback.frame) on") }
         // A member that is heard says HELLO every five seconds.
         let wasHeard = silence.map { $0 < 5 * Span.second } ?? false
-        return Incident(
+        var lost = Incident(
             .critical,
             "node-lost",
+            wasHeard ? [.nodeIsolated, .oneWay, .packetLoss] : [.hostDown, .nodeIsolated, .nodePaused],
+            of: [.node(departure.node)],
             at: (last ?? departure.moment).time,
-            "\(wording.node(departure.by)) declared \(name) dead (NODEDOWN, \(reason))" + (wasHeard ? ", though it was sending" : ""),
+            "\(wording.node(departure.by)) declared \(name) dead (\(message))" + (wasHeard ? ", though it was sending" : ""),
             details: details,
             frames: [last?.frame, departure.moment.frame, departure.comeback?.frame],
-            advice: wasHeard
-                ? "look at the network between them: its packets got as far as where this was recorded; it did not acknowledge in time"
-                : "look whether the host runs and is reachable, and into its log at that time",
-            weight: Double(silence ?? 0) / 1e9
+            advice: wasHeard ? "check the network between them" : "check whether the host runs and is reachable"
         )
+        lost.next = "read the kernel log of \(name), or capture there too"
+        return lost
+    }
+
+    private func refusals() -> [Incident] {
+        let waiting = analysis.legacy.applications.filter { $0.value.isIgnored }
+        return (analysis.legacy.refusals.all + waiting.map { (address: $0.key, application: $0.value) }).map { address, application in
+            let (requests, name) = (application.requests, "\(Wording.text(application.name)) (\(address))")
+            return Incident(
+                .warning,
+                "join-refused",
+                [.joinRefused],
+                of: [analysis.nodes[address].map(Host.node) ?? .address(address)],
+                at: requests.first.time,
+                application.refusal != nil
+                    ? "the cluster refused to let \(name) join" : "\(requests.count) join requests of \(name) had no answer",
+                details: ["it asked with config version \(application.configVersion)"],
+                frames: [requests.first.frame, application.refusal?.frame ?? requests.last.frame],
+                advice: application.refusal != nil ? nil : "check that the nodes that it asks are running members, and receive its packets"
+            )
+        }
+    }
+
+    private func stuckTransitions() -> [Incident] {
+        analysis.legacy.transitions.all.compactMap { transition in
+            guard let end = transition.end ?? analysis.recording.last, end.time - transition.begin.time >= Self.longTransition else {
+                return nil
+            }
+            let duration = Wording.duration(end.time - transition.begin.time)
+            return Incident(
+                .critical,
+                "transition-stuck",
+                [.transitionStuck],
+                of: [.node(transition.master)],
+                at: transition.begin.time,
+                "a transition that \(wording.node(transition.master)) began \(transition.end == nil ? "had not ended after" : "took") \(duration)",
+                details: ["the cluster's services are blocked during a transition"],
+                frames: [transition.begin.frame, transition.end?.frame]
+            )
+        }
     }
 
     private func repetitions() -> Incident? {
-        let pairs = analysis.legacy.repetitions.sorted { ($0.value.count, $1.key.sender) > ($1.value.count, $0.key.sender) }
+        let pairs = analysis.legacy.repetitions.sorted {
+            ($0.value.count, $1.key.sender, $1.key.receiver) > ($1.value.count, $0.key.sender, $0.key.receiver)
+        }
         guard let first = pairs.map(\.value.first).min(by: { $0.frame < $1.frame }) else { return nil }
         let count = pairs.reduce(0) { $0 + $1.value.count }
         let list = pairs.prefix(6).map { pair, counts in
             "\(wording.node(pair.sender)) to \(pair.receiver == 0 ? "all" : wording.node(pair.receiver)): \(counts.count)"
         }
+        // A node that has died or was killed acknowledges nothing, and that is reported already.
+        let isExplained = analysis.legacy.departures.contains { $0.killer != nil || !LegacyWatch.isOnPurpose($0.reason) }
         return Incident(
-            .warning,
+            isExplained || count < 3 ? .notice : .warning,
             "unacknowledged",
+            [.packetLoss],
             at: first.time,
             "\(count) messages were sent again because an acknowledgement was missing",
-            details: ["by way: " + list.joined(separator: ", ")],
-            frames: pairs.prefix(4).flatMap { [$0.value.first.frame, $0.value.last.frame] },
-            advice: "look for packet loss towards the receivers; cman declares a node dead that does not acknowledge several times",
-            weight: Double(count)
+            details: [list.joined(separator: ", ")],
+            frames: pairs.prefix(4).flatMap { [$0.value.first.frame, $0.value.last.frame] }
         )
     }
 
@@ -96,10 +185,12 @@ struct LegacyFindings {
         return Incident(
             .critical,
             "dissent",
+            [.transitionStuck],
+            of: [.node(first.node)],
             at: first.moment.time,
             "\(wording.node(first.node)) did not see the members as the master did (VIEWACK)",
             frames: analysis.legacy.dissents.prefix(8).map(\.moment.frame),
-            advice: "restart cman on that node: its view and the others' do not come together by themselves"
+            advice: "restart cman on that node: the views do not converge by themselves"
         )
     }
 
@@ -112,6 +203,7 @@ struct LegacyFindings {
         return Incident(
             .notice,
             "election",
+            [.transitionStuck],
             at: first.moment.time,
             "the master of a transition changed \(elections.count) times; the last one is \(wording.node(elections.last?.master ?? 0))",
             frames: elections.prefix(8).map(\.moment.frame),

@@ -1,19 +1,68 @@
 import Dissection
+import Glibc
+import Reporting
 import TotemWire
 import WireFormat
 
 /// How findings and tables call things.
 struct Wording {
+    var dialect: Dialect?
+    /// Gives nodes their names.
+    var roster: Roster?
+
     /// Whether nodes have no ids but IPv4 addresses as numbers.
-    let isOf2005: Bool
+    private var isOf2005: Bool { dialect == .totem2005 }
 
-    /// `node 3`, or its address where there are no ids.
-    func node(_ id: UInt32) -> String { isOf2005 ? IPAddress(ipv4: id).description : "node \(id)" }
+    /// `node 3`, `node 3 (alpha)`, or its address where there are no ids.
+    func node(_ id: UInt32) -> String { isOf2005 ? IPAddress(ipv4: id).description : "node \(label(id))" }
 
-    /// `nodes 1, 2`.
-    func nodes(_ ids: [UInt32]) -> String {
-        guard ids.count != 1, !isOf2005 else { return ids.map { node($0) }.joined(separator: ", ") }
-        return ids.isEmpty ? "no node" : "nodes " + ids.map(\.description).joined(separator: ", ")
+    private func label(_ id: UInt32) -> String { "\(id)" + (roster?.names[.node(id)].map { " (\($0.visible))" } ?? "") }
+
+    /// `nodes 1 and 2`.
+    func nodes(_ ids: [UInt32]) -> String { hosts(ids.map(Host.node)) }
+
+    func host(_ host: Host) -> String {
+        switch host {
+        case .node(let id): node(id)
+        case .address(let address): address.description
+        case .name(let name): name.visible
+        }
+    }
+
+    func hosts(_ hosts: [Host]) -> String {
+        let ids = hosts.compactMap(\.node)
+        guard hosts.count > 1, ids.count == hosts.count, !isOf2005 else {
+            return hosts.isEmpty ? "no node" : Self.list(hosts.map(host), "and")
+        }
+        return "nodes " + Self.list(ids.map { ids.count > 4 ? "\($0)" : label($0) }, "and")
+    }
+
+    /// `a, b and c`.
+    static func list(_ words: [String], _ conjunction: String) -> String {
+        words.count < 2 ? words.joined() : "\(words.dropLast().joined(separator: ", ")) \(conjunction) \(words[words.count - 1])"
+    }
+
+    /// A ring id as corosync logs it: hexadecimal since corosync 3, and before that with the representative's address.
+    func ringInLogs(_ ring: RingID) -> String? {
+        if dialect == .corosync3 { return "\(String(ring.representative, radix: 16)).\(String(ring.sequence, radix: 16))" }
+        return roster?.addresses[.node(ring.representative)]?.first.map { "\($0):\(ring.sequence)" }
+    }
+
+    /// `1.17 (logged as 1.11)`.
+    func ring(_ ring: RingID) -> String { "\(ring)" + (ringInLogs(ring).flatMap { $0 == "\(ring)" ? nil : " (logged as \($0))" } ?? "") }
+
+    /// The seconds by which local time is ahead of UTC at `time`.
+    static func zoneOffset(at time: Int64) -> Int {
+        var (seconds, parts) = (time_t(time / Span.second), tm())
+        tzset()
+        return localtime_r(&seconds, &parts) == nil ? 0 : parts.tm_gmtoff
+    }
+
+    /// `2026-11-22T11:42:29.018424000+01:00`
+    static func localTime(_ time: Int64, offset: Int) -> String {
+        func padded(_ number: Int) -> String { (number < 10 ? "0" : "") + "\(number)" }
+        let zone = "\(offset < 0 ? "-" : "+")\(padded(abs(offset) / 3600)):\(padded(abs(offset) / 60 % 60))"
+        return CalendarTime(nanoseconds: time + Int64(offset) * Span.second).text.dropLast() + zone
     }
 
     /// `{1,2,3}`.
@@ -40,6 +89,7 @@ struct Wording {
     /// A number with so many decimals.
     static func decimal(_ number: Double, digits: Int) -> String {
         let scale = digits == 0 ? 1.0 : digits == 1 ? 10 : 1000
+        guard number >= 0 else { return "-" + decimal(-number, digits: digits) }
         let scaled = Int((number * scale).rounded())
         guard digits > 0 else { return "\(scaled)" }
         let rest = String(scaled % Int(scale))

@@ -29,6 +29,8 @@ struct ActivityHistory {
     /// The steps of each node, and in `ring` how long the token took to come round.
     private(set) var nodes: [UInt32: [Cell]] = [:]
     private(set) var ring = Self.empty
+    /// The longest round trip of each step, by link.
+    private(set) var links: [LinkWatch.Link: [Cell]] = [:]
     /// Nodes that found no room.
     private(set) var omittedNodes: Set<UInt32> = []
 
@@ -39,10 +41,7 @@ struct ActivityHistory {
     /// Takes a message that `node` sent, or the token that it passed on: `holding` is how long it had had it, `rotation` how long the token
     /// took to come back to the node that counts rounds.
     mutating func take(_ packet: Dissection, from node: UInt32, holding: Int64? = nil, rotation: Int64? = nil) {
-        if start == 0 { start = packet.time - packet.relativeTime }
-        let elapsed = max(0, packet.time - start)
-        while elapsed / width >= Self.stepCount { halve() }
-        let step = Int(elapsed / width)
+        let step = step(of: packet)
         if let rotation { ring[step].add(Cell(longestHolding: rotation, frame: packet.frame)) }
         guard nodes[node] != nil || nodes.count < Self.nodeLimit else {
             if omittedNodes.count < 4096 { omittedNodes.insert(node) }
@@ -60,6 +59,20 @@ struct ActivityHistory {
         nodes[node, default: Self.empty][step].add(cell)
     }
 
+    /// Takes the pong that ended a round trip of `delay` nanoseconds.
+    mutating func take(_ packet: Dissection, _ link: LinkWatch.Link, _ delay: Int64) {
+        let step = step(of: packet)
+        guard links[link] != nil || links.count < 2 * Self.nodeLimit else { return }
+        links[link, default: Self.empty][step].add(Cell(longestHolding: max(1, delay), frame: packet.frame))
+    }
+
+    private mutating func step(of packet: Dissection) -> Int {
+        if start == 0 { start = packet.time &- packet.relativeTime }
+        let elapsed = max(0, packet.time &- start)
+        while elapsed / width >= Self.stepCount { halve() }
+        return Int(elapsed / width)
+    }
+
     private mutating func halve() {
         func halved(_ cells: [Cell]) -> [Cell] {
             var result = Self.empty
@@ -69,5 +82,6 @@ struct ActivityHistory {
         width *= 2
         ring = halved(ring)
         nodes = nodes.mapValues(halved)
+        links = links.mapValues(halved)
     }
 }

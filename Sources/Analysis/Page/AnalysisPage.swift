@@ -7,6 +7,7 @@ import WireFormat
 /// page's script draws.
 struct AnalysisPage {
     let analysis: CaptureAnalysis
+    let diagnosis: Diagnosis
     let report: AnalysisReport
 
     /// How much there is in a page at most, so that a browser opens it whatever the recording was like.
@@ -21,7 +22,7 @@ struct AnalysisPage {
     func append(to text: inout TextBuffer) {
         // Nothing but the page's own script runs, whatever a recording holds, and nothing is loaded.
         let policy = "default-src 'none'; style-src 'unsafe-inline'; script-src \(Page.source(of: Self.script))"
-        let title = report.findings.first?.summary ?? "Nothing is wrong as far as these packets tell"
+        let title = report.isCalm ? report.calm : report.findings[0].summary
         text.append(Page.head(title: title, style: Self.style, policy: policy))
         text.append(
             """
@@ -37,23 +38,23 @@ struct AnalysisPage {
         text.append(Self.pictures)
         appendTables(to: &text)
         text.append("</main>\n<script type=\"application/json\" id=\"data\">")
-        text.append(PageData(analysis: analysis, report: report, packets: Self.packetLimit, columns: Self.columnLimit).json)
+        text.append(
+            PageData(analysis: analysis, diagnosis: diagnosis, report: report, packets: Self.packetLimit, columns: Self.columnLimit).json
+        )
         text.append("</script>\n<script>\(Self.script)</script>\n</body>\n</html>\n")
     }
 
     private var origin: String {
-        let files = report.files.prefix(8).map { Wording.text(Array($0.utf8)) }.joined(separator: ", ")
-        let more = report.files.count > 8 ? " and \(report.files.count - 8) more files" : ""
-        let dialects = report.dialects.isEmpty ? "" : " · " + report.dialects.joined(separator: ", ")
-        let duration = Wording.decimal(report.duration, digits: 3)
-        return "\(files)\(more) · \(report.packets) packets in \(duration) s from \(report.start)\(dialects)"
+        let inputs = report.files + report.logs
+        let files = inputs.prefix(8).map { Wording.text(Array($0.utf8)) }.joined(separator: ", ")
+        return ([files + (inputs.count > 8 ? " and \(inputs.count - 8) more files" : "")] + report.origin).joined(separator: " · ")
     }
 
     // MARK: Findings
 
     private func appendFindings(to text: inout TextBuffer) {
         text.append("<section id=\"findings\" class=\"findings\">\n<h2>Findings</h2>\n")
-        if report.findings.isEmpty { text.append("<p class=\"fine\">Nothing is wrong as far as these packets tell.</p>\n") }
+        if report.isCalm { text.append("<p class=\"fine\">\(report.calm).</p>\n") }
         text.append("<ol>\n")
         for (index, finding) in report.findings.prefix(Self.findingLimit).enumerated() {
             // Severities differ by word and sign, not by colour alone.
@@ -64,15 +65,15 @@ struct AnalysisPage {
             if finding.advice != "nothing" {
                 text.append("<p class=\"advice\"><b>What to do:</b> \(PageText.html(finding.advice))</p>\n")
             }
-            // Milliseconds are enough to find the place in a log.
-            let time = finding.time.replacing("T", with: " ").prefix(23)
-            text.append("<ul>\n<li>at \(Wording.decimal(finding.at, digits: 3)) s, \(time) UTC")
+            text.append("<ul>\n<li>\(finding.when)")
             if !finding.frames.isEmpty {
                 let links = finding.frames.map { "<a href=\"#packets\" data-frame=\"\($0)\">\($0)</a>" }
                 text.append("; frames \(links.joined(separator: " "))")
             }
             text.append("</li>\n")
             for detail in finding.details { text.append("<li>\(PageText.html(detail))</li>\n") }
+            if !finding.consequences.isEmpty { text.append("</ul>\n<p><b>Consequences:</b></p>\n<ul>\n") }
+            for effect in finding.consequences { text.append("<li>\(PageText.html(effect.line))</li>\n") }
             text.append("</ul>\n</li>\n")
         }
         text.append("</ol>\n")
@@ -91,6 +92,7 @@ struct AnalysisPage {
         <div id="time" role="toolbar" aria-label="Time shown"></div>
         <section><h2>Members</h2><div class="chart" id="members"></div><p class="legend" id="members-legend"></p></section>
         <section><h2>Token</h2><div class="chart" id="token"></div><p class="legend" id="token-legend"></p></section>
+        <section><h2>Links</h2><div class="chart" id="links"></div><p class="legend" id="links-legend"></p></section>
         <section><h2>Messages</h2><div class="chart" id="messages"></div><p class="legend" id="messages-legend"></p></section>
         <section id="packets"><h2>Packets between the nodes</h2><div id="diagram-tools"></div><p class="legend" id="diagram-legend"></p>
         <div id="diagram" tabindex="0" role="group" aria-label="Packets"></div><output id="packet"></output></section>
@@ -128,6 +130,7 @@ struct AnalysisPage {
 extension CaptureAnalysis {
     /// The report with pictures, as a page for a browser. The analysis has to be one that `keepsPackets`.
     public func appendPage(to text: inout TextBuffer) {
-        AnalysisPage(analysis: self, report: report()).append(to: &text)
+        let diagnosis = Diagnosis(self)
+        AnalysisPage(analysis: self, diagnosis: diagnosis, report: report(diagnosis)).append(to: &text)
     }
 }

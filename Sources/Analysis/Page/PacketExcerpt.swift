@@ -30,13 +30,13 @@ struct PacketExcerpt {
     /// How many packets before and after a remarkable one are kept.
     private static let surroundings = 24
 
-    mutating func take(_ packet: Dissection, isRemarkable: Bool) {
+    mutating func take(_ packet: Dissection, isRemarkable: Bool, showsDetail: Bool) {
         count += 1
         if entries.count >= Self.memoryLimit { thin() }
         let begin = text.count
         packet.detail.withBytes { detail in
             // A character is not cut in two.
-            var end = min(detail.count, Self.detailLimit)
+            var end = min(detail.count, showsDetail ? Self.detailLimit : 0)
             while end < detail.count, end > 0, detail[end] & 0xC0 == 0x80 { end -= 1 }
             text.append(contentsOf: detail[..<end])
         }

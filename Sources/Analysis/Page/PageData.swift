@@ -6,18 +6,22 @@ import WireFormat
 /// The numbers that a page's script draws, as JSON. Times are seconds since the first frame.
 struct PageData {
     let analysis: CaptureAnalysis
+    let diagnosis: Diagnosis
     let report: AnalysisReport
     /// How many packets and columns a sequence diagram has at most.
     let packets: Int
     let columns: Int
 
-    private var start: Int64 { analysis.recording.first?.time ?? 0 }
-    private var end: Int64 { analysis.recording.last?.time ?? 0 }
+    private var start: Int64 { diagnosis.evidence.start.time }
+    private var end: Int64 { diagnosis.evidence.end.time }
+    /// Lanes have no room for names.
+    private var wording: Wording { Wording(dialect: analysis.dialect) }
 
     var json: String {
         let parts = [
             ("start", "\(Double(start / 1000) / 1e6)"), ("duration", seconds(end)), ("findings", findings), ("stalls", stalls),
-            ("members", members), ("history", history), ("diagram", diagram),
+            ("members", members), ("history", history), ("links", links), ("diagram", diagram),
+            ("zone", analysis.usesLocalTime ? "\(Wording.zoneOffset(at: start))" : "null"),
         ]
         return Self.object(parts)
     }
@@ -38,7 +42,7 @@ struct PageData {
         return "\(microseconds / 1_000_000)." + String(repeating: "0", count: 6 - rest.count) + rest
     }
 
-    private func name(_ node: UInt32) -> String { PageText.json(analysis.wording.node(node)) }
+    private func name(_ node: UInt32) -> String { PageText.json(wording.node(node)) }
 
     private var findings: String {
         Self.list(
@@ -49,15 +53,17 @@ struct PageData {
     }
 
     /// Times in which the token did not go on.
-    private var stalls: String { Self.list(analysis.tokens.standstills.map { Self.list([seconds($0.from), seconds($0.to)]) }) }
+    private var stalls: String {
+        Self.list(analysis.rotations.stalls.prefix(2000).map { Self.list([seconds($0.from.time), seconds($0.to.time)]) })
+    }
 
     // MARK: Members
 
     private var members: String {
-        let entries = analysis.memberships
+        let entries = analysis.memberships(diagnosis)
         let lanes = MemberLanes(entries, end: end)
         let rings = lanes.rings.map { ring in
-            Self.list([PageText.json(ring.name), PageText.json(analysis.wording.set(ring.members)), ring.isPart ? "1" : "0"])
+            Self.list([PageText.json(ring.name), PageText.json(wording.set(ring.members)), ring.isPart ? "1" : "0"])
         }
         let rows = lanes.lanes.map { node, spans in
             let list = spans.map { span in
@@ -75,13 +81,6 @@ struct PageData {
 
     private var history: String {
         guard let history = analysis.history else { return "null" }
-        func held(_ cells: [ActivityHistory.Cell]) -> String {
-            Self.list(
-                cells.enumerated().filter { $0.element.longestHolding > 0 }.map { index, cell in
-                    Self.list(["\(index)", Self.seconds(cell.longestHolding), "\(cell.frame)"])
-                }
-            )
-        }
         func sent(_ cells: [ActivityHistory.Cell]) -> String {
             Self.list(
                 cells.enumerated().filter { $0.element.messages + $0.element.repetitions > 0 }.map { index, cell in
@@ -91,10 +90,47 @@ struct PageData {
         }
         let nodes = history.nodes.sorted { $0.key < $1.key }
         return Self.object([
-            ("step", Self.seconds(history.width)), ("rotation", held(history.ring)),
-            ("held", Self.list(nodes.map { Self.list([name($0.key), held($0.value)]) })),
+            ("step", Self.seconds(history.width)), ("rotation", Self.longest(history.ring)),
+            ("held", Self.list(nodes.map { Self.list([name($0.key), Self.longest($0.value)]) })),
             ("sent", Self.list(nodes.map { Self.list([name($0.key), sent($0.value)]) })), ("omitted", "\(history.omittedNodes.count)"),
         ])
+    }
+
+    // MARK: Links
+
+    /// For each link its round trips and the times without an answer. Where there are too many, those with trouble come first.
+    private var links: String {
+        let roster = diagnosis.roster
+        func label(_ address: IPAddress) -> String { roster[address].node?.description ?? ".\(address.networkBytes.last ?? 0)" }
+        let all = analysis.sortedLinks(roster).map { route, counts in
+            (route: route, counts: counts, silences: counts.silences.filter { $0.pings.count >= PresenceEvidence.silentPings })
+        }
+        let worst = all.indices.sorted {
+            (all[$0].silences.count, all[$0].counts.longest) > (all[$1].silences.count, all[$1].counts.longest)
+        }
+        let rows = worst.prefix(columns).sorted().map { index in
+            let (route, counts, silences) = all[index]
+            let viewers: [IPAddress?] =
+                counts.number != nil
+                ? [nil]
+                : ([route.source, route.destination].filter { roster.recorders.contains(roster[$0]) } + [
+                    min(route.source, route.destination)
+                ]).map(Optional.some)
+            let cells = analysis.history?.links[LinkWatch.Link(from: route.source, to: route.destination, viewer: viewers[0])] ?? []
+            return Self.list([
+                PageText.json("\(label(route.source))→\(label(route.destination)) #\(roster.link(of: route.source))"), Self.longest(cells),
+                Self.list(silences.prefix(200).map { Self.list([seconds($0.pings.first.time), seconds($0.end?.time ?? end)]) }),
+            ])
+        }
+        return Self.object([("rows", Self.list(rows)), ("omitted", "\(all.count - rows.count)")])
+    }
+
+    private static func longest(_ cells: [ActivityHistory.Cell]) -> String {
+        list(
+            cells.enumerated().filter { $0.element.longestHolding > 0 }.map { index, cell in
+                list(["\(index)", seconds(cell.longestHolding), "\(cell.frame)"])
+            }
+        )
     }
 
     // MARK: Packets
@@ -122,7 +158,7 @@ struct PageData {
             ])
         }
         return Self.object([
-            ("columns", Self.list(columns.titles(analysis.wording).map(PageText.json))), ("messages", Self.list(names)),
+            ("columns", Self.list(columns.titles(wording).map(PageText.json))), ("messages", Self.list(names)),
             ("packets", Self.list(rows)), ("total", "\(excerpt.count)"),
             // Seconds without a packet that are worth a line: legacy cman says something every five.
             ("pause", analysis.tokens.count > 0 ? "0.5" : "6"),

@@ -26,9 +26,11 @@
     return `${(seconds * 1e6).toFixed(0)} µs`;
   }
 
-  /** The time of day in UTC, as logs have it. */
+  const zone = data.zone === null ? "UTC" : "local time";
+
+  /** The time of day, as logs have it. */
   function clock(seconds, digits = 0) {
-    const microseconds = Math.round((data.start + seconds) * 1e6);
+    const microseconds = Math.round((data.start + (data.zone ?? 0) + seconds) * 1e6);
     const time = new Date(Math.floor(microseconds / 1000)).toISOString().slice(11, 19);
     return digits ? `${time}.${`${microseconds % 1e6}`.padStart(6, "0").slice(0, digits)}` : time;
   }
@@ -40,6 +42,7 @@
   const charts = [
     { id: "members", draw: drawMembers },
     { id: "token", draw: drawToken },
+    { id: "links", draw: drawLinks },
     { id: "messages", draw: drawMessages },
   ];
 
@@ -116,49 +119,62 @@
     return lanes.length ? svg : null;
   }
 
-  /** Lanes of bars, one for each of `rows`: a name, and steps with their number, value and title. */
+  /** Lanes of bars, one for each of `rows`: a name, steps with their number, value and title, and times without an answer. */
   function drawBars(id, rows, scale, marks) {
-    const row = rows.length > 20 ? 20 : 34;
-    const { svg, x, top, left, width } = begin(id, rows.length * row);
+    // Each lane has a line of its own for the label of its worst bar.
+    const caption = 15, row = caption + (rows.length > 20 ? 20 : 32);
+    const { svg, x, clamp, top, left, width } = begin(id, rows.length * row);
     const step = data.history.step;
-    rows.forEach(([name, bars], index) => {
+    rows.forEach(([name, bars, silences = []], index) => {
       const bottom = top + (index + 1) * row - 2;
       label(svg, name, bottom - 4);
       svg.append(make("line", { class: "grid", x1: left, x2: width - 8, y1: bottom, y2: bottom }));
+      for (const [from, to] of silences) {
+        if (to < view.from || from > view.to) continue;
+        const box = { class: "gone", x: clamp(from), width: Math.max(1, clamp(to) - clamp(from)), y: bottom - row + caption + 6, height: row - caption - 6 };
+        svg.append(make("rect", box, make("title", {}, `${name}: no answer for ${duration(to - from)}`)));
+      }
       let worst = null;
       for (const [place, value, title] of bars) {
         const [from, to] = [place * step, (place + 1) * step];
         if (to < view.from || from > view.to) continue;
         const a = Math.max(left, x(from)), b = Math.min(width - 8, x(to));
-        const height = Math.max(1, scale(value) * (row - 6));
+        const height = Math.max(1, scale(value) * (row - caption - 4));
         const bar = make("rect", { class: "main", x: a, y: bottom - height, width: Math.max(1, b - a - (b - a > 4 ? 1 : 0)), height });
         bar.append(make("title", {}, `${name}, from ${clock(from, 3)}: ${title}`));
         svg.append(bar);
-        if (!worst || value > worst.value) worst = { value, title, a, top: bottom - height, bar };
+        if (!worst || value > worst.value) worst = { value, title, a, bar };
       }
       if (!worst) return;
       const text = marks(worst.value, worst.title);
       if (!text) return;
       worst.bar.setAttribute("class", "bad");
       const isRight = worst.a + text.length * 7.4 + 16 > width;
-      const attributes = { class: "bad", x: worst.a + (isRight ? -6 : 8), y: Math.min(bottom - 4, Math.max(worst.top + 10, bottom - row + 14)) };
-      svg.append(make("text", { ...attributes, "text-anchor": isRight ? "end" : "start", "paint-order": "stroke", stroke: "var(--paper)", "stroke-width": 4 }, text));
+      svg.append(make("text", { class: "bad", x: worst.a, y: bottom - row + caption, "text-anchor": isRight ? "end" : "start" }, text));
     });
     return svg;
   }
 
+  /** From 10 µs to 10 s, each power of ten as high as the others. */
+  const logarithmic = value => Math.min(1, Math.max(0.04, (Math.log10(value) + 5) / 6));
+  const titled = ([place, value, frame]) => [place, value, `${duration(value)}, frame ${frame}`];
+
   function drawToken(id) {
     const { rotation, held, step, omitted } = data.history;
-    const title = ([place, value, frame]) => [place, value, `${duration(value)}, frame ${frame}`];
-    const rows = held.filter(([, bars]) => bars.length).map(([name, bars]) => [name, bars.map(title)]);
+    const rows = held.filter(([, bars]) => bars.length).map(([name, bars]) => [name, bars.map(titled)]);
     if (!rotation.length && !rows.length) return null;
-    // From 10 µs to 10 s, each power of ten as high as the others.
-    const scale = value => Math.min(1, Math.max(0.04, (Math.log10(value) + 5) / 6));
-    const marks = (value, title) => title;
-    element("token-legend").textContent = "First line: how long the token took to come round. Below: how long each node kept it. " +
-      `A bar has the longest time of ${duration(step)}, ten times as long is a sixth higher; the worst one is named. Shaded: no token went on.` +
-      (omitted ? ` ${plural(omitted, "node")} more found no room.` : "");
-    return drawBars(id, [["round", rotation.map(title)], ...rows], scale, marks);
+    element("token-legend").textContent = "First lane: the token's rotation time. Below: how long each node kept it. " +
+      `Each bar is the maximum over ${duration(step)}, on a logarithmic scale from 10 µs to 10 s. Shaded: the ring stood still.` +
+      (omitted ? ` ${plural(omitted, "more node")} not shown.` : "");
+    return drawBars(id, [["round", rotation.map(titled)], ...rows], logarithmic, (value, title) => title);
+  }
+
+  function drawLinks(id) {
+    const { rows, omitted } = data.links;
+    if (!rows.length) return null;
+    element("links-legend").textContent = "Round-trip times of knet's pings, on a logarithmic scale from 10 µs to 10 s. " +
+      "1→2 #0 is link 0 from node 1 to node 2. Dashed: no answer." + (omitted ? ` ${plural(omitted, "healthier link")} not shown.` : "");
+    return drawBars(id, rows.map(([name, bars, silences]) => [name, bars.map(titled), silences]), logarithmic, (value, title) => title);
   }
 
   function drawMessages(id) {
@@ -182,7 +198,7 @@
 
   function draw() {
     const isWhole = view.to - view.from >= whole * 0.999;
-    element("shown").textContent = `${clock(view.from, 3)} to ${clock(view.to, 3)} UTC, ${duration(view.to - view.from)}` +
+    element("shown").textContent = `${clock(view.from, 3)} to ${clock(view.to, 3)} ${zone}, ${duration(view.to - view.from)}` +
       (isWhole ? ": the whole recording" : ` of ${duration(whole)}`);
     for (const { id, draw } of charts) {
       const svg = draw(id);
@@ -341,8 +357,10 @@
     }
     const box = element("diagram");
     box.style.setProperty("--columns", diagram.columns.length);
+    // Many nodes get narrow columns, so that the text of the packets stays in view.
+    box.style.setProperty("--column", `${diagram.columns.length > 8 ? 3 : 6.5}em`);
     const names = make("div", { class: "names" }, ...diagram.columns.map(name => make("span", {}, name)));
-    const head = make("div", { class: "row head" }, make("span", { class: "when" }, "UTC"), names, make("span", { class: "says" }, "says"));
+    const head = make("div", { class: "row head" }, make("span", { class: "when" }, zone), names, make("span", { class: "says" }, "says"));
     box.replaceChildren(head, ...rows.map(diagramRow));
     const notes = [`${all.filter(Number.isInteger).length} of ${plural(diagram.packets.length, "packet")} are drawn.`];
     if (isPrinted && rows.length < all.length) notes.push("On paper: those around the first finding.");

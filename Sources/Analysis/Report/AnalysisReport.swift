@@ -1,3 +1,4 @@
+import ClusterLogs
 import Dissection
 import Reporting
 import TotemWire
@@ -23,14 +24,55 @@ public struct AnalysisReport: Encodable, Sendable {
         public var frames: [Int]
         /// What to do.
         public var advice: String
+        /// `time` in the local time zone, if that was asked for.
+        public var localTime: String?
+        /// The cause, or `undecided`.
+        public var cause: String
+        /// The causes that fit the evidence, the most common first.
+        public var candidates: [String]
+        /// The hosts at fault, as far as they are known.
+        public var nodes: [UInt32]
+        public var addresses: [String]
+        public var names: [String]
+        public var links: [Int]
+        /// The setting that differs, and those that may if the evidence cannot tell.
+        public var setting: String?
+        public var settings: [String]
+        public var consequences: [Effect]
+        /// How often it happened, and when it last began.
+        public var count: Int
+        public var lastAt: Double
+        /// What to record in order to learn more.
+        public var next: String?
+    }
+
+    /// A consequence of an incident.
+    public struct Effect: Encodable, Sendable {
+        public var kind: String
+        public var at: Double
+        public var time: String
+        public var summary: String
+        public var nodes: [UInt32]
+        public var count: Int
+    }
+
+    /// Where a capture was recorded.
+    public struct Vantage: Encodable, Sendable {
+        public var file: String
+        /// `node`, or `network` if it is not known to be the traffic of one host.
+        public var kind: String
+        public var node: UInt32?
+        public var addresses: [String]
     }
 
     /// Members from a moment on.
     public struct Membership: Encodable, Sendable {
         public var at: Double
         public var frame: Int
-        /// The ring; of legacy cman the generation.
+        /// The ring; of legacy cman the generation; `?` if the change is inferred.
         public var ring: String
+        /// The ring as corosync logs it.
+        public var ringInLogs: String?
         public var members: [UInt32]
         public var joined: [UInt32]
         public var left: [UInt32]
@@ -54,7 +96,7 @@ public struct AnalysisReport: Encodable, Sendable {
         public var messageBytes: Int
         public var retransmitted: Int
         public var requested: Int
-        /// What it last said of quorum.
+        /// Whether it had quorum in the end.
         public var isQuorate: Bool?
     }
 
@@ -96,9 +138,13 @@ public struct AnalysisReport: Encodable, Sendable {
     /// The version of this form: keys may be added to it, and none goes or changes.
     public let version = 1
     public var files: [String]
+    public var vantage: [Vantage]
+    /// The log files that were read.
+    public var logs: [String]
     public var packets: Int
     /// When the first frame was recorded, as date and time in UTC.
     public var start: String
+    public var localStart: String?
     public var duration: Double
     /// The generations that were recognised, the most frequent first.
     public var dialects: [String]
@@ -116,61 +162,99 @@ public struct AnalysisReport: Encodable, Sendable {
 
 extension CaptureAnalysis {
     /// The findings, the worst first.
-    public func findings() -> [Incident] {
-        let wording = wording
-        let all =
-            MembershipFindings(analysis: self, wording: wording).findings() + TokenFindings(analysis: self, wording: wording).findings()
-            + FencingFindings(analysis: self, wording: wording).findings() + LinkFindings(analysis: self, wording: wording).findings()
-            + LegacyFindings(analysis: self, wording: wording).findings()
-            + RecordingFindings(analysis: self).findings()
-        return all.sorted {
-            ($0.finding.severity, $1.weight, $0.time, $0.finding.summary) < ($1.finding.severity, $0.weight, $1.time, $1.finding.summary)
-        }
+    public func findings() -> [Incident] { Diagnosis(self).incidents }
+
+    /// The most frequent generation, in packets or else in logs.
+    var dialect: Dialect? {
+        if let most = recording.dialects.max(by: { ($0.value, $0.key.rawValue) < ($1.value, $1.key.rawValue) }) { return most.key }
+        // Only older versions write an address and a colon into a ring id.
+        let ring = log.events.first { if case .membership = $0.kind { true } else { false } }
+        return ring.map { $0.text.drop { $0 != "(" }.prefix { $0 != ")" }.contains(":") ? .corosync2 : .corosync3 }
     }
 
-    var wording: Wording { Wording(isOf2005: recording.dialects.max { $0.value < $1.value }?.key == .totem2005) }
-
     /// Everything that was found.
-    public func report() -> AnalysisReport {
-        let start = recording.first?.time ?? 0
+    public func report() -> AnalysisReport { report(Diagnosis(self)) }
+
+    private func local(_ time: Int64) -> String? { usesLocalTime ? Wording.localTime(time, offset: Wording.zoneOffset(at: time)) : nil }
+
+    private func entry(_ incident: Incident, _ diagnosis: Diagnosis) -> AnalysisReport.Entry {
+        func seconds(_ time: Int64) -> Double { Double(time - diagnosis.evidence.start.time) / 1e9 }
+        return AnalysisReport.Entry(
+            severity: incident.finding.severity.rawValue,
+            kind: incident.finding.subject,
+            at: seconds(incident.time),
+            time: CalendarTime(nanoseconds: incident.time).text,
+            summary: incident.finding.summary,
+            details: incident.finding.details,
+            frames: incident.frames,
+            advice: incident.finding.remedy ?? "",
+            localTime: local(incident.time),
+            cause: incident.candidates.count == 1 ? incident.candidates[0].rawValue : "undecided",
+            candidates: incident.candidates.map(\.rawValue),
+            nodes: incident.hosts.compactMap(\.node),
+            addresses: incident.hosts.flatMap { diagnosis.roster.addresses[$0] ?? [] }.map(\.description),
+            names: incident.hosts.compactMap { if case .name(let name) = $0 { name.visible } else { diagnosis.roster.names[$0]?.visible } },
+            links: incident.links,
+            setting: incident.settings.count == 1 ? incident.settings[0].rawValue : nil,
+            settings: incident.settings.map(\.rawValue),
+            consequences: incident.consequences.map {
+                AnalysisReport.Effect(
+                    kind: $0.kind.rawValue,
+                    at: seconds($0.moment.time),
+                    time: CalendarTime(nanoseconds: $0.moment.time).text,
+                    summary: $0.text,
+                    nodes: $0.hosts.compactMap(\.node),
+                    count: $0.count
+                )
+            },
+            count: incident.count,
+            lastAt: seconds(incident.lastTime),
+            next: incident.next
+        )
+    }
+
+    func report(_ diagnosis: Diagnosis) -> AnalysisReport {
+        let (start, roster) = (diagnosis.evidence.start.time, diagnosis.roster)
         func seconds(_ time: Int64) -> Double { Double(time - start) / 1e9 }
         func duration(_ nanoseconds: Int64) -> Double { Double(nanoseconds) / 1e9 }
         return AnalysisReport(
             files: inputs,
-            packets: recording.packets,
-            start: CalendarTime(nanoseconds: start).text,
-            duration: seconds(recording.last?.time ?? start),
-            dialects: recording.dialects.sorted { ($0.value, $1.key.rawValue) > ($1.value, $0.key.rawValue) }.map(\.key.name.description),
-            findings: findings().map { incident in
-                AnalysisReport.Entry(
-                    severity: incident.finding.severity.rawValue,
-                    kind: incident.finding.subject,
-                    at: seconds(incident.time),
-                    time: CalendarTime(nanoseconds: incident.time).text,
-                    summary: incident.finding.summary,
-                    details: incident.finding.details,
-                    frames: incident.frames,
-                    advice: incident.finding.remedy ?? ""
+            vantage: zip(inputs, roster.vantages).map { file, host in
+                let addresses = host.flatMap { roster.addresses[$0] } ?? []
+                return AnalysisReport.Vantage(
+                    file: file,
+                    kind: host == nil ? "network" : "node",
+                    node: host?.node,
+                    addresses: addresses.map(\.description)
                 )
             },
-            members: memberships.map { entry in
+            logs: log.files,
+            packets: recording.packets,
+            start: CalendarTime(nanoseconds: start).text,
+            localStart: local(start),
+            duration: seconds((recording.last ?? diagnosis.evidence.end).time),
+            dialects: recording.dialects.sorted { ($0.value, $1.key.rawValue) > ($1.value, $0.key.rawValue) }.map(\.key.name.description),
+            findings: diagnosis.incidents.map { entry($0, diagnosis) },
+            members: memberships(diagnosis).map { entry in
                 AnalysisReport.Membership(
                     at: seconds(entry.moment.time),
                     frame: entry.moment.frame,
                     ring: entry.ring,
+                    ringInLogs: entry.id.flatMap(diagnosis.wording.ringInLogs),
                     members: entry.members,
                     joined: entry.joined,
                     left: entry.left
                 )
             },
-            nodes: nodes.activities.sorted { $0.key < $1.key }.map { node($0.key, $0.value) },
+            nodes: nodes.activities.sorted { $0.key < $1.key }.map { node($0.key, $0.value, diagnosis) },
             rotationMean: tokens.rotation.count > 0 ? duration(tokens.rotation.total / Int64(tokens.rotation.count)) : nil,
             rotationLongest: tokens.rotation.count > 0 ? duration(tokens.rotation.longest) : nil,
-            links: sortedLinks.map { link, counts in
-                AnalysisReport.Link(
-                    link: link.number,
-                    from: link.from,
-                    to: counts.answerer.map(\.description) ?? link.to.description,
+            links: sortedLinks(roster).compactMap { route, counts in
+                guard let from = roster[route.source].node else { return nil }
+                return AnalysisReport.Link(
+                    link: UInt8(clamping: roster.link(of: route.source)),
+                    from: from,
+                    to: roster[route.destination].node?.description ?? route.destination.description,
                     pings: counts.pings,
                     pongs: counts.pongs,
                     roundTripMean: counts.pongs > 0 ? duration(counts.total / Int64(counts.pongs)) : nil,
@@ -204,7 +288,7 @@ extension CaptureAnalysis {
         )
     }
 
-    private func node(_ node: UInt32, _ activity: NodeDirectory.Activity) -> AnalysisReport.Node {
+    private func node(_ node: UInt32, _ activity: NodeDirectory.Activity, _ diagnosis: Diagnosis) -> AnalysisReport.Node {
         let (holding, sender) = (tokens.holdings[node], messages.senders[node])
         let hasHeld = (holding?.count ?? 0) > 0
         return AnalysisReport.Node(
@@ -221,7 +305,7 @@ extension CaptureAnalysis {
             messageBytes: sender?.bytes ?? 0,
             retransmitted: sender?.retransmissions ?? 0,
             requested: holding?.requests ?? 0,
-            isQuorate: quorum.states[node]?.isQuorate
+            isQuorate: diagnosis.evidence.views.isEmpty ? quorum.states[node]?.isQuorate : diagnosis.quorumVerdicts[.node(node)]
         )
     }
 
@@ -229,6 +313,7 @@ extension CaptureAnalysis {
     struct MembershipEntry {
         var moment: Moment
         var ring: String
+        var id: RingID?
         var members: [UInt32]
         var joined: [UInt32]
         var left: [UInt32]
@@ -238,22 +323,41 @@ extension CaptureAnalysis {
         var absences: [UInt32: (since: Int64, how: MemberLanes.Absence)] = [:]
     }
 
-    var memberships: [MembershipEntry] {
+    func memberships(_ diagnosis: Diagnosis) -> [MembershipEntry] {
         var result: [MembershipEntry] = []
         if let first = membership.first {
+            // knet's pings show the members that the token passes out of sight.
+            let pinged = Set(diagnosis.roster.members.compactMap(\.node))
+            let isComplete = membership.changes.all.isEmpty && rotations.ringSize == pinged.count
+            let members = (isComplete ? pinged : first.members).sorted()
             result.append(
-                MembershipEntry(moment: first.begin, ring: "\(first.id)", members: membership.firstMembers, joined: [], left: [])
+                MembershipEntry(moment: first.packets.first, ring: "\(first.id)", id: first.id, members: members, joined: [], left: [])
             )
         }
-        for change in membership.changes {
+        for change in membership.changes.all {
             result.append(
                 MembershipEntry(
                     moment: change.moment,
                     ring: "\(change.ring)",
+                    id: change.ring,
                     members: change.members,
                     joined: change.joined,
                     left: change.departures.map(\.node),
                     absences: Dictionary(change.departures.map { ($0.node, absence($0, change)) }) { first, _ in first }
+                )
+            )
+        }
+        for view in diagnosis.evidence.views where (view.isLogged || view.ring == nil) && view.members.allSatisfy({ $0.node != nil }) {
+            let left = view.left.compactMap(\.node)
+            result.append(
+                MembershipEntry(
+                    moment: view.moment,
+                    ring: view.id?.description ?? "?",
+                    id: view.id,
+                    members: view.members.compactMap(\.node),
+                    joined: view.joined.compactMap(\.node),
+                    left: left,
+                    absences: Dictionary(left.map { ($0, (view.moment.time, .silent)) }) { first, _ in first }
                 )
             )
         }
@@ -271,7 +375,7 @@ extension CaptureAnalysis {
                 )
             )
         }
-        return result.sorted { ($0.moment.frame, $0.ring) < ($1.moment.frame, $1.ring) }
+        return result.sorted { ($0.moment.time, $0.moment.frame, $0.ring) < ($1.moment.time, $1.moment.frame, $1.ring) }
     }
 
     private func absence(
@@ -279,7 +383,7 @@ extension CaptureAnalysis {
         _ change: MembershipWatch.Change
     ) -> (since: Int64, how: MemberLanes.Absence) {
         if let leave = departure.leave { return (leave.time, .left) }
-        if departure.wasHeardMeanwhile { return (change.accusations[departure.node]?.moment.time ?? change.moment.time, .cutOff) }
+        if departure.wasHeardMeanwhile { return ((change.gathering ?? change.moment).time, .cutOff) }
         return (departure.lastPacket?.time ?? change.moment.time, .silent)
     }
 
@@ -297,7 +401,10 @@ extension CaptureAnalysis {
         return result
     }
 
-    var sortedLinks: [(key: LinkWatch.Link, value: LinkWatch.Counts)] {
-        links.links.sorted { ($0.key.number, $0.key.from, $0.key.to) < ($1.key.number, $1.key.from, $1.key.to) }
+    func sortedLinks(_ roster: Roster) -> [(key: TrafficWatch.Route, value: LinkWatch.Counts)] {
+        func order(_ route: TrafficWatch.Route) -> (Int, Host, IPAddress) {
+            (roster.link(of: route.source), roster[route.source], route.destination)
+        }
+        return usableLinks(roster).sorted { order($0.key) < order($1.key) }
     }
 }

@@ -99,7 +99,7 @@ public struct ClusterStatistics: PacketStatistics {
             totals.bytes += sender.bytes
         }
         totals.retransmissions = analysis.messages.retransmissions
-        for link in analysis.links.links.values {
+        for link in analysis.links.links.values where link.number != nil {
             totals.pings += link.pings
             totals.pongs += link.pongs
             totals.roundTripTime += link.total
@@ -122,7 +122,7 @@ public struct ClusterStatistics: PacketStatistics {
         switch kind {
         case .ring: report.nodesTable?.append(to: &table)
         case .links: report.linksTable?.append(to: &table)
-        case .members: report.membersTable?.append(to: &table)
+        case .members: report.membersTable(withLoggedIDs: false)?.append(to: &table)
         }
         // Tables of a report have an empty line before them.
         text.append(

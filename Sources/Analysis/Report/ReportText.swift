@@ -3,18 +3,38 @@ import Dissection
 extension AnalysisReport {
     /// The report for people: findings first, then tables of members, nodes, links, groups and places.
     public func append(to text: inout TextBuffer) {
-        text.append("\(packets) packets in \(Wording.decimal(duration, digits: 3)) s from \(start)")
-        text.append(dialects.isEmpty ? "\n" : ", \(dialects.joined(separator: ", "))\n")
-        if findings.isEmpty { text.append("\nNothing is wrong as far as these packets tell.\n") }
+        for line in origin { text.append("\(line)\n") }
+        if isCalm { text.append("\n\(calm).\n") }
         for (index, finding) in findings.enumerated() {
-            text.append("\n\(index + 1). \(finding.severity): \(finding.summary)\n")
-            text.append("   at \(Wording.decimal(finding.at, digits: 3)) s, \(finding.time)")
+            text.append("\n\(index + 1). \(finding.severity): \(finding.summary)\n   \(finding.when)")
             text.append(finding.frames.isEmpty ? "\n" : "; frames \(finding.frames.map(\.description).joined(separator: " "))\n")
             for detail in finding.details { text.append("   - \(detail)\n") }
-            text.append("   what to do: \(finding.advice)\n")
+            if !finding.consequences.isEmpty { text.append("   consequences:\n") }
+            for effect in finding.consequences { text.append("   - \(effect.line)\n") }
+            if finding.advice != "nothing" { text.append("   what to do: \(finding.advice)\n") }
         }
         for table in tables { table?.append(to: &text) }
     }
+
+    /// What was read, and where it was recorded.
+    var origin: [String] {
+        let span = "in \(Wording.decimal(duration, digits: 3)) s from \(localStart ?? start)"
+        var lines = files.isEmpty ? [] : [(["\(packets) packets \(span)"] + dialects).joined(separator: ", ")]
+        for place in vantage {
+            let host = place.node.map { "node \($0)" } ?? place.addresses.joined(separator: ", ")
+            if place.kind == "node" {
+                lines.append("\(Wording.text(Array(place.file.utf8))) was recorded on \(host), and shows only that host's traffic")
+            }
+        }
+        if !logs.isEmpty || files.isEmpty {
+            lines.append("\(logs.count) log file\(logs.count == 1 ? "" : "s")" + (files.isEmpty ? " \(span)" : ""))
+        }
+        return lines
+    }
+
+    var isCalm: Bool { findings.allSatisfy { $0.severity == "notice" } }
+
+    var calm: String { "Nothing is wrong as far as these \(files.isEmpty ? "logs" : "packets") tell" }
 
     /// A table with what stands above and below it.
     struct TitledTable {
@@ -30,16 +50,18 @@ extension AnalysisReport {
     }
 
     /// What there is to tell in tables.
-    var tables: [TitledTable?] { [membersTable, nodesTable, linksTable, groupsTable, placesTable] }
+    var tables: [TitledTable?] { [membersTable(withLoggedIDs: true), nodesTable, linksTable, groupsTable, placesTable] }
 
-    var membersTable: TitledTable? {
+    func membersTable(withLoggedIDs: Bool) -> TitledTable? {
         guard !members.isEmpty else { return nil }
-        var table = TextTable(["at", "frame", "ring", "members", "joined", "left"], numbers: [0, 1])
+        let columns = withLoggedIDs && members.contains { $0.ringInLogs != nil } ? 7 : 6
+        var table = TextTable(Array(["at", "frame", "ring", "members", "joined", "left", "logged as"].prefix(columns)), numbers: [0, 1])
         for entry in members {
-            table.add([
+            let row = [
                 Wording.decimal(entry.at, digits: 3), "\(entry.frame)", entry.ring, Self.list(entry.members), Self.list(entry.joined),
-                Self.list(entry.left),
-            ])
+                Self.list(entry.left), entry.ringInLogs ?? "",
+            ]
+            table.add(Array(row.prefix(columns)))
         }
         return TitledTable(title: "Members, in seconds since the first frame", table: table)
     }
@@ -113,4 +135,15 @@ extension AnalysisReport {
     private static func list(_ nodes: [UInt32]) -> String { nodes.map(\.description).joined(separator: ",") }
 
     private static func milliseconds(_ seconds: Double?) -> String { seconds.map { Wording.decimal($0 * 1000, digits: 3) } ?? "" }
+}
+
+extension AnalysisReport.Entry {
+    var when: String {
+        "at \(Wording.decimal(at, digits: 3)) s, \(localTime ?? time)"
+            + (count > 1 ? "; \(count) times, last at \(Wording.decimal(lastAt, digits: 3)) s" : "")
+    }
+}
+
+extension AnalysisReport.Effect {
+    var line: String { "at \(Wording.decimal(at, digits: 3)) s \(summary)" + (count > 1 ? " (\(count) times)" : "") }
 }

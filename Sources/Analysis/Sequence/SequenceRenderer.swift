@@ -55,7 +55,7 @@ public struct SequenceRenderer: PacketRenderer {
     public var interest: Interest { CaptureAnalysis.interest }
 
     public mutating func append(_ packet: Dissection, to text: inout TextBuffer) {
-        _ = nodes.take(packet)
+        _ = nodes.take(packet, PacketKind(packet))
         if packet.dialect == .totem2005 { isOf2005 = true }
         // What belongs to no cluster would only fill the width with its hosts.
         guard packet.dialect != nil || packet.content.kind == .icmp || packet.message.isOne(of: "encrypted") else { return }
@@ -102,7 +102,7 @@ public struct SequenceRenderer: PacketRenderer {
 
     private mutating func appendHeadings(to text: inout TextBuffer) {
         linesSinceHeadings = 0
-        let titles = columns.titles(Wording(isOf2005: isOf2005)).map { title in
+        let titles = columns.titles(Wording(dialect: isOf2005 ? .totem2005 : nil)).map { title in
             let short = title.count < columnWidth ? title : String(title.suffix(columnWidth - 1))
             let space = columnWidth - short.count
             return Pen.space(space / 2) + short + Pen.space(space - space / 2)

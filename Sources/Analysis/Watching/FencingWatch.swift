@@ -37,7 +37,7 @@ struct FencingWatch {
     /// Attempts that were told of, by Pacemaker's own names for them.
     private var known: Set<[UInt8]> = []
 
-    private static let limit = 1024
+    private static let limit = 10_000
     /// What Pacemaker calls an attempt that has succeeded (enum op_state of its fencer).
     private static let done = Array("2".utf8)
 

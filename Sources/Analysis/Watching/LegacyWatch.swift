@@ -1,5 +1,7 @@
+import Captures
 import CmanWire
 import Dissection
+import WireFormat
 
 /// Follows the members of legacy cman: transitions and why they happened, deaths, what was not acknowledged, and quorum.
 struct LegacyWatch {
@@ -28,6 +30,8 @@ struct LegacyWatch {
         var lastPacket: Moment?
         /// Its first packet afterwards, if it is not the end of the leave itself.
         var comeback: Moment?
+        /// Who sent it a KILL shortly before.
+        var killer: UInt32?
     }
 
     /// Why a transition was begun, and by whom.
@@ -44,6 +48,24 @@ struct LegacyWatch {
         var moment: Moment
     }
 
+    /// The JOINREQs of one address since its last answer.
+    struct Application {
+        var requests: Spell
+        var name: [UInt8]
+        var configVersion: UInt32
+        /// The JOINACK that refused it.
+        var refusal: Moment?
+
+        var isIgnored: Bool { requests.count >= 4 && requests.duration >= 5 * Span.second }
+    }
+
+    /// A transition from its first STARTTRANS on.
+    struct Transition {
+        var master: UInt32
+        var begin: Moment
+        var end: Moment?
+    }
+
     /// A death as its sender numbered it.
     private struct Announcement: Hashable {
         var sender: UInt32
@@ -53,7 +75,15 @@ struct LegacyWatch {
     private(set) var views: [View] = []
     private(set) var departures: [Departure] = []
     private(set) var elections: [Election] = []
-    /// VIEWACK and JOINACK that said no.
+    private(set) var applications: [IPAddress: Application] = [:]
+    private(set) var refusals = Bounded<(address: IPAddress, application: Application)>()
+    private(set) var transitions = Bounded<Transition>()
+    /// What found no room in the lists without a count of their own.
+    private(set) var omitted = 0
+    /// Who was removed on purpose, and when. That is no sign of a broken network.
+    private var expelled: [UInt32: Moment] = [:]
+    private var kills: [UInt32: (by: UInt32, moment: Moment)] = [:]
+    /// VIEWACKs that said no.
     private(set) var dissents: [(node: UInt32, moment: Moment)] = []
     /// Reliable messages that were sent again, for want of an acknowledgement: by sender and receiver.
     private(set) var repetitions: [Pair: (count: Int, first: Moment, last: Moment)] = [:]
@@ -95,6 +125,11 @@ struct LegacyWatch {
             drop(gone, from: node, at: now)
         }
         if packet.facts.repetition != nil {
+            switch cman.body {
+            // These are repeated in a healthy transition (docs/protocol/cman.md#the-startack-delay), or go to a node that has left.
+            case .startAck, .masterView, .kill: return
+            default: break
+            }
             let pair = Pair(sender: node, receiver: UInt32(bitPattern: cman.header.targetID))
             guard repetitions[pair] != nil || repetitions.count < Self.limit else { return }
             let known = repetitions[pair]
@@ -102,7 +137,11 @@ struct LegacyWatch {
             return
         }
         switch cman.body {
+        case .kill:
+            let target = UInt32(bitPattern: cman.header.targetID)
+            if kills.count < Self.limit { kills[target] = (node, now) }
         case .startTrans(let start):
+            if transitions.all.last.map({ $0.end != nil }) ?? true { transitions.append(Transition(master: node, begin: now)) }
             if acknowledged[node]?.generation != start.generation {
                 acknowledged[node] = (start.generation, [])
                 if elections.count < Self.limit { elections.append(Election(master: node, reason: start.reason, moment: now)) }
@@ -111,6 +150,7 @@ struct LegacyWatch {
             let master = UInt32(bitPattern: cman.header.targetID)
             if acknowledged[master]?.generation == answer.generation { acknowledged[master]?.nodes.insert(node) }
         case .endTrans(let end):
+            transitions.changeLast { $0.end = $0.end ?? now }
             var members = (acknowledged[node]?.nodes ?? []).union([node])
             if end.newNodeID != 0 {
                 members.insert(end.newNodeID)
@@ -134,6 +174,7 @@ struct LegacyWatch {
             )
         case .nodeDown(let down):
             announce(down.nodeID, by: node, cman.header.sequence)
+            if Self.isOnPurpose(down.reason), expelled.count < Self.limit { expelled[down.nodeID] = now }
             drop(down.nodeID, from: node, at: now)
             depart(Departure(node: down.nodeID, by: node, reason: down.reason, moment: now, lastPacket: activities[down.nodeID]?.last))
         case .leave(let leave):
@@ -144,6 +185,29 @@ struct LegacyWatch {
         case .hello(let hello):
             let state = QuorumWatch.State(isQuorate: hello.flags & 2 != 0, votes: 0, expected: 0)
             quorum.note(state, of: node, at: now)
+        default: break
+        }
+    }
+
+    /// Whether the reason of a LEAVE or NODEDOWN is other than `dead` and `no response` (docs/protocol/cman-messages.md#leave).
+    static func isOnPurpose(_ reason: UInt8) -> Bool { reason != 6 && reason != 7 }
+
+    /// Follows joins, which come from nodes that have no id yet.
+    mutating func takeJoin(_ packet: Dissection) {
+        guard let body = packet.facts.cman?.body, let source = packet.content.source, let destination = packet.content.destination
+        else { return }
+        let now = Moment(packet)
+        switch body {
+        case .joinReq(let request):
+            guard applications[source]?.requests.extend(to: now) == nil, applications.count < Self.limit else { return }
+            applications[source] = Application(requests: Spell(now), name: request.nodeName, configVersion: request.configVersion)
+        case .joinAck(let answer):
+            guard var application = applications.removeValue(forKey: destination) else { return }
+            if answer.type == CmanJoinAnswer.nak.rawValue { application.refusal = now }
+            if application.refusal != nil || application.isIgnored { refusals.append((destination, application)) }
+        case .hello, .newCluster:
+            // It has given up, and founds a cluster of its own.
+            if let application = applications.removeValue(forKey: source), application.isIgnored { refusals.append((source, application)) }
         default: break
         }
     }
@@ -170,7 +234,8 @@ struct LegacyWatch {
             views.append(view)
         }
         current[holder] = same ?? views.count - 1
-        if drops.count < Self.dropLimit { drops.append((holder, node, now)) }
+        let isExpelled = expelled[node].map { now.time - $0.time < 5 * Span.second } ?? false
+        if drops.count < Self.dropLimit, !isExpelled { drops.append((holder, node, now)) }
     }
 
     /// The first time that a cluster broke in two.
@@ -206,7 +271,11 @@ struct LegacyWatch {
     private mutating func depart(_ departure: Departure) {
         // Every member tells every other one of a death: it counts once.
         if let known = departures.last(where: { $0.node == departure.node }), known.comeback == nil { return }
-        if departures.count < Self.limit { departures.append(departure) }
+        var departure = departure
+        if let kill = kills.removeValue(forKey: departure.node), departure.moment.time - kill.moment.time < 10 * Span.second {
+            departure.killer = kill.by
+        }
+        if departures.count < Self.limit { departures.append(departure) } else { omitted += 1 }
     }
 
     /// A node that had gone has sent something.

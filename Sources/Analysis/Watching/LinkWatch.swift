@@ -1,28 +1,19 @@
-import Captures
 import Dissection
 import WireFormat
 
-/// Follows the links between nodes: knet's pings and their answers, and what ICMP says about packets that did not arrive.
+/// Follows knet's pings and their answers.
 struct LinkWatch {
-    /// One direction of a link of knet: pings of one node to another, and the pongs that came back.
+    /// One direction of a link: the pings from one address to another, and the pongs that came back.
     struct Link: Hashable {
-        var from: UInt32
+        var from: IPAddress
         var to: IPAddress
-        var number: UInt8
-    }
-
-    /// A time in which pings had no answer.
-    struct Silence {
-        var first: Moment
-        var last: Moment
-        var pings: Int
-        /// The pong that ended it; nil when none came any more.
-        var end: Moment?
+        /// For unreadable packets: the end that is assumed to have recorded them. See `PingGuess`.
+        var viewer: IPAddress?
     }
 
     struct Counts {
-        /// The node that answers, when it has.
-        var answerer: UInt32?
+        /// Nil if the pings are unreadable.
+        var number: UInt8?
         var pings = 0
         var pongs = 0
         /// From ping to pong where they were recorded, in nanoseconds.
@@ -30,98 +21,90 @@ struct LinkWatch {
         var longest: Int64 = 0
         var longestFrame = 0
         var total: Int64 = 0
-        var silences: [Silence] = []
-        fileprivate var silence: Silence?
-        /// The last pings and when they were recorded.
+        var firstPong: Moment?
+        var lastPong: Moment?
+        /// Runs of unanswered pings that a pong ended, however short.
+        var closedSilences = Bounded<(pings: Spell, end: Moment?)>(limit: 4096)
+        /// Pongs that took at least `slowAnswer`, each with its place among all pongs.
+        var slowAnswers = Bounded<(moment: Moment, delay: Int64, place: Int)>(limit: 1024)
+        /// The latest intervals between pings.
+        var intervals: [Int64] = []
+        fileprivate var silence: Spell?
+        fileprivate var lastPing: Int64?
         fileprivate var outstanding: [(clock: UInt64, moment: Moment)] = []
 
-        /// Silences, with one that has no end.
-        var allSilences: [Silence] { silences + (silence.map { $0.pings >= LinkWatch.silentPings ? [$0] : [] } ?? []) }
-    }
-
-    /// What ICMP says of packets between two places.
-    struct Complaint: Hashable {
-        var failure: ICMPMessage.Failure
-        /// Who says it.
-        var reporter: IPAddress
-        /// Whose packet it is about, and whom that was for.
-        var source: IPAddress
-        var destination: IPAddress
-        var port: UInt16
-    }
-
-    struct ComplaintCounts {
-        var count = 0
-        var first: Moment
-        var last: Moment
-        var pathMTU: Int?
+        var silences: [(pings: Spell, end: Moment?)] { closedSilences.all + (silence.map { [($0, nil)] } ?? []) }
     }
 
     private(set) var links: [Link: Counts] = [:]
-    private(set) var complaints: [Complaint: ComplaintCounts] = [:]
+    private var guesses: [Link: PingGuess] = [:]
 
     private static let limit = 16_384
-    private static let silenceLimit = 256
-    private static let outstandingLimit = 8
-    /// A single ping gets lost now and then.
-    static let silentPings = 3
+    private static let outstandingLimit = 16
+    static let slowAnswer = 50 * Span.millisecond
 
-    mutating func takePing(_ packet: Dissection, from node: UInt32) {
-        guard let destination = packet.content.destination else { return }
-        let link = Link(from: node, to: destination, number: packet.facts.link)
-        guard links[link] != nil || links.count < Self.limit else { return }
-        let now = Moment(packet)
-        // Taken out, so that its lists are not copied.
-        var counts = links.removeValue(forKey: link) ?? Counts()
-        defer { links[link] = counts }
-        counts.pings += 1
-        if counts.outstanding.count >= Self.outstandingLimit { counts.outstanding.removeFirst() }
-        counts.outstanding.append((packet.facts.pingTime, now))
-        if counts.silence == nil { counts.silence = Silence(first: now, last: now, pings: 0) }
-        counts.silence?.pings += 1
-        counts.silence?.last = now
+    var omitted: Int { links.values.reduce(0) { $0 + $1.closedSilences.omitted } }
+
+    mutating func takePing(on link: Link, number: UInt8?, clock: UInt64, at now: Moment) {
+        guard links.count < Self.limit || links[link] != nil else { return }
+        links[link, default: Counts(number: number)].takePing(clock, now, keeping: Self.outstandingLimit)
     }
 
-    /// Takes an answer, and says by how much it took longer than the fastest one of its link, when its ping was recorded.
-    mutating func takePong(_ packet: Dissection, from node: UInt32, to receiver: UInt32?) -> Int64? {
-        guard let receiver, let source = packet.content.source else { return nil }
-        let link = Link(from: receiver, to: source, number: packet.facts.link)
-        guard var counts = links.removeValue(forKey: link) else { return nil }
-        defer { links[link] = counts }
-        let now = Moment(packet)
-        counts.answerer = node
-        guard let place = counts.outstanding.firstIndex(where: { $0.clock == packet.facts.pingTime }) else { return nil }
-        let delay = now.time - counts.outstanding[place].moment.time
-        counts.outstanding.removeFirst(place + 1)
-        counts.pongs += 1
-        counts.shortest = min(counts.shortest, delay)
-        counts.total += delay
-        if delay > counts.longest { (counts.longest, counts.longestFrame) = (delay, now.frame) }
-        if var silence = counts.silence, silence.pings > Self.silentPings, counts.silences.count < Self.silenceLimit {
-            silence.end = now
-            counts.silences.append(silence)
+    /// Returns the round trip time, if the ping was recorded.
+    @discardableResult
+    mutating func takePong(on link: Link, clock: UInt64, at now: Moment) -> Int64? { links[link]?.takePong(clock, now) }
+
+    /// Takes an unreadable packet that has the size of a ping. Returns the round trips that it completes.
+    mutating func takeProbe(_ route: TrafficWatch.Route, length: Int, at now: Moment) -> [(link: Link, delay: Int64)] {
+        var trips: [(link: Link, delay: Int64)] = []
+        for (viewer, peer) in [(route.source, route.destination), (route.destination, route.source)] {
+            let (own, peers) = (Link(from: viewer, to: peer, viewer: viewer), Link(from: peer, to: viewer, viewer: viewer))
+            guard guesses.count < Self.limit || guesses[own] != nil else { continue }
+            var guess = guesses[own] ?? PingGuess()
+            // What came before the first real ping was something else.
+            if length < guess.shortest { (guess, links[own], links[peers]) = (PingGuess(shortest: length), nil, nil) }
+            guard length == guess.shortest else { continue }
+            for event in viewer == route.source ? guess.takeOutgoing(now) : guess.takeIncoming(now) {
+                let link = event.isOwn ? own : peers
+                if let ping = event.answers {
+                    if let delay = takePong(on: link, clock: UInt64(ping.frame), at: event.moment) { trips.append((link, delay)) }
+                } else {
+                    takePing(on: link, number: nil, clock: UInt64(event.moment.frame), at: event.moment)
+                }
+            }
+            guesses[own] = guess
         }
-        counts.silence = nil
-        return delay - counts.shortest
+        return trips
+    }
+}
+
+extension LinkWatch.Counts {
+    fileprivate mutating func takePing(_ clock: UInt64, _ now: Moment, keeping limit: Int) {
+        pings += 1
+        if outstanding.count >= limit { outstanding.removeFirst() }
+        outstanding.append((clock, now))
+        if silence?.extend(to: now) == nil { silence = Spell(now) }
+        if intervals.count >= limit { intervals.removeFirst() }
+        if let lastPing { intervals.append(now.time - lastPing) }
+        lastPing = now.time
     }
 
-    mutating func take(_ message: ICMPMessage, _ packet: Dissection) {
-        guard let failure = message.failure, let reporter = packet.content.source, let source = message.source,
-            let destination = message.destination
-        else { return }
-        let complaint = Complaint(
-            failure: failure,
-            reporter: reporter,
-            source: source,
-            destination: destination,
-            port: message.destinationPort ?? 0
-        )
-        guard complaints[complaint] != nil || complaints.count < Self.limit else { return }
-        let now = Moment(packet)
-        var counts = complaints[complaint] ?? ComplaintCounts(first: now, last: now)
-        counts.count += 1
-        counts.last = now
-        counts.pathMTU = message.pathMTU ?? counts.pathMTU
-        complaints[complaint] = counts
+    fileprivate mutating func takePong(_ clock: UInt64, _ now: Moment) -> Int64? {
+        guard let place = outstanding.firstIndex(where: { $0.clock == clock }) else { return nil }
+        let delay = now.time - outstanding[place].moment.time
+        if place > 0, var lost = silence {
+            (lost.last, lost.count) = (outstanding[place - 1].moment, lost.count - (outstanding.count - place))
+            closedSilences.append((lost, now))
+        }
+        outstanding.removeFirst(place + 1)
+        silence = outstanding.first.map { Spell($0.moment) }
+        for ping in outstanding.dropFirst() { silence?.extend(to: ping.moment) }
+        pongs += 1
+        shortest = min(shortest, delay)
+        total &+= delay
+        if delay > longest { (longest, longestFrame) = (delay, now.frame) }
+        if delay >= LinkWatch.slowAnswer { slowAnswers.append((now, delay, pongs)) }
+        (firstPong, lastPong) = (firstPong ?? now, now)
+        return delay
     }
 }

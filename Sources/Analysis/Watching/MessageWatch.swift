@@ -8,11 +8,8 @@ struct MessageWatch {
     struct Sender {
         var messages = 0
         var bytes = 0
-        var largest = 0
         /// How often one of its messages was sent again, by whomever.
         var retransmissions = 0
-        var firstRetransmission: Int?
-        var lastRetransmission: Int?
     }
 
     struct Group: Hashable {
@@ -29,19 +26,22 @@ struct MessageWatch {
 
     private(set) var senders: [UInt32: Sender] = [:]
     private(set) var groups: [Group: GroupCounts] = [:]
-    /// Lengths of the messages that were sent again, and of all: a way that large packets do not pass shows in them.
-    private(set) var shortestRetransmission = Int.max
     private(set) var retransmissions = 0
-    /// Those of them that went to all nodes at once, and how many different messages they were.
-    private(set) var multicastRetransmissions = 0
-    private(set) var lackedByMulticast: Set<UInt32> = []
+    /// When messages were sent again.
+    private(set) var repeats = Bounded<Spell>()
+    /// The length of the shortest message that was sent again many times in a row.
+    private(set) var shortestStuck: Int?
+    /// When each author's messages were last seen for the first time.
+    private(set) var lastMessages: [UInt32: Int64] = [:]
+    private var recentRepeats: [UInt32: Int] = [:]
+
+    /// How many messages there were of each length, in steps of 64 bytes.
+    private var lengths = [Int](repeating: 0, count: 33)
 
     private static let limit = 16_384
-    /// The lengths of all messages in steps of 64 bytes, to know how many were as long as those sent again.
-    private var lengths = [Int](repeating: 0, count: 1025)
 
-    /// How many messages were at least `length` bytes long.
-    func count(ofAtLeast length: Int) -> Int { lengths[min(length / 64, 1024)...].reduce(0, +) }
+    /// Whether most messages were shorter than `length`.
+    func areMostShorter(than length: Int) -> Bool { lengths[..<min(length / 64, 32)].reduce(0, +) * 2 > lengths.reduce(0, +) }
 
     mutating func take(_ packet: Dissection, from author: UInt32) {
         guard senders[author] != nil || senders.count < Self.limit else { return }
@@ -49,21 +49,18 @@ struct MessageWatch {
         switch packet.facts.repetition?.kind {
         case .retransmission:
             retransmissions += 1
-            if packet.content.destination?.isForMany == true {
-                multicastRetransmissions += 1
-                if lackedByMulticast.count < Self.limit { lackedByMulticast.insert(packet.facts.sequence) }
-            }
-            shortestRetransmission = min(shortestRetransmission, length)
+            repeats.note(Moment(packet), pause: 10 * Span.second)
+            if recentRepeats.count >= 1024 { recentRepeats.removeAll() }
+            recentRepeats[packet.facts.sequence, default: 0] += 1
+            if recentRepeats[packet.facts.sequence] == 10 { shortestStuck = min(shortestStuck ?? .max, length) }
             senders[author, default: Sender()].retransmissions += 1
-            if senders[author]?.firstRetransmission == nil { senders[author]?.firstRetransmission = packet.frame }
-            senders[author]?.lastRetransmission = packet.frame
         case .copy, .recovery, .token: break
         case nil:
-            lengths[min(length / 64, 1024)] += 1
+            lastMessages[author] = packet.time
+            lengths[min(length / 64, 32)] += 1
             var sender = senders[author] ?? Sender()
             sender.messages += 1
             sender.bytes += length
-            sender.largest = max(sender.largest, length)
             senders[author] = sender
         }
         for carried in packet.carries { take(carried, packet.tree) }
@@ -76,7 +73,7 @@ struct MessageWatch {
             let length = tree.number("msglen", in: carried.contentNodes) ?? 0
             change = {
                 $0.messages += 1
-                $0.bytes += Int(clamping: length)
+                $0.bytes &+= Int(clamping: length)
             }
         case .cpgProcessJoin: change = { $0.joins += 1 }
         case .cpgProcessLeave: change = { $0.leaves += 1 }

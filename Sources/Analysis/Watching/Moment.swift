@@ -2,19 +2,91 @@ import Dissection
 
 /// When something was recorded, and where in the recording it stands.
 public struct Moment: Sendable, Hashable {
-    /// Number of the frame.
+    /// Number of the frame; 0 for a log line.
     public var frame: Int
     /// Nanoseconds since 1970-01-01 00:00 UTC.
     public var time: Int64
 
-    init(_ packet: Dissection) {
-        frame = packet.frame
-        time = packet.time
-    }
+    init(_ packet: Dissection) { self.init(time: packet.time, frame: packet.frame) }
+
+    /// Absurd times are clamped, so that sums and differences cannot overflow.
+    init(time: Int64, frame: Int = 0) { (self.time, self.frame) = (min(max(time, 0), 1 << 62 - 1 << 50), frame) }
 }
 
 /// Durations, in nanoseconds.
 enum Span {
     static let millisecond: Int64 = 1_000_000
     static let second: Int64 = 1_000_000_000
+}
+
+/// A stretch of time in which something kept happening.
+struct Spell {
+    var first: Moment
+    var last: Moment
+    var count = 1
+
+    init(_ moment: Moment) { (first, last) = (moment, moment) }
+
+    var duration: Int64 { last.time - first.time }
+
+    mutating func extend(to moment: Moment) { (last, count) = (moment, count + 1) }
+}
+
+/// A list that stops growing at a limit, and counts what it had to leave out.
+struct Bounded<Element> {
+    private(set) var all: [Element] = []
+    private(set) var omitted = 0
+    private let limit: Int
+
+    init(limit: Int = 10_000) { self.limit = limit }
+
+    mutating func append(_ element: Element) {
+        if all.count < limit { all.append(element) } else { omitted += 1 }
+    }
+
+    /// Changes the latest element, unless a later one was left out.
+    mutating func changeLast(_ change: (inout Element) -> Void) {
+        if omitted == 0, !all.isEmpty { change(&all[all.count - 1]) }
+    }
+}
+
+extension Bounded<Spell> {
+    /// Extends the latest spell, or begins a new one after a longer `pause`.
+    mutating func note(_ moment: Moment, pause: Int64) {
+        if let last = all.last, moment.time - last.last.time <= pause {
+            changeLast { $0.extend(to: moment) }
+        } else {
+            append(Spell(moment))
+        }
+    }
+}
+
+extension Array {
+    /// The elements from the first one whose `time` is at least `start`. They must be sorted by that time.
+    func from(_ start: Int64, by time: (Element) -> Int64) -> ArraySlice<Element> {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = (low + high) / 2
+            if time(self[middle]) < start { low = middle + 1 } else { high = middle }
+        }
+        return self[low...]
+    }
+
+    /// Splits the elements wherever `continues` denies that one belongs to the run before it.
+    func runs(_ continues: (_ run: [Element], _ next: Element) -> Bool) -> [[Element]] {
+        var result: [[Element]] = []
+        for element in self {
+            if !result.isEmpty, continues(result[result.count - 1], element) {
+                result[result.count - 1].append(element)
+            } else {
+                result.append([element])
+            }
+        }
+        return result
+    }
+}
+
+extension [Spell] {
+    /// The spells that overlap the time from `start` to `end`.
+    func overlapping(_ start: Int64, _ end: Int64) -> ArraySlice<Spell> { from(start, by: \.last.time).prefix { $0.first.time <= end } }
 }

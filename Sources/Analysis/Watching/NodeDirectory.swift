@@ -20,8 +20,6 @@ struct NodeDirectory {
         /// When the latest burst began, and the last packet before it.
         var burst: Moment
         var beforeBurst: Moment?
-        /// When it last answered a ping that had waited for it.
-        var latePong: Moment?
         var packets = 0
         var bytes = 0
     }
@@ -31,8 +29,6 @@ struct NodeDirectory {
     private static let addressLimit = 16_384
     /// A pause that ends a burst.
     private static let burstGap = 20 * Span.millisecond
-    /// The answer of a node that was not running when it was asked: others take less than a millisecond.
-    private static let lateAnswer = 50 * Span.millisecond
 
     /// The node that sends from `address`.
     subscript(address: IPAddress?) -> UInt32? { address.flatMap { entries[$0]?.node } }
@@ -43,11 +39,9 @@ struct NodeDirectory {
     }
 
     /// Takes what a packet says of its sender, and returns the sender.
-    mutating func take(_ packet: Dissection) -> UInt32? {
+    mutating func take(_ packet: Dissection, _ kind: PacketKind) -> UInt32? {
         guard let source = packet.content.source, packet.dialect != nil else { return nil }
-        let message = packet.message
-        let isOwn = message.isOne(of: "join", "merge-detect", "ping", "pong") || packet.dialect?.generation == nil
-        let isMcast = message.isOne(of: "mcast")
+        let (isOwn, isMcast) = (kind.namesSender, kind == .mcast)
         var entry = entries[source]
         if let node = packet.node, node != 0, !isMcast, entry == nil || (entry?.isCertain == false && isOwn) {
             entry = Entry(node: node, isCertain: isOwn)
@@ -56,11 +50,6 @@ struct NodeDirectory {
         guard let node = entry?.node ?? packet.node, node != 0 else { return nil }
         note(packet, of: node)
         return node
-    }
-
-    /// `node` answered a ping, by `delay` nanoseconds later than it could have.
-    mutating func takePong(of node: UInt32, at now: Moment, after delay: Int64) {
-        if delay >= Self.lateAnswer { activities[node]?.latePong = now }
     }
 
     private mutating func note(_ packet: Dissection, of node: UInt32) {

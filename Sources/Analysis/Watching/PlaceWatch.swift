@@ -36,6 +36,8 @@ struct PlaceWatch {
         var sent: Int
         var lost: Int
         var passage: Passage
+        /// Since when the two places are compared.
+        var since: Moment?
     }
 
     private(set) var flows: [Flow: Passage] = [:]
@@ -44,6 +46,7 @@ struct PlaceWatch {
     /// The frames with which the first round and the latest one began. A packet belongs to the round in which it was recorded first.
     private var firstFrame = 0
     private var roundFrame = 0
+    private var since: Moment?
     private let count: Int
     private static let limit = 65_536
 
@@ -57,7 +60,7 @@ struct PlaceWatch {
         if seen.count == count {
             round += 1
             roundFrame = packet.frame
-            if round == 1 { firstFrame = packet.frame }
+            if round == 1 { (firstFrame, since) = (packet.frame, Moment(packet)) }
             seen.removeAll(keepingCapacity: true)
         }
         let flow = Flow(place: packet.input, source: source, destination: destination)
@@ -113,7 +116,8 @@ struct PlaceWatch {
                             destination: flow.destination,
                             sent: packets,
                             lost: max(0, packets - arrived),
-                            passage: there
+                            passage: there,
+                            since: since
                         )
                     )
                 }

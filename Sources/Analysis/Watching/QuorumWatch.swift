@@ -1,13 +1,16 @@
 import Dissection
 import TotemWire
 
-/// Follows what nodes say of votes and quorum, and who was told to end.
+/// Follows what corosync's services say: votes and quorum, `config_version`, and who was told to exit.
 struct QuorumWatch {
     /// What a node last said of itself.
     struct State: Equatable {
+        /// After a membership change this is still the verdict for the ring before.
         var isQuorate: Bool
         var votes: UInt64
         var expected: UInt64
+        /// Whether the quorum device votes for it; nil without a device.
+        var hasDeviceVote: Bool?
     }
 
     struct Change {
@@ -16,47 +19,78 @@ struct QuorumWatch {
         var moment: Moment
     }
 
-    /// Somebody told a node to end.
     struct Kill {
         var node: UInt32
         var by: UInt32
         var moment: Moment
     }
 
+    /// The values of `totem.config_version` that the members of a new ring announced.
+    struct Versions {
+        var ring: RingID?
+        var moment: Moment
+        var values: [UInt32: UInt64]
+    }
+
     private(set) var states: [UInt32: State] = [:]
-    private(set) var changes: [Change] = []
-    private(set) var kills: [Kill] = []
+    private(set) var changes = Bounded<Change>(limit: 50_000)
+    private(set) var kills = Bounded<Kill>()
+    private(set) var deviceVotes: UInt64?
+    /// Only those in which the values differ.
+    private(set) var versionConflicts = Bounded<Versions>()
+    private var versions: Versions?
     private static let limit = 10_000
 
     mutating func take(_ packet: Dissection) {
         for carried in packet.carries {
             switch carried.kind {
-            case .voteQuorumNodeInfo:
-                let nodes = carried.contentNodes
-                // Nodes also tell of others, and of the quorum device (node 0).
-                guard packet.tree.number("nodeid", in: nodes).map({ $0 == UInt64(carried.sender) }) == true,
-                    let flags = packet.tree.number("flags", in: nodes)
-                else { continue }
-                note(
-                    State(
-                        isQuorate: flags & 1 != 0,
-                        votes: packet.tree.number("votes", in: nodes) ?? 0,
-                        expected: packet.tree.number("expected_votes", in: nodes) ?? 0
-                    ),
-                    of: carried.sender,
-                    at: Moment(packet)
-                )
+            case .voteQuorumNodeInfo: takeNodeInfo(carried, packet)
+            case .cmapMulticast: takeVersion(carried, packet)
             case .cfgKillNode, .voteQuorumKillNode, .cman(.killNode):
-                guard kills.count < Self.limit, let node = packet.tree.number("nodeid", in: carried.contentNodes) else { continue }
+                guard let node = packet.tree.number("nodeid", in: carried.contentNodes) else { continue }
                 kills.append(Kill(node: UInt32(truncatingIfNeeded: node), by: carried.sender, moment: Moment(packet)))
             default: break
             }
         }
     }
 
+    private mutating func takeNodeInfo(_ carried: CarriedMessage, _ packet: Dissection) {
+        func number(_ name: StaticString) -> UInt64? { packet.tree.number(name, in: carried.contentNodes) }
+        guard let node = number("nodeid"), let flags = number("flags"), let votes = number("votes") else { return }
+        // Node 0 is the quorum device.
+        if node == 0, votes > 0 { deviceVotes = votes }
+        guard node == UInt64(carried.sender) else { return }
+        let (quorate, deviceRegistered, deviceVote): (UInt64, UInt64, UInt64) = (1, 16, 64)
+        let state = State(
+            isQuorate: flags & quorate != 0,
+            votes: votes,
+            expected: number("expected_votes") ?? 0,
+            hasDeviceVote: flags & deviceRegistered == 0 ? nil : flags & deviceVote != 0
+        )
+        note(state, of: carried.sender, at: Moment(packet))
+    }
+
+    private mutating func takeVersion(_ carried: CarriedMessage, _ packet: Dissection) {
+        let (tree, nodes) = (packet.tree, carried.contentNodes)
+        // Reason 0 is the synchronisation of a new ring. During a reload the values differ for a moment.
+        guard tree.number("reason", in: nodes) == 0, tree.text("value", in: nodes) == Array("totem.config_version".utf8),
+            let value = tree.number("value", in: nodes), value != 0
+        else { return }
+        var known =
+            versions.flatMap { $0.ring == packet.ring ? $0 : nil } ?? Versions(ring: packet.ring, moment: Moment(packet), values: [:])
+        if known.values.count < 384 { known.values[carried.sender] = value }
+        versions = known
+        guard Set(known.values.values).count > 1 else { return }
+        if versionConflicts.all.last?.moment == known.moment {
+            versionConflicts.changeLast { $0 = known }
+        } else {
+            versionConflicts.append(known)
+        }
+    }
+
     mutating func note(_ state: State, of node: UInt32, at moment: Moment) {
         guard states[node] != state, states.count < Self.limit || states[node] != nil else { return }
         states[node] = state
-        if changes.count < Self.limit { changes.append(Change(node: node, state: state, moment: moment)) }
+        changes.append(Change(node: node, state: state, moment: moment))
     }
 }

@@ -1,0 +1,202 @@
+import Captures
+import Dissection
+import WireFormat
+
+/// What packets show of a cluster that works badly: delays, losses, messages that cannot pass, and a silent quorum server.
+struct QualityEvidence {
+    let analysis: CaptureAnalysis
+    let roster: Roster
+    let wording: Wording
+
+    /// Trouble that pauses for longer than this is told separately.
+    private static let pause = 30 * Span.second
+    /// A delay that no scheduler of a healthy host causes again and again.
+    private static let longDelay = 200 * Span.millisecond
+
+    /// The breaks must be in `evidence` already: the pings that they cost say nothing about quality.
+    func add(to evidence: inout Evidence) {
+        addPings(to: &evidence)
+        addTokenPauses(to: &evidence)
+        addRotations(to: &evidence)
+        addMessages(to: &evidence)
+        addPlaces(to: &evidence)
+        for (address, client) in analysis.network.quorumClients {
+            for (attempts, answer) in client.outages.all + (client.openOutage.map { [($0, nil)] } ?? []) {
+                let until = answer ?? evidence.end
+                let text =
+                    "\(wording.host(roster[address])) got no answer from the quorum server \(client.server) for "
+                    + Wording.duration(until.time - attempts.first.time)
+                evidence.observations.append(Observation(.quorumServerSilent, [roster[address]], from: attempts.first, until: until, text))
+            }
+        }
+    }
+
+    /// Whether delays are as alike as those of a path are. A starved process answers after any time up to the length of its pauses.
+    private static func areSteady(_ delays: [Int64]) -> Bool {
+        let sorted = delays.sorted()
+        return sorted[sorted.count / 4] >= sorted[sorted.count * 3 / 4] / 10 * 8
+    }
+
+    private static func median(_ delays: [Int64]) -> String { Wording.duration(delays.sorted()[delays.count / 2]) }
+
+    private func addPings(to evidence: inout Evidence) {
+        typealias Sample = (route: TrafficWatch.Route, moment: Moment, delay: Int64, place: Int)
+        let breaks = Dictionary(grouping: evidence.breaks) { Pair($0.asker, $0.target) }.mapValues {
+            $0.sorted { $0.until.time < $1.until.time }
+        }
+        let closedPorts: [[Spell]] = analysis.network.complaints.filter { $0.key.failure == .portUnreachable }.map { $0.value.all }
+        func pair(_ route: TrafficWatch.Route) -> Pair { Pair(roster[route.source], roster[route.destination]) }
+        func isCalm(_ route: TrafficWatch.Route, _ moment: Moment) -> Bool {
+            // A restart can be too short for a break.
+            let (from, until) = (moment.time - 2 * Span.second, moment.time + 2 * Span.second)
+            guard closedPorts.allSatisfy({ $0.overlapping(from, until).isEmpty }) else { return false }
+            let next = breaks[pair(route)]?.from(moment.time - 2 * Span.second, by: \.until.time).first
+            return next.map { $0.onset.time - 2 * Span.second > moment.time } ?? true
+        }
+        var (slow, lost): ([Sample], [Sample]) = ([], [])
+        for (route, counts) in analysis.usableLinks(roster) {
+            slow += counts.slowAnswers.all.filter { isCalm(route, $0.moment) }.map { (route, $0.moment, $0.delay, $0.place) }
+            let missing: [Sample] = counts.closedSilences.all.filter {
+                $0.pings.first.time > counts.firstPong?.time ?? .max && isCalm(route, $0.pings.first)
+            }
+            .map { (route, $0.pings.first, 0, 0) }
+            // A guess takes a ping for a pong now and then.
+            if counts.number != nil || missing.count >= 3 { lost += missing }
+        }
+        func spells(_ samples: [Sample]) -> [[Sample]] {
+            samples.sorted { $0.moment.frame < $1.moment.frame }.runs { $1.moment.time - $0[$0.count - 1].moment.time < Self.pause }
+        }
+        func note(_ sign: Sign, _ samples: [Sample], _ hosts: [Host], _ text: String) {
+            let observation = Observation(sign, hosts, from: samples[0].moment, until: samples[samples.count - 1].moment, text)
+            evidence.observations.append(observation.with { $0.links = Set(samples.map { roster.link(of: $0.route.source) }).sorted() })
+        }
+        for spell in spells(slow) {
+            // Most pongs of a route have to be slow, or it is chance.
+            let routes: [TrafficWatch.Route: [Sample]] = Dictionary(grouping: spell) { $0.route }.filter { _, samples in
+                let pongs: Int = samples[samples.count - 1].place - samples[0].place
+                return samples.count >= 4 && samples.count * 2 > pongs
+            }
+            let samples = spell.filter { routes[$0.route] != nil }
+            guard !samples.isEmpty else { continue }
+            let delays = samples.map { $0.delay }
+            let steady: Int = routes.values.count { list in Self.areSteady(list.map { $0.delay }) }
+            if steady * 2 > routes.count {
+                let hosts = roster.common(to: routes.keys.map(pair))
+                note(.pingsSlow, samples, hosts, "\(delays.count) pings took a steady \(Self.median(delays)) to be answered")
+            } else if delays.count(where: { $0 >= Self.longDelay }) >= 3 {
+                let answerers = Set(routes.keys.map { roster[$0.destination] })
+                let hosts = answerers.count == 1 ? Array(answerers) : roster.common(to: routes.keys.map(pair))
+                let text = "\(delays.count) pings were answered after irregular times of up to \(Wording.duration(delays.max() ?? 0))"
+                note(.pingsErratic, samples, hosts, text)
+            }
+        }
+        for spell in spells(lost) where spell.count >= 3 {
+            note(
+                .pingsLost,
+                spell,
+                roster.common(to: spell.map { pair($0.route) }),
+                "pings went unanswered now and then, \(spell.count) times in all"
+            )
+        }
+    }
+
+    /// The time between two tokens is the node's own only if both were recorded at that node, or on a switch that has shown no delay.
+    private func addTokenPauses(to evidence: inout Evidence) {
+        guard analysis.inputs.count == 1, !roster.recorders.isEmpty || roster.members.count > 2 else { return }
+        let trusted = analysis.tokens.pauses.all.filter { roster.recorders.isEmpty || roster.recorders.contains(.node($0.node)) }
+        for (node, pauses) in Dictionary(grouping: trusted, by: \.node) {
+            for spell in pauses.runs({ $1.from.time - $0[$0.count - 1].to.time < Self.pause }) {
+                let times = spell.map { $0.to.time - $0.from.time }
+                let longest = times.max() ?? 0
+                let name = wording.node(node)
+                if times.count(where: { $0 >= Self.longDelay }) >= 4, !roster.recorders.isEmpty || !Self.areSteady(times) {
+                    let text = "\(name) kept the token \(times.count) times, for up to \(Wording.duration(longest))"
+                    evidence.observations.append(
+                        Observation(.heldToken, [.node(node)], from: spell[0].from, until: spell[spell.count - 1].to, text)
+                    )
+                    continue
+                }
+                for pause in spell where pause.to.time - pause.from.time >= Span.second {
+                    let text = "\(name) kept the token for \(Wording.duration(pause.to.time - pause.from.time)), and then passed it on"
+                    evidence.observations.append(Observation(.resumed, [.node(node)], from: pause.from, until: pause.to, text))
+                }
+            }
+        }
+    }
+
+    private func addRotations(to evidence: inout Evidence) {
+        for spell in analysis.rotations.delays.all.runs({ $1.from.time - $0[$0.count - 1].to.time < Self.pause }) {
+            let (first, last, times) = (spell[0], spell[spell.count - 1], spell.map(\.duration))
+            let long = spell.filter { $0.duration >= Self.longDelay }
+            let resent = long.count(where: \.endedByResend)
+            func note(_ sign: Sign, _ text: String) {
+                evidence.observations.append(Observation(sign, [], from: first.from, until: last.to, text))
+            }
+            let isLossy = resent >= 2 && resent * 3 >= long.count
+            if !isLossy, analysis.messages.retransmissions < 5, spell.count >= 6, spell.count * 10 >= (last.place - first.place) * 7,
+                Self.areSteady(times)
+            {
+                note(.rotationsSlow, "\(spell.count) rotations of the token in a row took a steady \(Self.median(times))")
+            } else if isLossy {
+                note(.tokensLost, "\(resent) times the token went on only after it had been sent again")
+            } else if long.count >= 5 {
+                let isTimer = Self.areSteady(long.map(\.duration)) && (resent > 0 || analysis.messages.retransmissions > 0)
+                let text = "\(long.count) rotations of the token took up to \(Wording.duration(times.max() ?? 0))"
+                note(
+                    isTimer ? .tokensLost : .rotationsErratic,
+                    text + (isTimer ? ", each as long as a retransmit timeout" : ", at irregular times")
+                )
+            }
+        }
+    }
+
+    private func addMessages(to evidence: inout Evidence) {
+        let messages = analysis.messages
+        for spell in analysis.rotations.stuck.all.runs({ $1.requests.first.time - $0[$0.count - 1].requests.last.time < Self.pause }) {
+            let (first, last) = (spell[0].requests.first, spell[spell.count - 1].requests.last)
+            let lacking = Set(spell.map(\.lacking)).subtracting([0]).map(Host.node)
+            var text = "message \(spell[0].sequence) was still missing after \(spell[0].requests.count) passes of the token"
+            // Whether short messages pass tells an MTU from multicast.
+            let othersArrive = messages.lastMessages.contains {
+                !roster.recorders.contains(.node($0.key)) && $0.value > first.time + Span.second
+            }
+            var sign = Sign.messagesStuck
+            if let length = messages.shortestStuck {
+                let isLarge = length > 900 || (length > 200 && messages.areMostShorter(than: length))
+                sign = isLarge ? .largeMessagesStuck : analysis.usesMulticast ? .multicastStuck : .messagesStuck
+                text += "; the shortest message that did not arrive has \(length) bytes"
+            } else if analysis.usesMulticast, !roster.recorders.isEmpty {
+                sign = othersArrive ? .largeMessagesStuck : .multicastStuck
+            }
+            evidence.observations.append(
+                Observation(sign, lacking.count == 1 ? lacking : [], from: first, until: last, text).with {
+                    if !analysis.usesMulticast { $0.suggests.remove(.multicastBlocked) }
+                }
+            )
+        }
+        for spell in messages.repeats.all where spell.count >= 5 && spell.duration >= Span.second / 2 {
+            let text = "messages were retransmitted \(spell.count) times"
+            evidence.observations.append(Observation(.retransmissions, [], from: spell.first, until: spell.last, text))
+        }
+    }
+
+    private func addPlaces(to evidence: inout Evidence) {
+        // A few packets may have been under way when one of the recordings began or ended.
+        for loss in analysis.places.losses() where loss.lost >= 3 && loss.lost * 200 >= loss.sent {
+            let file = Wording.text(Array(analysis.inputs[loss.to].utf8))
+            let text = "\(loss.lost) of \(loss.sent) packets from \(loss.source) to \(loss.destination) are missing in \(file)"
+            evidence.observations.append(Observation(.retransmissions, [], from: loss.since ?? evidence.start, text))
+        }
+    }
+}
+
+extension Roster {
+    /// The host that all of `pairs` have in common; none if there is no such host. Of a single pair it is the end that did not record,
+    /// since the recorder's other pairs are visible and well.
+    func common(to pairs: [Pair]) -> [Host] {
+        guard let first = pairs.first else { return [] }
+        let shared = pairs.reduce(into: Set([first.low, first.high])) { $0.formIntersection([$1.low, $1.high]) }
+        let remote = shared.subtracting(recorders)
+        return (shared.count > 1 && members.count > 2 && !remote.isEmpty ? remote : shared).sorted()
+    }
+}

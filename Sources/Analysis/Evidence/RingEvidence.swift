@@ -1,0 +1,174 @@
+import Dissection
+import TotemWire
+
+/// What the nodes themselves say in readable packets: rings, leaves, failed lists, kills and fencing.
+struct RingEvidence {
+    let analysis: CaptureAnalysis
+    let roster: Roster
+    let wording: Wording
+
+    func add(to evidence: inout Evidence) {
+        addChanges(to: &evidence)
+        addAccusations(to: &evidence)
+        addOutsiders(to: &evidence)
+        addStalls(to: &evidence)
+        addFencing(to: &evidence)
+        for (node, moment) in analysis.membership.leaves.all {
+            let leave = Observation(.saidGoodbye, [.node(node)], from: moment, "\(wording.node(node)) sent a leave message")
+            evidence.observations.append(leave.with { $0.until += 2 * Span.second })
+        }
+        for kill in analysis.quorum.kills.all {
+            let text = "\(wording.node(kill.by)) told \(wording.node(kill.node)) to exit"
+            evidence.observations.append(Observation(.toldToExit, [.node(kill.node)], from: kill.moment, text))
+        }
+        for commit in analysis.membership.interruptedCommits.all
+        where roster.recorders.isEmpty || roster.recorders.contains(.node(commit.node)) {
+            let text =
+                "\(wording.node(commit.node)) kept the commit token for \(Wording.duration(commit.to.time - commit.from.time)), at the step "
+                + "where it writes the ring id to disk"
+            evidence.observations.append(Observation(.waitedForDisk, [.node(commit.node)], from: commit.from, until: commit.to, text))
+        }
+    }
+
+    private func addChanges(to evidence: inout Evidence) {
+        for change in analysis.membership.changes.all {
+            let (members, joined) = (change.members.map(Host.node), change.joined.map(Host.node))
+            let ring = wording.ring(change.ring)
+            evidence.views.append(
+                View(moment: change.moment, ring: ring, members: members, joined: joined, left: change.departures.map { .node($0.node) })
+            )
+            let failed = change.departures.filter { $0.leave == nil }.map { Host.node($0.node) }
+            if !failed.isEmpty {
+                let text = "ring \(ring) was formed without \(wording.hosts(failed))"
+                evidence.observations.append(
+                    Observation(.excluded, failed, from: change.gathering ?? change.moment, until: change.moment, text)
+                )
+            }
+            if change.previous != nil, !joined.isEmpty, failed.isEmpty {
+                let text = "\(wording.hosts(joined)) joined ring \(ring)"
+                for host in joined { evidence.observations.append(Observation(.appeared, [host], from: change.moment, text)) }
+            }
+        }
+    }
+
+    /// A node is called failed although it is heard here. The first such list of a gathering shows who does not hear whom; the later
+    /// ones only copy it, or answer it.
+    private func addAccusations(to evidence: inout Evidence) {
+        for round in analysis.membership.accusations.all.runs({ $1.moment.time - $0[0].moment.time < Span.second }) {
+            let first = round[0]
+            let heard = (first.gathering + first.aloof).map(Host.node)
+            guard !heard.isEmpty else { continue }
+            let accuser = Host.node(first.by)
+            let text = "\(wording.host(accuser)) listed \(wording.hosts(heard)) as failed, although packets from there were recorded"
+            func note(_ sign: Sign, _ hosts: [Host], _ change: (inout Observation) -> Void = { _ in }) {
+                var observation = Observation(sign, hosts, from: first.moment, text).with(change)
+                (observation.from, observation.until) = (
+                    max(evidence.start.time, observation.from - 5 * Span.second), observation.until + 4 * Span.second
+                )
+                evidence.observations.append(observation)
+            }
+            // On a switch, packets are seen before they are dropped. Then both sides time out at once.
+            let loner = round.first { $0.isOfAll && !$0.gathering.isEmpty }
+            if roster.recorders.isEmpty, roster.members.count > 2, first.aloof.isEmpty, !isRetaliation(round) {
+                let side = loner.map { [Host.node($0.by)] } ?? heard
+                note(side.count > 1 ? .groupSilent : .hearsNobody, side) { $0.suggests.remove(.oneWay) }
+            } else if !first.aloof.isEmpty {
+                note(.halfConnected, first.aloof.map(Host.node))
+            } else if first.isOfAll {
+                note(.halfConnected, [accuser])
+            } else if heard.count == 1, roster.recorders.contains(heard[0]), first.unheard.count == 1 {
+                // The accuser passes on what it has from a node that the recorder does not hear.
+                note(.pairApart, [heard[0], .node(first.unheard[0])].sorted())
+            } else if heard.contains(where: roster.recorders.contains) {
+                note(.halfConnected, heard)
+            } else {
+                note(.pairApart, (heard + [accuser]).sorted())
+            }
+        }
+    }
+
+    /// Whether only one node reported failures by itself.
+    private func isRetaliation(_ round: [MembershipWatch.Accusation]) -> Bool {
+        round.count == 1 || !round.contains(where: \.isOfAll) && Set(round.flatMap(\.failed)).count <= 2
+    }
+
+    /// Nodes that send to the end of the recording, but are not in the recorder's ring or the largest one.
+    private func addOutsiders(to evidence: inout Evidence) {
+        let (standings, rings, end) = (analysis.membership.standings, analysis.membership.rings, evidence.end)
+        let current = Set(standings.values.compactMap(\.ring)).compactMap { rings[$0] }.filter {
+            end.time - $0.packets.last.time < 15 * Span.second
+        }
+        let own = roster.recorders.compactMap { $0.node.flatMap { standings[$0]?.ring } }
+        func weight(_ ring: MembershipWatch.Ring) -> (Int, Int, UInt32) {
+            (ring.members.count, own.contains(ring.id) ? 1 : 0, ~ring.id.representative)
+        }
+        guard let main = current.max(by: { weight($0) < weight($1) }) else { return }
+        var everMembers = analysis.membership.first.flatMap { $0.members.isDisjoint(with: main.members) ? nil : $0.members } ?? []
+        for change in analysis.membership.changes.all where !main.members.isDisjoint(with: change.members) {
+            everMembers.formUnion(change.members)
+        }
+        var outsiders: [(node: UInt32, packets: Spell)] = []
+        for (node, standing) in standings.sorted(by: { $0.key < $1.key }) where !main.members.contains(node) {
+            guard let packets = standing.joins ?? standing.ring.flatMap({ rings[$0]?.packets }), packets.duration >= 4 * Span.second,
+                packets.count >= 5, end.time - (analysis.nodes.activities[node]?.last.time ?? 0) < 2 * Span.second,
+                standing.joins == nil || main.packets.last.time > packets.first.time + 3 * Span.second || !everMembers.contains(node)
+            else { continue }
+            outsiders.append((node, packets))
+        }
+        let listed = analysis.cluster.map { Set($0.nodes.map(\.id)) }
+        let strangers = outsiders.filter { !everMembers.contains($0.node) && listed?.contains($0.node) != true }
+        if analysis.usesMulticast, strangers.count > 1 || (listed?.isEmpty == false && !strangers.isEmpty) {
+            let hosts = strangers.map { Host.node($0.node) }
+            let text =
+                "\(wording.hosts(hosts)) sent to the cluster's multicast address, and never became part of ring \(wording.ring(main.id))"
+            let first = strangers.compactMap { analysis.nodes.activities[$0.node]?.first }.min { $0.frame < $1.frame } ?? end
+            return evidence.observations.append(Observation(.foreignRing, hosts, from: first, until: end, text))
+        }
+        let stopped = Set(analysis.membership.leaves.all.map { $0.node })
+        for (node, packets) in outsiders {
+            let text =
+                "\(wording.node(node)) kept sending for \(Wording.duration(packets.duration)) without joining ring \(wording.ring(main.id))"
+            evidence.observations.append(
+                Observation(.staysApart, [.node(node)], from: packets.first, until: end, text).with {
+                    ($0.isOpen, $0.settings) = (true, [.nodelist])
+                    if !roster.recorders.isEmpty { $0.suggests = [.configMismatch, .oneWay] }
+                    if everMembers.contains(node), !stopped.contains(node) { $0.suggests.remove(.configMismatch) }
+                }
+            )
+        }
+    }
+
+    private func addStalls(to evidence: inout Evidence) {
+        var stalls = analysis.rotations.stalls
+        if analysis.tokens.count == 0 {
+            let gatherings = analysis.traffic.senders.flatMap(\.gatherings.all).filter { $0.duration >= TrafficWatch.longGathering }
+            stalls = gatherings.sorted { $0.first.frame < $1.first.frame }.runs { $1.first.time <= $0[$0.count - 1].last.time }.map { run in
+                (run[0].first, run.map(\.last).max { $0.time < $1.time } ?? run[0].last)
+            }
+        }
+        for (from, to) in stalls where to.time - from.time >= Span.second {
+            let text = "the ring stood still for \(analysis.tokens.count == 0 ? "at least " : "")\(Wording.duration(to.time - from.time))"
+            evidence.consequences.append(Consequence(kind: .ringStalled, moment: from, text: text))
+            evidence.observations.append(Observation(.stalled, [], from: from, until: to, text))
+        }
+    }
+
+    private func addFencing(to evidence: inout Evidence) {
+        func host(_ name: [UInt8]) -> Host { analysis.fencing.nodes[name].map(Host.node) ?? .name(String(decoding: name, as: UTF8.self)) }
+        for attempt in analysis.fencing.attempts {
+            let (target, action) = (host(attempt.target), Wording.text(attempt.action))
+            let executor = attempt.executor.isEmpty ? "" : " by \(wording.host(host(attempt.executor)))"
+            let outcome = attempt.hasSucceeded ? "was fenced (\(action))\(executor)" : "could not be fenced (\(action))"
+            let text =
+                "\(wording.host(target)) \(outcome), at the request of \(Wording.text(attempt.client)) on \(wording.host(host(attempt.origin)))"
+            evidence.consequences.append(
+                Consequence(kind: attempt.hasSucceeded ? .nodeFenced : .fencingFailed, moment: attempt.moment, hosts: [target], text: text)
+            )
+        }
+        for report in analysis.fencing.reports {
+            let device = report.device.isEmpty ? "" : " with the device \(Wording.text(report.device))"
+            let text = "\(wording.node(report.target)) was fenced by \(wording.node(report.by))\(device)"
+            evidence.consequences.append(Consequence(kind: .nodeFenced, moment: report.moment, hosts: [.node(report.target)], text: text))
+        }
+    }
+}

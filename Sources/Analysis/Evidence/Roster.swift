@@ -1,0 +1,164 @@
+import Captures
+import ClusterLogs
+import Dissection
+import WireFormat
+
+/// A machine, by the best identity that the evidence gives it.
+enum Host: Hashable, Comparable {
+    case node(UInt32)
+    /// Its address on the first link.
+    case address(IPAddress)
+    /// Its name in a log.
+    case name(String)
+
+    var node: UInt32? { if case .node(let id) = self { id } else { nil } }
+}
+
+/// Who is who: which addresses and names belong to which host, and where the packets were recorded.
+struct Roster {
+    private(set) var addresses: [Host: [IPAddress]] = [:]
+    private(set) var names: [Host: String] = [:]
+    /// For each capture file, the host that recorded it; nil if it shows the traffic of several hosts.
+    private(set) var vantages: [Host?] = []
+    private(set) var recorders: Set<Host> = []
+    /// The hosts that are or should be members.
+    private(set) var members: Set<Host> = []
+    private var hosts: [IPAddress: Host] = [:]
+    private var links: [IPAddress: Int] = [:]
+
+    init(_ analysis: CaptureAnalysis) {
+        for node in analysis.cluster?.nodes ?? [] {
+            names[.node(node.id)] = node.name
+            for (link, address) in node.addresses.enumerated() {
+                if let address { (hosts[address], links[address]) = (.node(node.id), link) }
+            }
+        }
+        for (node, known) in analysis.nodes.addresses {
+            for address in known where hosts[address] == nil && !address.isLoopback { hosts[address] = .node(node) }
+        }
+        takeNames(analysis)
+        for (link, counts) in analysis.links.links {
+            if let number = counts.number { (links[link.from], links[link.to]) = (Int(number), Int(number)) }
+        }
+        matchAcrossLinks(Self.networks(analysis.traffic))
+        identifyByElimination(analysis)
+        for (address, host) in hosts.sorted(by: { $0.key < $1.key }) { addresses[host, default: []].append(address) }
+        vantages = analysis.inputs.indices.map { vantage(of: $0, analysis) }
+        recorders = Set(vantages.compactMap { $0 })
+        members = Set(analysis.cluster?.nodes.map { Host.node($0.id) } ?? [])
+        guard members.isEmpty else { return }
+        members = Set(analysis.traffic.senders.map { self[$0.address] } + analysis.log.events.map { self[$0] })
+        for event in analysis.log.events {
+            if case .members(let nodes) = event.kind { members.formUnion(nodes.map(Host.node)) }
+        }
+        for change in analysis.membership.changes.all { members.formUnion(change.departures.map { .node($0.node) }) }
+    }
+
+    subscript(address: IPAddress) -> Host { hosts[address] ?? .address(address) }
+
+    subscript(event: LogEvent) -> Host { event.node.map(Host.node) ?? .name(event.host) }
+
+    /// Whether all packets of a route were recorded. A node also sees strays that its switch floods.
+    func isVisible(_ route: TrafficWatch.Route) -> Bool {
+        vantages.contains(nil) || recorders.contains(self[route.source]) || recorders.contains(self[route.destination])
+    }
+
+    func link(of address: IPAddress) -> Int { links[address] ?? 0 }
+
+    /// The host with this node id, name or address.
+    func host(called word: String) -> Host? {
+        if let address = IPAddress(word) { return self[address] }
+        func short(_ name: String) -> Substring { name.prefix { $0 != "." } }
+        return names.filter { short($0.value) == short(word) }.keys.min() ?? UInt32(word).map(Host.node)
+    }
+
+    private mutating func takeNames(_ analysis: CaptureAnalysis) {
+        func add(_ name: String, _ node: UInt32) { names[.node(node)] = names[.node(node)] ?? name }
+        for (name, node) in analysis.fencing.nodes { add(String(decoding: name, as: UTF8.self), node) }
+        for event in analysis.log.events {
+            if case .peerNamed(let node, let name) = event.kind { add(name, node) }
+            if case .localAddress(let text, _) = event.kind, let address = IPAddress(text), hosts[address] == nil, !address.isLoopback {
+                hosts[address] = self[event]
+            }
+        }
+        for host in analysis.log.hosts {
+            if let node = host.node, host.name != "node \(node)" { add(host.name, node) }
+        }
+    }
+
+    /// The sets of addresses that talk among themselves: one for each link or redundant ring.
+    private static func networks(_ traffic: TrafficWatch) -> [[IPAddress]] {
+        let pairs = traffic.routes.keys.map { ($0.source, $0.destination) }
+        return components(of: Set(pairs.flatMap { [$0.0, $0.1] }), joinedBy: pairs).map { $0.filter { !$0.isForMany } }.sorted {
+            $0.lexicographicallyPrecedes($1)
+        }
+    }
+
+    /// An address that never names its node is taken for the host whose address on another link ends in the same byte.
+    private mutating func matchAcrossLinks(_ networks: [[IPAddress]]) {
+        var byEnding: [UInt8: Host] = [:]
+        for address in networks.joined() {
+            if let host = hosts[address], let ending = address.networkBytes.last { byEnding[ending] = byEnding[ending] ?? host }
+        }
+        for (index, network) in networks.enumerated() {
+            var taken = Set(network.compactMap { hosts[$0] })
+            for address in network {
+                links[address] = links[address] ?? index
+                guard hosts[address] == nil, let ending = address.networkBytes.last else { continue }
+                let host = byEnding[ending].flatMap { taken.contains($0) ? nil : $0 } ?? .address(address)
+                (hosts[address], byEnding[ending]) = (host, byEnding[ending] ?? host)
+                taken.insert(host)
+            }
+        }
+    }
+
+    /// If one node has no address and one address has no node, they are the same. So are several that stand in the same order.
+    private mutating func identifyByElimination(_ analysis: CaptureAnalysis) {
+        var named = Set(analysis.membership.first?.members ?? [])
+        for change in analysis.membership.changes.all { named.formUnion(change.members + change.departures.map(\.node)) }
+        for accusation in analysis.membership.accusations.all { named.formUnion(accusation.failed) }
+        let nodes = named.subtracting(hosts.values.compactMap(\.node)).sorted()
+        let unknown = Set(hosts.values.filter { $0.node == nil }).sorted()
+        guard nodes.count == unknown.count else { return }
+        let identities = Dictionary(uniqueKeysWithValues: zip(unknown, nodes.map(Host.node)))
+        hosts = hosts.mapValues { identities[$0] ?? $0 }
+    }
+
+    private func vantage(of input: Int, _ analysis: CaptureAnalysis) -> Host? {
+        if input < analysis.recordedOn.count, let host = host(called: analysis.recordedOn[input]) { return host }
+        let own = analysis.network.stations.filter { $0.key.input == input && $0.value.outgoing > 4 * $0.value.incoming }
+        let local = Set(own.keys.compactMap { hosts[$0.address] })
+        if local.count == 1 { return local.first }
+        guard analysis.inputs.count == 1 else { return analysis.places.host(of: input).map { self[$0] } }
+        // Only its own kernel tells a host that a neighbour does not answer ARP.
+        let told = Set(analysis.network.complaints.keys.filter { $0.reporter == $0.source }.map { self[$0.source] })
+        if told.count == 1 { return told.first }
+        // Otherwise it is the one host that takes part in every conversation. Of two hosts, both do.
+        let routes = analysis.traffic.routes.keys.filter { !$0.destination.isForMany && $0.source != $0.destination }
+        guard let route = routes.first else { return nil }
+        let common = routes.reduce(into: Set([self[route.source], self[route.destination]])) {
+            $0.formIntersection([self[$1.source], self[$1.destination]])
+        }
+        return common.count == 1 ? common.first : nil
+    }
+}
+
+/// The connected components of a graph, each of them sorted.
+func components<Vertex: Hashable & Comparable>(of vertices: Set<Vertex>, joinedBy edges: [(Vertex, Vertex)]) -> [[Vertex]] {
+    var neighbours: [Vertex: [Vertex]] = [:]
+    for (one, other) in edges {
+        neighbours[one, default: []].append(other)
+        neighbours[other, default: []].append(one)
+    }
+    var unvisited = vertices
+    var result: [[Vertex]] = []
+    for start in vertices.sorted() where unvisited.remove(start) != nil {
+        var (component, next) = ([start], 0)
+        while next < component.count {
+            component += neighbours[component[next], default: []].filter { unvisited.remove($0) != nil }
+            next += 1
+        }
+        result.append(component.sorted())
+    }
+    return result
+}

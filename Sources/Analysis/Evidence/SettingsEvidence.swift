@@ -1,0 +1,240 @@
+import Captures
+import Dissection
+import TotemSecurity
+import TotemWire
+import WireFormat
+
+/// What packets show of configurations that differ, and of identities that two hosts share.
+struct SettingsEvidence {
+    let analysis: CaptureAnalysis
+    let roster: Roster
+    let wording: Wording
+
+    func add(to evidence: inout Evidence) {
+        addProfiles(to: &evidence)
+        addUnreadableRings(to: &evidence)
+        addNodelists(to: &evidence)
+        addPingIntervals(to: &evidence)
+        addSharedIdentities(to: &evidence)
+        for conflict in analysis.quorum.versionConflicts.all {
+            let groups = Dictionary(grouping: conflict.values.keys.sorted()) { conflict.values[$0] ?? 0 }
+            let highest = groups.keys.max() ?? 0
+            for (value, nodes) in groups.sorted(by: { $0.key < $1.key }) where value < highest {
+                let hosts = nodes.map(Host.node)
+                let text =
+                    "config_version is \(value) on \(wording.hosts(hosts)), and \(highest) on \(wording.nodes(groups[highest] ?? []))"
+                evidence.observations.append(
+                    Observation(.settingDiffers, hosts, from: conflict.moment, text).with { $0.settings = [.configVersion] }
+                )
+            }
+        }
+    }
+
+    // MARK: Protection, transport, version and port
+
+    private func difference(_ odd: TrafficWatch.Profile, _ usual: TrafficWatch.Profile) -> (settings: [Setting], text: String)? {
+        if let one = odd.transport, let other = usual.transport, one != other {
+            return ([.transport], "uses transport \(one.rawValue), not \(other.rawValue)")
+        }
+        if let one = odd.dialect, let other = usual.dialect, one != other, Set([one, other]) != [.openais080, .corosync1] {
+            return ([.version], "speaks \(one.name), not \(other.name)")
+        }
+        if odd.port != usual.port { return ([.port], "uses port \(odd.port), not \(usual.port)") }
+        switch (odd.protection, usual.protection) {
+        case (.opened(let one, let key), .opened(let other, let otherKey)):
+            if one.cipher != other.cipher { return ([.cipher], "uses cipher \(one.cipher.name), not \(other.cipher.name)") }
+            if one.hash != other.hash { return ([.hash], "uses hash \(one.hash.name), not \(other.hash.name)") }
+            return key == otherKey ? nil : ([.key], "uses another of the given keys")
+        case (.locked, .opened): return ([.key], "sends packets that the key of the others does not open")
+        case (.opened, .locked): return ([.key], "uses the given key, which does not open the packets of the others")
+        case (.none, .none): return nil
+        case (.none, _): return ([.crypto], "sends unprotected packets, unlike the others")
+        case (_, .none): return ([.crypto], "encrypts or signs its packets, unlike the others")
+        case (.locked, .locked):
+            guard odd.transport == .knet, odd.shortest != usual.shortest, analysis.traffic.lockedIsKnet else { return nil }
+            return ([.hash], "sends pings of \(odd.shortest) bytes, not \(usual.shortest)")
+        }
+    }
+
+    private func addProfiles(to evidence: inout Evidence) {
+        let links = analysis.usableLinks(roster)
+        var answered: [IPAddress: Int64] = [:]
+        for (route, counts) in links where counts.pongs >= 3 {
+            answered[route.destination] = max(answered[route.destination] ?? 0, counts.lastPong?.time ?? 0)
+        }
+        let senders = analysis.traffic.senders.compactMap { sender in sender.profile.map { (address: sender.address, profile: $0) } }
+        for (_, network) in Dictionary(grouping: senders, by: { roster.link(of: $0.address) }).sorted(by: { $0.key < $1.key }).prefix(1) {
+            // The usual profile is that of most hosts. Of two, it is the one that the key opens, the older one, or the recorder's.
+            let sample = network.prefix(64)
+            func weight(_ sender: (address: IPAddress, profile: TrafficWatch.Profile)) -> (Int, Int, Int64, Int) {
+                let isListed = analysis.cluster?.nodes.contains { $0.addresses.contains(sender.address) } ?? true
+                let allies = isListed ? sample.count { difference($0.profile, sender.profile) == nil } : 0
+                let seconds = (sender.profile.packets.first.time - evidence.start.time) / (2 * Span.second)
+                return (
+                    allies, sender.profile.protection == .locked ? 0 : 1, -seconds,
+                    roster.recorders.contains(roster[sender.address]) ? 1 : 0
+                )
+            }
+            guard let usual = sample.max(by: { weight($0) < weight($1) }) else { continue }
+            let usualRings = Set(network.filter { difference($0.profile, usual.profile) == nil }.compactMap { ring(of: $0.address) })
+            var odd: [Observation] = []
+            for (address, profile) in network {
+                guard let (settings, text) = difference(profile, usual.profile), profile.packets.count >= 4,
+                    profile.packets.duration >= Span.second, usual.profile.packets.last.time > profile.packets.first.time,
+                    // Nodes can differ and still work together: behind relays, or while the key is being changed.
+                    answered[address] ?? 0 < profile.packets.last.time - 5 * Span.second
+                        || answered[address] ?? 0 < profile.packets.first.time,
+                    profile.protection == .locked || !(ring(of: address).map(usualRings.contains) ?? false) || hasRestarted(address)
+                else { continue }
+                let host = roster[address]
+                let observation = Observation(
+                    .settingDiffers,
+                    [host],
+                    from: profile.packets.first,
+                    until: profile.packets.last,
+                    "\(wording.host(host)) \(text)"
+                )
+                let mayBeForeign = analysis.usesMulticast && settings == [.key] && host.node == nil
+                odd.append(
+                    observation.with {
+                        ($0.settings, $0.isOpen) = (settings, true)
+                        if mayBeForeign { $0.suggests.insert(.foreignCluster) }
+                    }
+                )
+            }
+            if odd.count > 1, analysis.usesMulticast,
+                odd.allSatisfy({ $0.hosts[0].node == nil || analysis.cluster != nil && !roster.members.contains($0.hosts[0]) })
+            {
+                let hosts = odd.flatMap(\.hosts).sorted()
+                let text = "\(wording.hosts(hosts)) send to the cluster's multicast address with another configuration"
+                odd = [Observation(.foreignRing, hosts, from: Moment(time: odd.map(\.from).min() ?? 0), until: evidence.end, text)]
+            }
+            evidence.observations += odd
+        }
+    }
+
+    /// Each ring has one representative, which sends merge detects. Two of them that hear each other for long have rings that cannot merge.
+    private func addUnreadableRings(to evidence: inout Evidence) {
+        let end = evidence.end
+        var beacons: [(host: Host, length: Int, packets: Spell, isAlone: Bool)] = []
+        for sender in analysis.traffic.senders where roster.link(of: sender.address) == 0 && sender.profile?.protection == .locked {
+            guard let (length, packets) = sender.beacon, length <= 200, packets.count >= 6, packets.duration >= 3 * Span.second,
+                packets.duration > Int64(packets.count) * 150 * Span.millisecond, end.time - packets.last.time < 2 * Span.second
+            else { continue }
+            let isAlone = (sender.lastOwnToken ?? 0) > end.time - 3 * Span.second
+            beacons.append((roster[sender.address], length, packets, isAlone))
+        }
+        beacons.sort { $0.packets.first.time < $1.packets.first.time }
+        guard beacons.count > 1, let latest = beacons.last else { return }
+        let all = beacons.map { $0.host }.sorted()
+        let strangers = all.filter { !roster.members.contains($0) }
+        var odd = strangers.isEmpty ? beacons.filter { $0.isAlone }.map { $0.host } : strangers
+        if odd.isEmpty, all.contains(where: roster.recorders.contains) { odd = all.filter { !roster.recorders.contains($0) } }
+        // A ring's representative has its lowest address. So if the recorder is not alone, its ring is not that of a higher address.
+        if odd.isEmpty, let recorder = roster.recorders.first { odd = all.filter { $0 > recorder } }
+        let hasGathered = analysis.traffic.senders.contains { sender in
+            sender.gatherings.all.last.map { $0.duration >= TrafficWatch.longGathering } ?? false
+        }
+        let text = "\(wording.hosts(all)) each announce a ring, by the size and rhythm of their packets, and the rings do not merge"
+        var apart = Observation(.staysApart, odd, from: latest.packets.first, until: end, text)
+        apart.isOpen = true
+        apart.settings = Set(beacons.map { $0.length }).count > 1 ? [.hash, .crypto] : [.key, .cipher, .nodelist]
+        apart.suggests = [.configMismatch]
+        if hasGathered || roster.recorders.isEmpty { apart.suggests.insert(.oneWay) }
+        if analysis.usesMulticast, analysis.cluster == nil || !strangers.isEmpty { apart.suggests.insert(.foreignCluster) }
+        evidence.observations.append(apart)
+    }
+
+    private func ring(of address: IPAddress) -> [UInt64]? {
+        roster[address].node.flatMap { analysis.membership.standings[$0]?.ring }.map { [UInt64($0.representative), $0.sequence] }
+    }
+
+    /// Whether a node has sent nothing in a ring since its profile changed.
+    private func hasRestarted(_ address: IPAddress) -> Bool {
+        let last = roster[address].node.flatMap { analysis.membership.standings[$0]?.lastInRing }
+        return last?.time ?? 0 < analysis.traffic[address]?.profile?.packets.first.time ?? 0
+    }
+
+    // MARK: Nodelists and timeouts
+
+    /// knet pings every node of its nodelist, whether or not that answers.
+    private func addNodelists(to evidence: inout Evidence) {
+        let traffic = analysis.traffic
+        let listed = Set(analysis.cluster?.nodes.flatMap { $0.addresses.compactMap { $0 } } ?? [])
+        for flow in traffic.flows where flow.packets.count >= 4 && flow.packets.duration >= 3 * Span.second {
+            guard let receiver = flow.receiver.map({ traffic.senders[$0] }) else { continue }
+            let sender = traffic.senders[flow.sender]
+            let (host, other) = (roster[sender.address], roster[receiver.address])
+            let back = traffic.routes[TrafficWatch.Route(source: receiver.address, destination: sender.address)].map { traffic.flows[$0] }
+            guard roster.isVisible(TrafficWatch.Route(source: sender.address, destination: receiver.address)) else { continue }
+            let text: String
+            if !listed.isEmpty, listed.contains(receiver.address), !roster.members.contains(host), back == nil {
+                text = "\(wording.host(host)) sends to \(wording.host(other)), but is not in the nodelist"
+            } else if analysis.usesKnet, sender.profile?.transport == .knet, receiver.profile?.transport == .knet, back == nil,
+                receiver.last?.time ?? 0 >= flow.packets.last.time - 2 * Span.second
+            {
+                text = "\(wording.host(host)) pings \(wording.host(other)), which pings other nodes but never this one"
+            } else {
+                continue
+            }
+            evidence.observations.append(
+                Observation(
+                    .settingDiffers,
+                    [isAccepted(host, apartFrom: other) ? other : host],
+                    from: flow.packets.first,
+                    until: flow.packets.last,
+                    text
+                ).with { $0.settings = [.nodelist] }
+            )
+        }
+    }
+
+    /// Whether a third node works with `host`. Then the fault is in the nodelist that lacks it.
+    private func isAccepted(_ host: Host, apartFrom other: Host) -> Bool {
+        guard let node = host.node else { return false }
+        return analysis.membership.standings.contains { $0.key != node && Host.node($0.key) != other && $0.value.proposal.contains(node) }
+    }
+
+    /// corosync derives knet's ping interval from the token timeout.
+    private func addPingIntervals(to evidence: inout Evidence) {
+        var intervals: [Host: (interval: Int64, last: Moment)] = [:]
+        for (route, counts) in analysis.usableLinks(roster).sorted(by: {
+            ($0.key.source, $0.key.destination) < ($1.key.source, $1.key.destination)
+        }) {
+            let recent = counts.intervals.suffix(5).sorted()
+            guard roster.link(of: route.source) == 0, recent.count >= 3, counts.pongs >= 3, let last = counts.lastPong,
+                recent[recent.count - 2] - recent[recent.count / 4] < recent[recent.count / 2] / 8
+            else { continue }
+            intervals[roster[route.source]] = (recent[recent.count / 2], last)
+        }
+        let sorted = intervals.values.map(\.interval).sorted()
+        guard sorted.count > 1 else { return }
+        let usual = sorted[(sorted.count - 1) / 2]
+        for (host, (interval, last)) in intervals.sorted(by: { $0.key < $1.key }) where max(interval, usual) / 7 > min(interval, usual) / 4
+        {
+            let text = "\(wording.host(host)) pings every \(Wording.duration(interval)), the others every \(Wording.duration(usual))"
+            let since = (roster.addresses[host] ?? []).compactMap { analysis.traffic[$0]?.profile?.packets.first }.first ?? evidence.start
+            evidence.observations.append(
+                Observation(.timersDiffer, [host], from: since, until: last, text).with { $0.settings = [.timeouts] }
+            )
+        }
+    }
+
+    private func addSharedIdentities(to evidence: inout Evidence) {
+        // One change is a host that moved.
+        for conflict in analysis.identities.conflicts.values where conflict.turns >= 3 {
+            let text = "\(conflict.first) and \(conflict.second) both say that they are node \(conflict.node)"
+            evidence.observations.append(
+                Observation(.sharedNodeID, [.node(conflict.node)], from: conflict.begin, until: conflict.last, text)
+            )
+        }
+        for (place, station) in analysis.network.stations where station.hasMovedInARP && analysis.traffic.knows(place.address) {
+            for moves in station.moves.all where moves.count >= 2 {
+                let text = "the hardware address of \(place.address) changed \(moves.count) times"
+                evidence.observations.append(
+                    Observation(.sharedAddress, [roster[place.address]], from: moves.first, until: moves.last, text)
+                )
+            }
+        }
+    }
+}

@@ -1,0 +1,160 @@
+import Reporting
+
+/// Puts an episode into words.
+struct IncidentWriter {
+    let episode: Episode
+    let roster: Roster
+    let wording: Wording
+
+    var incident: Incident {
+        let candidates = Cause.allCases.filter(episode.candidates.contains)
+        var seen: Set<String> = Set(episode.consequences.map(\.text))
+        // The first of each sign says more than many of one.
+        var signs: [Sign: Int] = [:]
+        let all = (episode.accepted + episode.explained).filter { seen.insert($0.text).inserted }
+        let shown = all.filter {
+            signs[$0.sign, default: 0] += 1
+            return signs[$0.sign] ?? 0 <= ($0.sign.meaning.topic == .symptom ? 1 : 2)
+        }.prefix(Incident.listLimit)
+        var details = shown.map(\.text)
+        if all.count > shown.count { details.append("and \(all.count - shown.count) more observations like these") }
+        let frames: [Int] = episode.lead.frames + shown.flatMap { $0.frames }
+        var incident = Incident(
+            severity,
+            kind(candidates),
+            candidates,
+            of: episode.hosts,
+            at: start,
+            candidates.count == 1 ? summary(candidates[0]) : openSummary(candidates),
+            details: details,
+            frames: frames,
+            advice: advice(candidates)
+        )
+        (incident.consequences, incident.isIndirect) = (episode.consequences, episode.topic == .symptom)
+        incident.links = candidates == [.linkDown] || episode.topic == .quality ? Set(episode.observations.flatMap(\.links)).sorted() : []
+        incident.settings = candidates.contains(.configMismatch) ? settings : []
+        if candidates.count > 1 || (episode.hosts.isEmpty && !episode.isPlanned) { incident.next = next }
+        return incident
+    }
+
+    /// A fault that follows a start begins with the fault.
+    private var start: Int64 {
+        episode.isPlanned
+            ? episode.from : (episode.observations + episode.explained).filter { $0.sign != .appeared }.map(\.from).min() ?? episode.from
+    }
+
+    private var name: String { episode.hosts.isEmpty ? "a node" : wording.hosts(episode.hosts) }
+
+    private func has(_ kinds: Consequence.Kind...) -> Bool { episode.consequences.contains { kinds.contains($0.kind) } }
+
+    private var severity: Finding.Severity {
+        if has(.quorumLost, .splitBrain, .fencingFailed) { return .critical }
+        if episode.isPlanned { return .notice }
+        // A node that was away all the time may have been stopped on purpose.
+        if episode.lead.sign == .absent { return .warning }
+        let isGrave = !episode.candidates.isDisjoint(with: [.duplicateNodeID, .duplicateAddress, .mtu, .multicastBlocked, .firewallReject])
+        let keepsOut = episode.candidates == [.configMismatch] && episode.topic == .presence
+        return has(.membershipChanged, .nodeFenced) || (isGrave && episode.candidates.count == 1) || keepsOut ? .critical : .warning
+    }
+
+    /// The settings that every observation leaves possible.
+    private var settings: [Setting] {
+        episode.observations.map(\.settings).filter { !$0.isEmpty }.reduce([]) { known, next in
+            known.isEmpty ? next : known.contains(where: next.contains) ? known.filter(next.contains) : known
+        }
+    }
+
+    private var duration: String {
+        let own = episode.observations.filter { $0.sign == .resumed || $0.sign == .silent || $0.sign == .recorderSilent }
+        return Wording.duration(own.map { $0.until - $0.from }.max() ?? episode.until - episode.from)
+    }
+
+    private func summary(_ cause: Cause) -> String {
+        let place = episode.hosts.isEmpty ? "" : " \(episode.hosts.count == 2 ? "between" : "to and from") \(name)"
+        let isBack = !episode.isOpen && has(.nodeRejoined)
+        return switch cause {
+        case .hostDown: "the host of \(name) went down" + (episode.isOpen ? "" : ", and was restarted")
+        case .daemonDied: "corosync on \(name) ended without leaving the ring; the host stayed up"
+        case .nodePaused:
+            episode.isOpen ? "corosync on \(name) hangs; the host is up" : "\(name) stood still for \(duration), and then went on"
+        case .nodeOverloaded: "\(name) is overloaded: corosync does not get to run in time"
+        case .diskSlow: "\(name) waited for its disk"
+        case .nodeIsolated: "\(name) was cut off from the network"
+        case .partition: "the network split: \(name) lost contact with the other nodes"
+        case .oneWay: "packets pass in one direction only\(place)"
+        case .pairBlocked:
+            episode.hosts.count == 2
+                ? "\(name) cannot reach each other, but reach the other nodes" : "\(name) cannot reach some of the nodes"
+        case .firewallReject: "a firewall rejects cluster packets to \(name)"
+        case .linkDown: "link \(episode.lead.links.map(\.description).joined(separator: ", "))\(place) was down, which leaves no redundancy"
+        case .slowLink: "the network\(place) is slow"
+        case .packetLoss: "the network loses packets\(place)"
+        case .mtu: "large packets do not pass\(place)"
+        case .multicastBlocked: "multicast does not arrive" + (episode.hosts.isEmpty ? "" : " at \(name)")
+        case .configMismatch: "\(name) has a different \(settings.isEmpty ? "configuration" : Wording.list(settings.map(\.phrase), "or"))"
+        case .foreignCluster: "another cluster uses the same multicast address and port" + (episode.hosts.isEmpty ? "" : ": \(name)")
+        case .duplicateAddress: "another host uses the address of \(name)"
+        case .qdeviceLost: "\(name) lost the quorum device"
+        case .plannedLeave:
+            "\(name) was \(isBack ? "restarted" : "stopped") cleanly" + (has(.quorumLost) ? ", which left too few votes for quorum" : "")
+        case .nodeJoined: "\(name) joined"
+        case .duplicateNodeID, .nodeKilled, .joinRefused, .transitionStuck, .recording: episode.lead.text
+        }
+    }
+
+    private func openSummary(_ candidates: [Cause]) -> String {
+        let fact =
+            switch episode.lead.sign {
+            case .silent, .recorderSilent, .excluded: "\(name) fell silent"
+            case .absent: "the ring lacks \(name)"
+            case .hearsNobody: "\(name) lost contact with all other nodes"
+            case .restarted: "\(name) was restarted without leaving the ring"
+            case .stalled: "the ring stood still"
+            case .rotationsErratic: "the token is often late"
+            case .messagesStuck: "some messages never arrive"
+            default: "the ring lost touch with \(name)"
+            }
+        return "\(fact), and the evidence leaves \(candidates.count) causes: \(candidates.map(\.possibility).joined(separator: "; "))"
+    }
+
+    private func advice(_ candidates: [Cause]) -> String {
+        guard candidates.count == 1 else { return "find the cause first: \(next)" }
+        if episode.isPlanned, has(.quorumLost) { return "start enough nodes again, unless the whole cluster is being shut down" }
+        if candidates == [.configMismatch], settings == [.version] {
+            return "run the same major version on all nodes, or upgrade through the relay"
+        }
+        return candidates[0].advice
+    }
+
+    private var next: String {
+        let unseen = episode.hosts.filter { !roster.recorders.contains($0) }
+        guard !unseen.isEmpty, !roster.vantages.isEmpty else {
+            return roster.vantages.isEmpty
+                ? "add the whole journal of \(episode.hosts.isEmpty ? "every node" : name) with the kernel's messages, or a capture"
+                : "add the logs of all nodes with --log, or a capture from a second node"
+        }
+        return "add the journal of \(wording.hosts(unseen)) with --log, or capture there too"
+    }
+
+    /// The identifiers that reports had before they named causes.
+    private func kind(_ candidates: [Cause]) -> String {
+        guard candidates.count == 1 else {
+            return episode.has(.restarted)
+                ? "node-restarted" : episode.topic == .presence || episode.lead.sign == .excluded ? "node-lost" : "token-lost"
+        }
+        return switch candidates[0] {
+        case .hostDown: episode.isOpen ? "node-lost" : "node-restarted"
+        case .daemonDied: "daemon-ended"
+        case .nodeIsolated, .partition, .pairBlocked: "node-cut-off"
+        case .oneWay: "one-way-link"
+        case .firewallReject: "firewall-closed"
+        case .nodeOverloaded: "token-held"
+        case .packetLoss: episode.has(.tokensLost) ? "token-lost" : "messages-lost"
+        case .mtu: episode.has(.tooBig) ? "packets-too-big" : "large-packets-lost"
+        case .multicastBlocked: "multicast-lost"
+        case .foreignCluster: "separate-rings"
+        case .plannedLeave: "node-left"
+        default: candidates[0].rawValue
+        }
+    }
+}

@@ -1,0 +1,120 @@
+/// Why a cluster had trouble. Where the evidence leaves several, the earlier ones are the more common.
+enum Cause: String, CaseIterable {
+    case hostDown = "host-down"
+    case nodeIsolated = "node-isolated"
+    case daemonDied = "daemon-died"
+    case nodePaused = "node-paused"
+    case partition
+    case oneWay = "one-way"
+    case pairBlocked = "pair-blocked"
+    case firewallReject = "firewall-reject"
+    case linkDown = "link-down"
+    case nodeOverloaded = "node-overloaded"
+    case packetLoss = "packet-loss"
+    case slowLink = "slow-link"
+    case mtu
+    case multicastBlocked = "multicast-blocked"
+    case diskSlow = "disk-slow"
+    case configMismatch = "config-mismatch"
+    case foreignCluster = "foreign-cluster"
+    case duplicateAddress = "duplicate-address"
+    case duplicateNodeID = "duplicate-node-id"
+    case qdeviceLost = "qdevice-lost"
+    case nodeKilled = "node-killed"
+    case plannedLeave = "planned-leave"
+    case nodeJoined = "node-joined"
+    case joinRefused = "join-refused"
+    case transitionStuck = "transition-stuck"
+    /// A finding about the input, and not about the cluster.
+    case recording
+
+    /// The causes that leave corosync running, but out of touch with other nodes.
+    static let network: Set<Cause> = [
+        .nodeIsolated, .partition, .oneWay, .pairBlocked, .firewallReject, .packetLoss, .slowLink, .mtu, .multicastBlocked, .configMismatch,
+        .foreignCluster, .duplicateAddress, .duplicateNodeID,
+    ]
+
+    var isPlanned: Bool { self == .plannedLeave || self == .nodeJoined }
+
+    /// The cause as one of several possibilities.
+    var possibility: String {
+        switch self {
+        case .hostDown: "the host went down"
+        case .nodeIsolated: "its network connection failed"
+        case .daemonDied: "corosync crashed or was killed"
+        case .nodePaused: "corosync or its machine was frozen"
+        case .partition: "the network split"
+        case .oneWay: "packets pass in one direction only"
+        case .pairBlocked: "two nodes cannot reach each other"
+        case .firewallReject: "a firewall rejects the packets"
+        case .linkDown: "one link failed"
+        case .nodeOverloaded: "a node is overloaded"
+        case .packetLoss: "the network loses packets"
+        case .slowLink: "the network is slow"
+        case .mtu: "large packets do not pass"
+        case .multicastBlocked: "multicast does not pass"
+        case .diskSlow: "a disk is slow"
+        case .configMismatch: "the configurations differ"
+        case .foreignCluster: "another cluster uses the same address and port"
+        case .duplicateAddress: "two hosts share an address"
+        case .duplicateNodeID: "two hosts share a node id"
+        case .qdeviceLost: "the quorum device is unreachable"
+        case .nodeKilled: "another node told it to exit"
+        case .plannedLeave: "corosync was stopped"
+        case .nodeJoined: "corosync was started"
+        case .joinRefused: "its join was refused"
+        case .transitionStuck: "a transition does not end"
+        case .recording: "the recording is incomplete"
+        }
+    }
+
+    var advice: String {
+        switch self {
+        case .hostDown: "check the power supply, the management controller's event log, kernel dumps, and whether the node was fenced"
+        case .nodeIsolated: "check the node's cable, switch port, VLAN and firewall"
+        case .daemonDied: "look in its journal for a crash, a kill or the OOM killer (`coredumpctl list corosync`)"
+        case .nodePaused: "look for a paused or migrated VM, a snapshot, swapping, a stuck disk or SIGSTOP"
+        case .partition: "check the switches, routers and firewalls between the two sides, and that one side has not lost power as a whole"
+        case .oneWay: "look for a firewall that drops UDP, a wrong route, or one broken fibre of a pair"
+        case .pairBlocked: "check routes, ARP entries and firewall rules between these two nodes"
+        case .firewallReject: "open corosync's UDP ports there (firewalld: service high-availability)"
+        case .linkDown: "check that link's cable, switch port and address; `corosync-cfgtool -s` shows its state"
+        case .nodeOverloaded: "check CPU steal, swapping and corosync's real-time priority on that host"
+        case .packetLoss: "check the error and drop counters of interfaces and switches, and look for a saturated link"
+        case .slowLink: "look for a saturated link or a detour, and give corosync a network of its own"
+        case .mtu: "find the largest size that passes with `ping -M do -s SIZE`, then fix the MTU on the path or set `netmtu`"
+        case .multicastBlocked: "run an IGMP querier or turn off snooping on the switches, or use transport knet or udpu"
+        case .diskSlow: "check the disk under /var/lib/corosync for latency, errors, snapshots and backups"
+        case .configMismatch: "copy corosync.conf and authkey from a working node, and restart corosync there"
+        case .foreignCluster:
+            "give each cluster its own `mcastaddr` or `mcastport` and its own key; if these hosts belong here, add them to the nodelist"
+        case .duplicateAddress: "find the second host with `arping -D`, and change its address"
+        case .duplicateNodeID: "give each host its own `nodeid`, and restart corosync on the one that was wrong"
+        case .qdeviceLost: "check corosync-qnetd and the path to its TCP port 5403; `corosync-qdevice-tool -s` shows the state"
+        case .nodeKilled: "look in the log of the node that sent the order: an administrator or a service asked for it"
+        case .plannedLeave: "nothing, if the stop was intended"
+        case .nodeJoined, .recording: "nothing"
+        case .joinRefused:
+            "compare the cluster name, config version, node id and node name with those of a member, whose kernel log has the reason"
+        case .transitionStuck: "find the member that does not answer the master, and fence or restart it"
+        }
+    }
+}
+
+/// What can differ between the configurations of two nodes.
+enum Setting: String, CaseIterable {
+    case key, cipher, hash, crypto, transport, version, port, nodelist, timeouts
+    case configVersion = "config_version"
+
+    var phrase: String {
+        switch self {
+        case .key: "authkey"
+        case .cipher: "crypto_cipher"
+        case .hash: "crypto_hash"
+        case .crypto: "encryption setting"
+        case .version: "corosync version"
+        case .timeouts: "token timeout"
+        case .transport, .port, .nodelist, .configVersion: rawValue
+        }
+    }
+}

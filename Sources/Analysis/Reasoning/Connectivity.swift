@@ -1,0 +1,163 @@
+/// Turns breaks between pairs of hosts into observations about the hosts at fault.
+///
+/// The pairs that still work divide the hosts into groups. The largest group is taken for the cluster, and whoever is outside it has been
+/// cut off. So a recorder that hears nobody is itself suspected, and not everybody else.
+struct Connectivity {
+    private let evidence: Evidence
+    private let roster: Roster
+    private let wording: Wording
+    private let usesMulticast: Bool
+    /// For each host, the times at which its own state explains its breaks.
+    private var excuses: [Host: [Spell]] = [:]
+
+    /// Breaks that begin within this time have one cause. knet pings a cluster of 16 nodes only every 3 s.
+    private static let together = 4 * Span.second
+
+    init(_ evidence: Evidence, _ roster: Roster, _ wording: Wording, usesMulticast: Bool) {
+        (self.evidence, self.roster, self.wording, self.usesMulticast) = (evidence, roster, wording, usesMulticast)
+        for observation in evidence.observations.sorted(by: { $0.from < $1.from })
+        where observation.sign.explainsAbsence && observation.sign != .appeared {
+            for host in observation.hosts {
+                var spell = Spell(Moment(time: observation.from))
+                spell.last = Moment(time: max(observation.until, excuses[host]?.last?.last.time ?? 0))
+                excuses[host, default: []].append(spell)
+            }
+        }
+    }
+
+    func observations() -> [Observation] {
+        var result: [Observation] = []
+        var unexplained: [Break] = []
+        var own: [Host: [Break]] = [:]
+        for gap in evidence.breaks.sorted(by: { ($0.onset.time, $0.asker, $0.target) < ($1.onset.time, $1.asker, $1.target) }) {
+            if isExcused(gap.target, gap) || (gap.manner == .silent && gap.lastContact == nil && !gap.isOpen && gap.link == nil) {
+                own[gap.target, default: []].append(gap)
+            } else if !isExcused(gap.asker, gap) {
+                unexplained.append(gap)
+            }
+        }
+        for (host, breaks) in own {
+            result += Self.rounds(breaks.filter { $0.link == nil }).map { observation(of: [host], $0, isExplained: true) }
+        }
+        for round in Self.rounds(unexplained.filter { $0.link != nil }) {
+            for (link, breaks) in Dictionary(grouping: round, by: { $0.link ?? 0 }) {
+                let hosts = roster.common(to: breaks.map { Pair($0.asker, $0.target) })
+                let ends = Set(breaks.flatMap { [$0.asker, $0.target] }).subtracting(hosts.prefix(1)).sorted()
+                let text =
+                    "link \(link) carried no answers \(hosts.isEmpty ? "among" : "between \(wording.host(hosts[0])) and") \(wording.hosts(ends))"
+                result.append(
+                    Self.observation(.linkSilent, hosts, breaks) { "\(text) for \($0), while another link worked" }.with {
+                        $0.links = [link]
+                    }
+                )
+            }
+        }
+        // Pairs that are broken for another reason show nothing.
+        var earlier = own.values.joined().filter { $0.link == nil }.sorted { $0.onset.time > $1.onset.time }
+        var lasting: [Break] = []
+        for round in Self.rounds(unexplained.filter { $0.link == nil }) {
+            while let next = earlier.last, next.onset.time <= round[0].onset.time + Self.together { lasting.append(earlier.removeLast()) }
+            lasting.removeAll { $0.until.time <= round[0].onset.time }
+            result += judge(round, absent: Set(lasting.map(\.target)).subtracting(round.map(\.asker)))
+            lasting += round
+        }
+        return result
+    }
+
+    private func isExcused(_ host: Host, _ gap: Break) -> Bool {
+        guard let spells = excuses[host] else { return false }
+        // A node that is back for the end of a break was away during it. One that fails much later has another fault.
+        let end = gap.isOpen ? gap.onset.time + Self.together : gap.until.time
+        return !spells.overlapping(gap.onset.time - Span.second, end).isEmpty
+    }
+
+    private static func rounds(_ breaks: [Break]) -> [[Break]] {
+        breaks.runs { $1.onset.time - $0[0].onset.time <= together && $1.onset.time <= $0[0].until.time }
+    }
+
+    private func judge(_ round: [Break], absent: Set<Host>) -> [Observation] {
+        let broken = Set(round.map { Pair($0.asker, $0.target) })
+        let working = evidence.visiblePairs.subtracting(broken).filter { !absent.contains($0.low) && !absent.contains($0.high) }
+        let hosts = Set(working.union(broken).flatMap { [$0.low, $0.high] })
+        let groups = components(of: hosts, joinedBy: working.map { ($0.low, $0.high) })
+        let (askers, targets) = (Set(round.map(\.asker)), Set(round.map(\.target)))
+        func weight(_ group: [Host]) -> (Int, Int, Int) {
+            (group.count, group.contains(where: targets.contains) ? 0 : 1, group.contains(where: roster.recorders.contains) ? 1 : 0)
+        }
+        guard let main = groups.max(by: { weight($0) < weight($1) }) else { return [] }
+        if main.count == 1, hosts.count > 2, case let hub = roster.common(to: Array(broken)), hub.count == 1 {
+            return [observation(of: hub, round, isExplained: false)] + history(of: hub, round)
+        }
+        let outside = hosts.subtracting(main).sorted()
+        if outside.isEmpty {
+            let ends = Set(askers).union(targets).sorted()
+            return [
+                Self.observation(.pairApart, ends, round) {
+                    "\(wording.hosts(ends)) missed each other for \($0), while other nodes reached them"
+                }
+            ]
+        }
+        return [observation(of: outside, round, isExplained: false)] + history(of: outside, round)
+    }
+
+    /// A link that worked a moment ago is not misconfigured.
+    private func history(of hosts: [Host], _ breaks: [Break]) -> [Observation] {
+        guard breaks.allSatisfy({ $0.lastContact != nil && $0.manner == .mutual }) else { return [] }
+        return [Self.observation(.workedBefore, hosts, breaks) { _ in "the pings had been answered until then" }]
+    }
+
+    private func observation(of hosts: [Host], _ breaks: [Break], isExplained: Bool) -> Observation {
+        let name = wording.hosts(hosts)
+        let inbound = breaks.filter { hosts.contains($0.target) }
+        let others = wording.hosts(Set(breaks.flatMap { [$0.asker, $0.target] }).subtracting(hosts).sorted())
+        let manners = Set(breaks.map(\.manner))
+        let isFromStart = breaks.allSatisfy { $0.lastContact == nil }
+        var result: Observation
+        if manners.contains(.oneWay), !isExplained {
+            let what = inbound.isEmpty ? "heard \(others), but got no answers" : "was heard, but did not answer \(others)"
+            result = Self.observation(.halfConnected, hosts, breaks) { "\(name) \(what) for \($0)" }
+        } else if manners.contains(.mutual), !isExplained {
+            result = Self.observation(.ignored, hosts, breaks) {
+                "\(name) and \(others) pinged each other for \($0), and neither side answered"
+            }
+            result.settings = [.key, .cipher, .hash]
+            // Packets that were recorded on a node have arrived there.
+            if !roster.recorders.isEmpty { result.suggests = [.configMismatch] } else if hosts.count > 1 { result.suggests = [.partition] }
+        } else if inbound.isEmpty {
+            result = Self.observation(.hearsNobody, hosts, breaks) { "\(name) heard none of \(others) for \($0)" }
+        } else if isFromStart, breaks.allSatisfy({ !$0.isOpen }), !wasMember(hosts, until: breaks[0].until) {
+            return Self.observation(.appeared, hosts, breaks) { "\(name) began to send after \($0)" }
+        } else if hosts.count > 1 {
+            result = Self.observation(.groupSilent, hosts, breaks) {
+                "\(name) were out of touch with \(others) for \($0), all from the same time"
+            }
+        } else if manners == [.logged] {
+            result = Self.observation(.silent, hosts, breaks) { "\(others) logged that \(name) was unreachable, for \($0)" }
+        } else if roster.recorders.contains(hosts[0]) {
+            result = Self.observation(.recorderSilent, hosts, breaks) { "\(name), where this was recorded, sent nothing for \($0)" }
+            if isFromStart { result.suggests.insert(.plannedLeave) }
+        } else if isFromStart, !wasMember(hosts, until: breaks[0].until) {
+            result = Self.observation(.absent, hosts, breaks) { "nothing came from \(name) in all the \($0) of the recording" }
+        } else {
+            result = Self.observation(.silent, hosts, breaks) { "nothing came from \(name) for \($0)" }
+        }
+        return result.with { if usesMulticast { $0.admits.insert(.multicastBlocked) } }
+    }
+
+    /// Whether the ring had to drop these hosts, so that they had been running.
+    private func wasMember(_ hosts: [Host], until: Moment) -> Bool {
+        evidence.views.prefix(4).contains { $0.moment.time <= until.time && $0.left.contains(where: hosts.contains) }
+            || evidence.consequences.prefix(1).contains { $0.kind == .ringStalled && $0.moment.time < until.time - 2 * Span.second }
+    }
+
+    private static func observation(_ sign: Sign, _ hosts: [Host], _ breaks: [Break], _ text: (_ duration: String) -> String) -> Observation
+    {
+        let from =
+            breaks.compactMap(\.lastContact).max { $0.time < $1.time }.flatMap { $0.time < breaks[0].onset.time ? $0 : nil }
+            ?? breaks[0].onset
+        let until = breaks.map(\.until).max { $0.time < $1.time } ?? from
+        return Observation(sign, hosts, from: from, until: until, text(Wording.duration(until.time - from.time))).with {
+            $0.isOpen = breaks.contains(where: \.isOpen)
+        }
+    }
+}

@@ -1,0 +1,136 @@
+/// Observations that one cause explains, and what followed from it.
+struct Episode {
+    /// The observations about the fault itself, the most reliable first.
+    private(set) var observations: [Observation]
+    /// Those of other episodes that this one explains.
+    private(set) var explained: [Observation] = []
+    private(set) var candidates: Set<Cause> = []
+    private(set) var from: Int64
+    private(set) var until: Int64
+    var consequences: [Consequence] = []
+    /// The observations that agree with the more reliable ones.
+    private(set) var accepted: [Observation] = []
+
+    /// Observations belong together if no more than this lies between them.
+    static let slack = 2 * Span.second
+
+    /// Starts from every cause that an observation suggests, and lets each observation strike out those that it contradicts.
+    private init(_ unsorted: [Observation]) {
+        observations = unsorted.sorted { ($0.sign, $0.from, $0.text) < ($1.sign, $1.from, $1.text) }
+        candidates = observations.reduce(into: []) { $0.formUnion($1.suggests) }
+        from = observations.map(\.from).min() ?? 0
+        until = observations.map(\.until).max() ?? 0
+        for observation in observations where !candidates.isDisjoint(with: observation.admits) {
+            candidates.formIntersection(observation.admits)
+            accepted.append(observation)
+        }
+        // A start is only news if nothing came before it, and symptoms are weighed, not added up.
+        if candidates.count > 1 { candidates.remove(.nodeJoined) }
+        if topic == .symptom { candidates = observations[0].suggests }
+    }
+
+    var topic: Sign.Topic { observations[0].sign.meaning.topic }
+
+    /// The most reliable observation that speaks for one of the candidates.
+    var lead: Observation { observations.first { !$0.suggests.isDisjoint(with: candidates) } ?? observations[0] }
+
+    var hosts: [Host] {
+        let suspects = lead.hosts
+        if suspects.isEmpty {
+            return (observations + explained).first { !$0.hosts.isEmpty && $0.sign != .appeared && $0.sign.meaning.topic != .symptom }?
+                .hosts ?? []
+        }
+        // Of several nodes that disagree, the one that was just started has the new configuration.
+        let started = observations.first { ($0.sign == .saidGoodbye || $0.sign == .appeared) && $0.hosts.allSatisfy(suspects.contains) }
+        return candidates == [.configMismatch] ? started?.hosts ?? suspects : suspects
+    }
+
+    var isPlanned: Bool { candidates.allSatisfy(\.isPlanned) }
+
+    var isOpen: Bool { observations.contains(where: \.isOpen) }
+
+    func has(_ sign: Sign) -> Bool { accepted.contains { $0.sign == sign } }
+
+    /// Groups observations by topic, host and time, and then lets earlier episodes explain later ones.
+    static func all(of observations: [Observation]) -> [Episode] {
+        struct Key: Hashable {
+            var topic: Sign.Topic
+            var host: Host?
+        }
+        var groups: [(observations: [Observation], until: Int64)] = []
+        var latest: [Key: Int] = [:]
+        for observation in observations.sorted(by: { ($0.from, $0.sign, $0.text) < ($1.from, $1.sign, $1.text) }) {
+            let topic = observation.sign.meaning.topic
+            let isOfRing = topic == .symptom || observation.hosts.isEmpty
+            let keys = isOfRing ? [Key(topic: topic, host: nil)] : observation.hosts.map { Key(topic: topic, host: $0) }
+            let near = Set(keys.compactMap { latest[$0] }).filter {
+                !groups[$0].observations.isEmpty && observation.from <= groups[$0].until + slack
+            }
+            let index = near.min() ?? groups.count
+            if near.isEmpty { groups.append(([], observation.until)) }
+            for other in near where other != index {
+                groups[index].observations += groups[other].observations
+                groups[index].until = max(groups[index].until, groups[other].until)
+                groups[other].observations = []
+            }
+            groups[index].observations.append(observation)
+            groups[index].until = max(groups[index].until, observation.until)
+            for key in keys { latest[key] = index }
+        }
+        let episodes = groups.filter { $0.observations.contains { !$0.suggests.isEmpty } }.map { Episode($0.observations) }
+        return merge(episodes.sorted { ($0.rank, $0.lead.text) < ($1.rank, $1.lead.text) })
+    }
+
+    /// Indirect evidence is noticed later than it begins, or begins before its cause is noticed. So it waits for direct evidence.
+    private var rank: Int64 { from + (topic == .symptom ? 15 * Span.second : topic == .presence ? 0 : 3 * Span.second) }
+
+    private static func merge(_ episodes: [Episode]) -> [Episode] {
+        var result: [Episode] = []
+        var recent: [Int] = []
+        for var episode in episodes {
+            recent = recent.filter { result[$0].until + 60 * Span.second >= episode.from }.suffix(256)
+            let faults = recent.filter { !result[$0].isPlanned } + recent.filter { result[$0].isPlanned }
+            if let index = faults.first(where: { result[$0].explains(episode) }) {
+                result[index].absorb(episode)
+            } else if let index = faults.first(where: { episode.from - result[$0].from < 8 * Span.second && episode.explains(result[$0]) })
+            {
+                episode.absorb(result[index])
+                result[index] = episode
+            } else {
+                recent.append(result.count)
+                result.append(episode)
+            }
+        }
+        return result.sorted { $0.from < $1.from }
+    }
+
+    private func explains(_ other: Episode) -> Bool {
+        guard other.from <= until + Self.slack, from <= other.until + 3 * Self.slack, topic != .symptom || other.topic == .symptom else {
+            return false
+        }
+        if isPlanned, other.topic == .symptom {
+            // A planned change costs a few retransmissions and a moment, but no member.
+            let isMild = other.observations.allSatisfy {
+                $0.sign == .retransmissions || ($0.sign == .stalled && $0.until - $0.from < Self.slack)
+            }
+            return isMild && other.until <= until + 3 * Self.slack
+        }
+        // Trouble that began long before is not its consequence.
+        guard other.from >= from - 15 * Span.second else { return false }
+        let disturbsAll = !candidates.isDisjoint(with: [.foreignCluster, .duplicateNodeID, .multicastBlocked, .mtu, .duplicateAddress])
+        let isRelated =
+            other.topic == .symptom || hosts.isEmpty || other.hosts.isEmpty || disturbsAll || other.hosts.contains(where: hosts.contains)
+            || (other.lead.sign >= .pairApart && other.topic == .presence && candidates.count == 1
+                && candidates.isSubset(of: Cause.network))
+        return isRelated && !other.admitted(of: candidates).isEmpty
+    }
+
+    private func admitted(of causes: Set<Cause>) -> Set<Cause> { accepted.reduce(causes) { $0.intersection($1.admits) } }
+
+    private mutating func absorb(_ other: Episode) {
+        candidates = other.admitted(of: candidates)
+        explained += other.observations + other.explained
+        if other.topic == .symptom { from = min(from, max(other.from, from - 3 * Self.slack)) }
+        until = max(until, other.until)
+    }
+}

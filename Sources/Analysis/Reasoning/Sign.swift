@@ -1,0 +1,97 @@
+/// A kind of observation, and what it implies. This table is all that the reasoning knows about faults.
+///
+/// A sign suggests the causes that usually produce it, and admits those that it does not rule out. The more reliable signs come first:
+/// where two contradict each other, the earlier one counts.
+enum Sign: Int, Comparable, CaseIterable {
+    case sharedNodeID, sharedAddress, settingDiffers, foreignRing, toldToExit, rejectedByFirewall, waitedForDisk
+    case saidGoodbye, crashed, booted, resumed
+    /// ICMP reports a closed port only after a silence, or at once.
+    case portClosedLater, portClosed
+    case restarted, carrierLost, ranOn
+    /// Two nodes miss each other, and both are heard by a third.
+    case pairApart
+    /// It is heard, and does not hear; or the reverse.
+    case halfConnected
+    /// Both ends send, and neither answers.
+    case ignored
+    case workedBefore, hostAnswers, noPortError, noQueuedAnswers, logEnds, keepsReforming
+    case hearsNobody, groupSilent, recorderSilent, silent
+    /// It was missing from the start, and stayed so, or joined.
+    case absent, appeared
+    /// It runs in a ring of its own, or in none.
+    case staysApart
+    case linkSilent, quorumServerSilent, timersDiffer
+    case tooBig, largeMessagesStuck, multicastStuck, messagesStuck, starved, pingsSlow, pingsErratic, pingsLost, heldToken
+    case rotationsSlow, tokensLost, rotationsErratic, retransmissions, excluded, stalled
+
+    /// Signs of one host at one time describe one fault only if they have the same topic.
+    enum Topic {
+        case presence, link, quorumDevice, timers, quality
+        /// Trouble of the ring as a whole, which almost any fault causes.
+        case symptom
+    }
+
+    static func < (left: Sign, right: Sign) -> Bool { left.rawValue < right.rawValue }
+
+    private static let any = Set(Cause.allCases)
+    private static let stops: Set<Cause> = [.plannedLeave, .nodeJoined, .nodeKilled, .configMismatch]
+    /// Small packets and unicast pass in spite of these.
+    private static let silencing = any.subtracting([.mtu, .multicastBlocked, .linkDown, .qdeviceLost, .nodeJoined, .slowLink])
+
+    var meaning: (topic: Topic, suggests: Set<Cause>, admits: Set<Cause>) {
+        switch self {
+        case .sharedNodeID: (.presence, [.duplicateNodeID], [])
+        case .sharedAddress: (.presence, [.duplicateAddress], [])
+        case .settingDiffers: (.presence, [.configMismatch], [])
+        case .foreignRing: (.presence, [.foreignCluster], [])
+        case .toldToExit: (.presence, [.nodeKilled], [])
+        case .rejectedByFirewall: (.presence, [.firewallReject], [])
+        case .waitedForDisk: (.presence, [.diskSlow], [])
+        case .saidGoodbye: (.presence, [.plannedLeave], [.nodeKilled, .configMismatch])
+        case .crashed: (.presence, [.daemonDied], [.configMismatch, .foreignCluster, .duplicateNodeID])
+        case .booted, .portClosedLater: (.presence, [], Self.stops.union([.hostDown]))
+        case .resumed: (.presence, [.nodePaused], [.nodeOverloaded, .diskSlow])
+        case .portClosed: (.presence, [], Self.stops.union([.daemonDied, .duplicateAddress]))
+        case .restarted: (.presence, [.hostDown, .daemonDied], Self.stops)
+        case .carrierLost: (.presence, [], [.nodeIsolated, .linkDown])
+        case .ranOn: (.presence, [], Cause.network)
+        case .pairApart:
+            (
+                .presence, [.pairBlocked, .configMismatch],
+                [.packetLoss, .firewallReject, .duplicateAddress, .foreignCluster, .duplicateNodeID]
+            )
+        case .halfConnected: (.presence, [.oneWay], Cause.network.subtracting([.nodeIsolated, .partition]))
+        case .ignored: (.presence, [.configMismatch, .nodeIsolated], [.firewallReject, .partition, .duplicateAddress])
+        case .workedBefore: (.presence, [], Self.any.subtracting([.configMismatch]))
+        case .hostAnswers: (.presence, [], Self.any.subtracting([.hostDown]))
+        case .noPortError: (.presence, [], Self.any.subtracting([.daemonDied, .plannedLeave]))
+        case .noQueuedAnswers: (.presence, [], Self.any.subtracting([.nodePaused]))
+        case .logEnds: (.presence, [], [.hostDown, .daemonDied, .nodePaused])
+        case .keepsReforming: (.presence, [.oneWay, .pairBlocked], Cause.network.subtracting([.nodeIsolated, .partition]))
+        case .hearsNobody: (.presence, [.nodeIsolated, .oneWay], Self.silencing)
+        case .groupSilent: (.presence, [.partition], Self.silencing)
+        case .recorderSilent: (.presence, [.nodePaused, .daemonDied], Self.silencing)
+        case .silent: (.presence, [.hostDown, .nodeIsolated, .daemonDied, .nodePaused, .oneWay], Self.silencing)
+        case .absent: (.presence, [.hostDown, .nodeIsolated, .daemonDied, .nodePaused, .oneWay, .plannedLeave], Self.silencing)
+        case .appeared: (.presence, [.nodeJoined], Self.any)
+        case .staysApart: (.presence, [.configMismatch, .nodeIsolated], Cause.network)
+        case .linkSilent: (.link, [.linkDown], Self.silencing.union([.nodeJoined]))
+        case .quorumServerSilent: (.quorumDevice, [.qdeviceLost], [.nodeIsolated, .partition, .oneWay, .nodePaused, .hostDown])
+        case .timersDiffer: (.timers, [.configMismatch], [])
+        case .tooBig, .largeMessagesStuck: (.quality, [.mtu], [.pairBlocked, .configMismatch, .duplicateNodeID])
+        case .multicastStuck: (.quality, [.multicastBlocked], [.duplicateNodeID, .foreignCluster, .configMismatch])
+        case .messagesStuck: (.quality, [.mtu, .multicastBlocked], Cause.network)
+        case .starved, .pingsErratic, .heldToken: (.quality, [.nodeOverloaded], [.nodePaused, .diskSlow])
+        case .pingsSlow: (.quality, [.slowLink], [])
+        case .pingsLost: (.quality, [.packetLoss], [.duplicateAddress, .linkDown, .nodeOverloaded, .configMismatch])
+        case .rotationsSlow: (.symptom, [.slowLink], Self.any)
+        case .tokensLost, .retransmissions: (.symptom, [.packetLoss], Self.any)
+        case .rotationsErratic: (.symptom, [.nodeOverloaded, .slowLink], Self.any)
+        case .excluded: (.symptom, [.hostDown, .nodeIsolated, .daemonDied, .nodePaused, .oneWay], Self.any)
+        case .stalled: (.symptom, [.nodePaused, .packetLoss], Self.any)
+        }
+    }
+
+    /// Whether the sign by itself explains why other nodes miss this host, and why this host misses them.
+    var explainsAbsence: Bool { self <= .restarted || self == .appeared }
+}

@@ -1,0 +1,148 @@
+import Captures
+import Dissection
+import WireFormat
+
+/// Follows what the hosts' kernels say beside the cluster's own packets: link headers, ARP, ICMP errors, and TCP to a quorum server.
+struct NetworkWatch {
+    struct Complaint: Hashable {
+        var failure: ICMPMessage.Failure
+        var reporter: IPAddress
+        /// The packet that it is about.
+        var source: IPAddress
+        var destination: IPAddress
+        var port: UInt16
+    }
+
+    /// An address, as one capture file shows it.
+    struct Place: Hashable {
+        var input: Int
+        var address: IPAddress
+    }
+
+    struct Station {
+        /// Its packets that the recording host sent, and those that it received. Only `tcpdump -i any` tells.
+        var outgoing = 0
+        var incoming = 0
+        var hardware: UInt64?
+        /// When its hardware address changed.
+        var moves = Bounded<Spell>(limit: 256)
+        var hasMovedInARP = false
+        /// When its kernel or another program was heard.
+        var signsOfLife = Bounded<Spell>(limit: 1024)
+    }
+
+    /// A client's attempts to reach corosync-qnetd since that last sent data.
+    struct QuorumClient {
+        var server: IPAddress
+        var attempts: Spell?
+        var connects = 0
+        var outages = Bounded<(attempts: Spell, end: Moment?)>(limit: 1024)
+
+        /// A request may be under way when a recording ends, and every connection begins unanswered.
+        var openOutage: Spell? { attempts.flatMap { $0.duration >= 2 * Span.second && (connects >= 2 || $0.count >= 5) ? $0 : nil } }
+    }
+
+    private(set) var complaints: [Complaint: Bounded<Spell>] = [:]
+    private(set) var pathMTUs: [Complaint: Int] = [:]
+    private(set) var stations: [Place: Station] = [:]
+    private(set) var quorumClients: [IPAddress: QuorumClient] = [:]
+
+    private static let limit = 16_384
+    private static let quorumPort: UInt16 = 5403
+
+    var omitted: Int { complaints.values.reduce(0) { $0 + $1.omitted } }
+
+    mutating func takeFrame(_ packet: Dissection, _ frame: CapturedPacket, isCluster: Bool) {
+        let header = LinkHeader(frame)
+        let claim = packet.content.kind == .arp ? Self.claim(frame.bytes, at: packet.content.rest.start) : nil
+        guard let address = claim?.address ?? packet.content.source, address != packet.content.destination else { return }
+        let place = Place(input: packet.input, address: address)
+        guard stations.count < Self.limit || stations[place] != nil else { return }
+        stations[place, default: Station()].take(
+            header,
+            hardware: claim?.hardware ?? (isCluster && packet.earlierRecording == nil ? header.source : nil),
+            isARP: claim != nil,
+            isCluster: isCluster,
+            at: Moment(packet)
+        )
+    }
+
+    /// The sender of an ARP packet for IPv4 over Ethernet (RFC 826).
+    private static func claim(_ bytes: UnsafeRawBufferPointer, at start: Int) -> (address: IPAddress, hardware: UInt64)? {
+        guard bytes.count - start >= 18, bytes[start + 4] == 6, bytes[start + 5] == 4,
+            let address = IPAddress(networkBytes: bytes[start + 14..<start + 18]), address.ipv4Number != 0
+        else { return nil }
+        return (address, LinkHeader.hardware(bytes, at: start + 8))
+    }
+
+    /// Takes an ICMP message, and returns the route of the cluster packet that it is about.
+    mutating func take(_ message: ICMPMessage, _ packet: Dissection, _ traffic: TrafficWatch) -> TrafficWatch.Route? {
+        guard let failure = message.failure, let reporter = packet.content.source, let source = message.source,
+            let destination = message.destination, let port = message.destinationPort,
+            ClusterPorts.totem.contains(port) || port == ClusterPorts.cman || traffic[source]?.profile?.port == port
+        else { return nil }
+        let complaint = Complaint(failure: failure, reporter: reporter, source: source, destination: destination, port: port)
+        guard complaints[complaint] != nil || complaints.count < Self.limit else { return nil }
+        complaints[complaint, default: Bounded(limit: 4096)].note(Moment(packet), pause: 4 * Span.second)
+        if let mtu = message.pathMTU { pathMTUs[complaint] = mtu }
+        return TrafficWatch.Route(source: source, destination: destination)
+    }
+
+    mutating func takeSegment(_ packet: Dissection) {
+        let (content, now) = (packet.content, Moment(packet))
+        guard let source = content.source, let destination = content.destination else { return }
+        if content.destinationPort == Self.quorumPort, content.length > 0 || content.flags.contains(.synchronise) {
+            guard quorumClients[source] != nil || quorumClients.count < Self.limit else { return }
+            var client = quorumClients.removeValue(forKey: source) ?? QuorumClient(server: destination)
+            // A segment that is recorded on two interfaces counts once.
+            if client.attempts.map({ now.time - $0.last.time > Span.millisecond }) ?? true {
+                if client.attempts?.extend(to: now) == nil { client.attempts = Spell(now) }
+                if content.flags.contains(.synchronise) { client.connects += 1 }
+            }
+            quorumClients[source] = client
+        } else if content.sourcePort == Self.quorumPort, content.length > 0, var client = quorumClients.removeValue(forKey: destination) {
+            if let outage = client.openOutage { client.outages.append((outage, now)) }
+            (client.attempts, client.connects) = (nil, 0)
+            quorumClients[destination] = client
+        }
+    }
+}
+
+extension NetworkWatch.Station {
+    fileprivate mutating func take(_ header: LinkHeader, hardware new: UInt64?, isARP: Bool, isCluster: Bool, at now: Moment) {
+        if header.isOutgoing == true { outgoing += 1 } else if header.isOutgoing == false { incoming += 1 }
+        if !isCluster { signsOfLife.note(now, pause: Span.second) }
+        guard let new else { return }
+        if let hardware, hardware != new {
+            moves.note(now, pause: 60 * Span.second)
+            hasMovedInARP = hasMovedInARP || isARP
+        }
+        hardware = new
+    }
+}
+
+/// What an Ethernet header or the pseudo header of Linux' `any` device says of a frame's origin.
+private struct LinkHeader {
+    var isOutgoing: Bool?
+    var source: UInt64?
+
+    /// PACKET_OUTGOING of packet(7).
+    private static let outgoing: UInt8 = 4
+
+    init(_ frame: CapturedPacket) {
+        let bytes = frame.bytes
+        guard bytes.count >= 20 else { return }
+        switch frame.linkType {
+        case .ethernet: source = Self.hardware(bytes, at: 6)
+        case .linuxCooked: (isOutgoing, source) = (bytes[1] == Self.outgoing, bytes[5] == 6 ? Self.hardware(bytes, at: 6) : nil)
+        case .linuxCooked2: (isOutgoing, source) = (bytes[10] == Self.outgoing, bytes[11] == 6 ? Self.hardware(bytes, at: 12) : nil)
+        default: break
+        }
+        if source == 0 { source = nil }
+    }
+
+    static func hardware(_ bytes: UnsafeRawBufferPointer, at start: Int) -> UInt64 {
+        UInt64(bytes.loadUnaligned(fromByteOffset: start, as: UInt32.self)) << 16
+            | UInt64(bytes.loadUnaligned(fromByteOffset: start + 4, as: UInt16.self))
+    }
+}

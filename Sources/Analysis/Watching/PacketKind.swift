@@ -1,0 +1,48 @@
+import Captures
+import Dissection
+import TotemWire
+
+/// What a packet means to an analysis. Comparing names once for each packet is cheaper than in every watch.
+enum PacketKind {
+    case token, mcast, ping, pong, join, commitToken, mergeDetect, holdCancel
+    /// Encrypted, and no key fits.
+    case locked
+    /// Any other packet of Totem or knet.
+    case otherTotem
+    case cman
+    /// No cluster traffic, or the relays' own.
+    case foreign
+
+    private static let names: [(StaticString, PacketKind)] = [
+        ("token", .token), ("mcast", .mcast), ("ping", .ping), ("pong", .pong), ("join", .join), ("merge-detect", .mergeDetect),
+        ("hold-cancel", .holdCancel), ("commit-token", .commitToken),
+    ]
+
+    init(_ packet: Dissection) {
+        let message = packet.message
+        if message.isEqual(to: "encrypted") {
+            self = packet.envelope == nil ? .locked : .foreign
+        } else if let dialect = packet.dialect, packet.content.kind == .datagram {
+            self = dialect.generation == nil ? .cman : Self.names.first { $0.0.isEqual(to: message) }?.1 ?? .otherTotem
+        } else {
+            self = .foreign
+        }
+    }
+
+    /// Whether the node id in such a packet is always that of its sender.
+    var namesSender: Bool { self == .join || self == .mergeDetect || self == .ping || self == .pong || self == .cman }
+}
+
+extension Dissection {
+    /// The sequence number of the ring that the packet's sender is in, or was in last if it is a join.
+    func ringSequence(_ kind: PacketKind) -> UInt64? {
+        guard kind == .join else { return kind == .commitToken ? nil : ring?.sequence }
+        // The summary of a join ends with it.
+        var sequence: UInt64?
+        detail.withBytes { bytes in
+            let start = bytes.lastIndex(of: UInt8(ascii: " ")).map { $0 + 1 } ?? 0
+            sequence = UInt64(String(decoding: bytes[start...], as: UTF8.self))
+        }
+        return sequence
+    }
+}

@@ -1,0 +1,115 @@
+import Dissection
+import TotemWire
+
+/// Follows the token as a whole, which works from any one node: when a rotation was late, when it stopped, and what it kept asking for.
+struct RotationWatch {
+    /// A rotation that was slow although the ring had work to do.
+    struct Delay {
+        var from: Moment
+        var to: Moment
+        /// Its place among the rotations that were not idle.
+        var place: Int
+        /// Whether the token came back as soon as it had been sent again.
+        var endedByResend: Bool
+
+        var duration: Int64 { to.time - from.time }
+    }
+
+    /// A message that stayed on the token's retransmit list.
+    struct StuckMessage {
+        var sequence: UInt32
+        var requests: Spell
+        /// Who lacks it, by the token's `aru_addr`.
+        var lacking: UInt32
+    }
+
+    private(set) var delays = Bounded<Delay>()
+    private(set) var closedStalls = Bounded<(from: Moment, to: Moment)>()
+    private(set) var stuck = Bounded<StuckMessage>()
+    /// The number of members of the latest ring, from the hops between two visits of the token.
+    private(set) var ringSize: Int?
+
+    private var start: (ring: RingID, node: UInt32, moment: Moment, hop: UInt32, sequence: UInt32)?
+    /// Whether the latest rotation carried messages. Otherwise the representative may hold the token (`seqno_unchanged_const`).
+    private var hadMessages = false
+    private var count = 0
+    private var lastPass: Moment?
+    private var lastResend: Moment?
+    private var lastHoldCancel = Moment(time: 0)
+    /// The first hold cancel of this rotation: from then on the ring has work.
+    private var wakeUp: Moment?
+    private var joins: Spell?
+    private var request: StuckMessage?
+
+    private static let slow = 100 * Span.millisecond
+    private static let stall = 500 * Span.millisecond
+
+    /// When the token stopped, including a stop that lasts until the latest sign that nodes were waiting for it.
+    var stalls: [(from: Moment, to: Moment)] {
+        guard let lastPass, let end = waitingUntil(after: lastPass) else { return closedStalls.all }
+        return closedStalls.all + [(lastPass, end)]
+    }
+
+    private func waitingUntil(after pass: Moment) -> Moment? {
+        if let joins, joins.duration >= TrafficWatch.longGathering { return joins.last }
+        return lastResend.flatMap { $0.frame > pass.frame ? $0 : nil }
+    }
+
+    mutating func takeHoldCancel(at now: Moment) { (lastHoldCancel, wakeUp) = (now, wakeUp ?? now) }
+
+    /// After a leave, this vantage point may see no token for a long time.
+    mutating func takeLeave() { (lastPass, start, joins) = (nil, nil, nil) }
+
+    mutating func takeJoin(at now: Moment) {
+        if joins?.extend(to: now) == nil { joins = Spell(now) }
+    }
+
+    mutating func takeToken(_ packet: Dissection, from sender: UInt32) {
+        guard let ring = packet.ring else { return }
+        let (now, facts) = (Moment(packet), packet.facts)
+        if let repetition = facts.repetition {
+            // A hold cancel makes the representative send its token again, whether or not it still has it.
+            let isCalledFor = sender == ring.representative && now.time - lastHoldCancel.time < Self.slow
+            if repetition.kind == .token, !isCalledFor { lastResend = now }
+            return
+        }
+        let isBusy = start?.ring == ring && hadMessages
+        if let lastPass, now.time - lastPass.time >= Self.stall, isBusy || waitingUntil(after: lastPass) != nil {
+            closedStalls.append((lastPass, now))
+        }
+        (lastPass, joins) = (now, nil)
+        takeRequests(facts, at: now)
+        if let start, start.ring == ring {
+            guard start.node == sender else { return }
+            ringSize = Int(facts.tokenSequence &- start.hop)
+            let resend = lastResend.flatMap { $0.frame > start.moment.frame ? $0 : nil }
+            if isBusy || resend != nil || wakeUp != nil {
+                count += 1
+                let isAnswer = resend.map { now.time - $0.time < Self.slow / 2 } ?? false
+                let delay = Delay(
+                    from: isBusy || resend != nil ? start.moment : wakeUp ?? now,
+                    to: now,
+                    place: count,
+                    endedByResend: isAnswer
+                )
+                if delay.duration >= Self.slow { delays.append(delay) }
+            }
+            hadMessages = facts.sequence != start.sequence
+        }
+        wakeUp = nil
+        start = (ring, sender, now, facts.tokenSequence, facts.sequence)
+    }
+
+    /// A lost message arrives after one retransmission or a few. One that cannot pass keeps the token's `aru` where it is.
+    private mutating func takeRequests(_ facts: PacketFacts, at now: Moment) {
+        guard facts.allReceivedUpTo != facts.sequence else { return request = nil }
+        guard var known = request, known.sequence == facts.allReceivedUpTo &+ 1, now.time - known.requests.last.time < Span.second else {
+            return request = StuckMessage(sequence: facts.allReceivedUpTo &+ 1, requests: Spell(now), lacking: facts.loweredBy)
+        }
+        known.requests.extend(to: now)
+        if facts.loweredBy != 0 { known.lacking = facts.loweredBy }
+        request = known
+        guard known.requests.count >= 40 else { return }
+        if stuck.all.last?.requests.first == known.requests.first { stuck.changeLast { $0 = known } } else { stuck.append(known) }
+    }
+}

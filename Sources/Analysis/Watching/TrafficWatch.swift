@@ -1,0 +1,305 @@
+import Captures
+import Dissection
+import TotemSecurity
+import WireFormat
+
+/// Follows what each address sends, from headers, sizes and times, so that it works without the key too.
+struct TrafficWatch {
+    enum Transport: String {
+        case knet, udpu, udp
+    }
+
+    enum Protection: Equatable {
+        case none
+        case opened(SecurityScheme, key: String?)
+        /// No key fits.
+        case locked
+    }
+
+    /// What packets show of their sender's configuration.
+    struct Profile {
+        var protection: Protection
+        var dialect: Dialect?
+        var transport: Transport?
+        var port: UInt16
+        /// The length of its shortest packet, which over knet is a ping or a pong.
+        var shortest: Int
+        /// The packets since the configuration last changed.
+        var packets: Spell
+    }
+
+    /// A time in which an address sent nothing.
+    struct Gap {
+        /// The packets around it; nil at the start and at the end of the recording.
+        var before: Moment?
+        var after: Moment?
+        /// The pings that went to it meanwhile.
+        var pings: Spell?
+        /// How many more pongs it sent on its return than it was asked for then: answers to pings that had queued up.
+        var queuedAnswers = 0
+        /// Whether it returned with a new socket. Only udpu sends from ports that the kernel chooses.
+        var hasNewSocket = false
+        /// The sequence number of its ring before and after.
+        var ringBefore: UInt64?
+        var ringAfter: UInt64?
+    }
+
+    struct Sender {
+        let address: IPAddress
+        /// Nil if it never sent.
+        var profile: Profile?
+        var first: Moment?
+        var last: Moment?
+        var ring: UInt64?
+        /// When it kept sending joins, as it does while it waits for a node.
+        var gatherings = Bounded<Spell>()
+        /// When it sent unreadable packets of many sizes at once, as the services of a new ring do.
+        var bursts = Bounded<Spell>()
+        /// Its latest unreadable packets for all nodes, as long as they have one length. A ring's representative sends merge detects so.
+        var beacon: (length: Int, packets: Spell)?
+        /// When it last sent a packet to itself from the token's socket, as a node does that is alone.
+        var lastOwnToken: Int64?
+        var closedGaps = Bounded<Gap>()
+        fileprivate var pings: Spell?
+        fileprivate var recentPings: Spell?
+        /// Whether it has been in a ring since its latest join.
+        fileprivate var hasSettled = false
+        /// When a large packet was last sent to it.
+        fileprivate var lastLarge: Int64 = 0
+        /// The latest short packet to it, and the length of those that it has answered at once with the same length: of pings.
+        fileprivate var lastShort: (time: Int64, length: Int) = (0, 0)
+        fileprivate var pingLength = 0
+        fileprivate var returned: Int64?
+        fileprivate var run: (length: Int, spell: Spell)?
+        fileprivate var sizes: (since: Int64, bits: UInt64) = (0, 0)
+
+        var gaps: [Gap] { closedGaps.all + [Gap(before: last, pings: pings, ringBefore: ring)] }
+    }
+
+    struct Route: Hashable {
+        var source: IPAddress
+        var destination: IPAddress
+    }
+
+    struct Flow {
+        /// Indices into `senders`; no receiver for multicast.
+        let sender: Int
+        let receiver: Int?
+        var packets: Spell
+        fileprivate var sourcePort: UInt16?
+    }
+
+    private(set) var senders: [Sender] = []
+    private(set) var flows: [Flow] = []
+    private(set) var routes: [Route: Int] = [:]
+    private(set) var omittedPackets = 0
+    private var indices: [IPAddress: Int] = [:]
+    private var lastGathering = Int64.min
+
+    private static let limit = 16_384
+    /// A shorter silence is never kept, and a longer one than `longGap` always is.
+    private static let shortGap = 1200 * Span.millisecond
+    static let longGap = 5 * Span.second
+    /// Joins follow each other every 50 ms. A gathering that misses nobody is over long before this.
+    static let longGathering = 800 * Span.millisecond
+    private static let burst = 300 * Span.millisecond
+    /// A ping of knet with a salt, padding and SHA-512.
+    private static let longestPing = 112
+
+    subscript(address: IPAddress?) -> Sender? { address.flatMap { indices[$0] }.map { senders[$0] } }
+
+    func knows(_ address: IPAddress?) -> Bool { address.map { indices[$0] != nil } ?? false }
+
+    /// Whether unreadable packets without a header are knet's. Those of openais and corosync 1 look the same, but use other sockets.
+    var lockedIsKnet: Bool {
+        !senders.contains { $0.profile.map { $0.protection == .locked && $0.dialect != .corosync2 && $0.transport != .knet } ?? false }
+    }
+
+    var omitted: Int { senders.reduce(omittedPackets) { $0 + $1.closedGaps.omitted + $1.gatherings.omitted } }
+
+    private mutating func index(of address: IPAddress) -> Int {
+        if let known = indices[address] { return known }
+        indices[address] = senders.count
+        senders.append(Sender(address: address))
+        return senders.count - 1
+    }
+
+    /// The flow of `route`, which is added if there is room.
+    @discardableResult
+    mutating func flow(_ route: Route, at now: Moment) -> Int? {
+        if let known = routes[route] { return known }
+        guard flows.count < Self.limit else {
+            omittedPackets += 1
+            return nil
+        }
+        var packets = Spell(now)
+        packets.count = 0
+        let (sender, receiver) = (index(of: route.source), route.destination.isForMany ? nil : index(of: route.destination))
+        flows.append(Flow(sender: sender, receiver: receiver, packets: packets))
+        routes[route] = flows.count - 1
+        return flows.count - 1
+    }
+
+    /// Takes a packet, and returns whether it is unreadable but has the size of a ping or pong.
+    mutating func take(_ packet: Dissection, _ kind: PacketKind, _ route: Route) -> Bool {
+        let now = Moment(packet)
+        guard let flow = flow(route, at: now) else { return false }
+        flows[flow].packets.extend(to: now)
+        let (index, length) = (flows[flow].sender, packet.content.length)
+        noteReturn(of: index, at: now)
+        noteProfile(of: index, packet, kind, isMulticast: flows[flow].receiver == nil)
+        let mayBePing =
+            kind == .locked && length <= Self.longestPing && senders[index].profile?.transport == .knet
+            && length == senders[index].profile?.shortest
+        if let receiver = flows[flow].receiver, length > 1000 { senders[receiver].lastLarge = now.time }
+        if mayBePing, let receiver = flows[flow].receiver { notePingLength(length, from: index, to: receiver, at: now) }
+        if Self.isFromOwnSocket(packet.content), flows[flow].receiver != nil {
+            if let port = flows[flow].sourcePort, port != packet.content.sourcePort, isJustBack(index, now) {
+                senders[index].closedGaps.changeLast { $0.hasNewSocket = true }
+            }
+            flows[flow].sourcePort = packet.content.sourcePort
+        }
+        if kind == .pong || mayBePing, isJustBack(index, now) { senders[index].closedGaps.changeLast { $0.queuedAnswers += 1 } }
+        if kind == .ping || mayBePing {
+            if let receiver = flows[flow].receiver { notePing(to: receiver, at: now) }
+        } else if kind == .join {
+            noteJoins(Spell(now), of: index)
+        } else if kind == .mcast {
+            senders[index].hasSettled = true
+        } else if kind == .locked, route.source != route.destination {
+            noteSize(length, of: index, at: now)
+        }
+        if route.source == route.destination {
+            if !Self.isFromOwnSocket(packet.content) { senders[index].lastOwnToken = now.time }
+        } else if kind == .locked, flows[flow].receiver == nil || Self.isFromOwnSocket(packet.content) {
+            noteBeacon(length, of: index, at: now)
+        }
+        if let ring = packet.ringSequence(kind) {
+            if senders[index].returned != nil { senders[index].closedGaps.changeLast { $0.ringAfter = $0.ringAfter ?? ring } }
+            senders[index].ring = ring
+        }
+        return mayBePing
+    }
+
+    /// Whether the kernel chose the source port. Transport udp sends from the port below its own.
+    private static func isFromOwnSocket(_ content: Decapsulation) -> Bool { content.destinationPort &- content.sourcePort > 1 }
+
+    private func isJustBack(_ index: Int, _ now: Moment) -> Bool { senders[index].returned.map { now.time - $0 <= Self.burst } ?? false }
+
+    private mutating func noteReturn(of index: Int, at now: Moment) {
+        defer { (senders[index].last, senders[index].pings) = (now, nil) }
+        let last = senders[index].last
+        if let last {
+            let length = now.time - last.time
+            guard length >= Self.shortGap, length >= Self.longGap || senders[index].pings?.count ?? 0 >= 2 || lastGathering > last.time
+            else { return }
+        } else {
+            senders[index].first = now
+        }
+        var gap = Gap(before: last, after: now, pings: senders[index].pings, ringBefore: senders[index].ring)
+        // Pings that waited for ARP leave together, and are answered together.
+        if let recent = senders[index].recentPings, now.time - recent.last.time <= Self.burst { gap.queuedAnswers = -recent.count }
+        senders[index].closedGaps.append(gap)
+        senders[index].returned = now.time
+    }
+
+    private mutating func notePingLength(_ length: Int, from sender: Int, to receiver: Int, at now: Moment) {
+        let question = senders[sender].lastShort
+        if question.length == length, now.time - question.time < 10 * Span.millisecond {
+            senders[sender].pingLength = length
+            senders[receiver].pingLength = length
+        }
+        senders[receiver].lastShort = (now.time, length)
+    }
+
+    private mutating func notePing(to index: Int, at now: Moment) {
+        if senders[index].pings?.extend(to: now) == nil { senders[index].pings = Spell(now) }
+        if let recent = senders[index].recentPings, now.time - recent.first.time <= Self.burst {
+            senders[index].recentPings?.extend(to: now)
+        } else {
+            senders[index].recentPings = Spell(now)
+        }
+        if isJustBack(index, now) { senders[index].closedGaps.changeLast { $0.queuedAnswers -= 1 } }
+    }
+
+    private mutating func noteProfile(of index: Int, _ packet: Dissection, _ kind: PacketKind, isMulticast: Bool) {
+        let (now, content) = (Moment(packet), packet.content)
+        var protection = kind == .locked ? Protection.locked : .none
+        if let envelope = packet.envelope, envelope.scheme.needsKey { protection = .opened(envelope.scheme, key: envelope.keyName) }
+        let fresh = Profile(
+            protection: protection,
+            dialect: packet.dialect,
+            port: content.destinationPort,
+            shortest: content.length,
+            packets: Spell(now)
+        )
+        var profile = senders[index].profile ?? fresh
+        // After a restart only the size of its first ping may show a new configuration.
+        let hasNewPing =
+            senders[index].returned == now.time && kind == .locked && profile.transport == .knet && content.length <= Self.longestPing
+        if profile.protection != protection || profile.port != fresh.port || (packet.dialect ?? profile.dialect) != profile.dialect
+            || hasNewPing
+        {
+            profile = fresh
+        }
+        profile.packets.extend(to: now)
+        profile.dialect = packet.dialect ?? profile.dialect
+        // Only the answer to a probe of the path MTU is shorter than a ping, by one block of the cipher.
+        let patience = content.length + 16 == senders[index].pingLength ? Self.longGap : Self.burst
+        if now.time - senders[index].lastLarge > patience {
+            profile.shortest = min(profile.shortest, content.length)
+        }
+        if isMulticast {
+            profile.transport = .udp
+        } else if kind == .ping || kind == .pong {
+            profile.transport = .knet
+        } else if Self.isFromOwnSocket(content) {
+            profile.transport = .udpu
+        } else if content.sourcePort != content.destinationPort {
+            profile.transport = .udp
+        } else if kind == .locked, profile.transport == nil, packet.dialect != .corosync2 {
+            profile.transport = .knet
+        }
+        senders[index].profile = profile
+    }
+
+    private mutating func noteBeacon(_ length: Int, of index: Int, at now: Moment) {
+        guard let beacon = senders[index].beacon, beacon.length == length, now.time - beacon.packets.last.time < Self.longGap else {
+            return senders[index].beacon = (length, Spell(now))
+        }
+        // Copies for other receivers count once.
+        if now.time - beacon.packets.last.time > 20 * Span.millisecond { senders[index].beacon?.packets.extend(to: now) }
+    }
+
+    private mutating func noteJoins(_ joins: Spell, of index: Int) {
+        if let last = senders[index].gatherings.all.last, joins.first.time - last.last.time <= Self.burst, !senders[index].hasSettled {
+            senders[index].gatherings.changeLast { $0.extend(to: joins.last) }
+        } else {
+            senders[index].gatherings.append(joins)
+        }
+        (lastGathering, senders[index].hasSettled) = (joins.last.time, false)
+    }
+
+    /// A node that gathers sends nothing but joins, which all have one size, about every 50 ms.
+    private mutating func noteSize(_ length: Int, of index: Int, at now: Moment) {
+        if now.time - senders[index].sizes.since > Self.burst { senders[index].sizes = (now.time, 0) }
+        senders[index].sizes.bits |= 1 << UInt64(length / 16 % 61)
+        if senders[index].sizes.bits.nonzeroBitCount >= 7 {
+            senders[index].bursts.note(now, pause: Span.second)
+            (senders[index].hasSettled, senders[index].sizes.bits) = (true, 0)
+        }
+        guard var run = senders[index].run, run.length == length, now.time - run.spell.last.time <= 170 * Span.millisecond else {
+            return senders[index].run = (length, Spell(now))
+        }
+        // Copies for other receivers count once. Tokens of a busy ring follow each other faster than that, and so never add up.
+        guard now.time - run.spell.last.time >= 20 * Span.millisecond else {
+            senders[index].run?.spell.last = now
+            return
+        }
+        run.spell.extend(to: now)
+        senders[index].run = run
+        if run.spell.duration >= Self.longGathering, run.spell.duration <= Int64(run.spell.count) * 90 * Span.millisecond {
+            noteJoins(run.spell, of: index)
+        }
+    }
+}
