@@ -115,7 +115,7 @@ let package = Package(
         module("ClusterLogs", ["CArchive"]),
         .target(
             name: "Analysis",
-            dependencies: ["CmanWire", "TotemWire", "Captures", "Dissection", "WireFormat", "Reporting"],
+            dependencies: ["CmanWire", "TotemWire", "Captures", "Dissection", "WireFormat", "Reporting", "ClusterLogs", "TotemSecurity"],
             resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
             swiftSettings: settings
         ),
@@ -293,7 +293,7 @@ let package = Package(
                 "Fixtures", "Analysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "UpgradePreparation", "UpgradeSurvey",
                 "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI", "PacemakerPreflight", "UpgradeAgent",
                 "UpgradeEngine", "UpgradeProgram", "ClusterLogs", "TotemWire", "RecorderProgram", "GatewayProgram", "Compat", "CompatCases",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                "EngineKit", "TotemNode", "WireFormat", .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: settings
         ),
@@ -368,7 +368,10 @@ let package = Package(
             dependencies: ["TestSupport", "WiresharkPlugin", "Captures", "Dissection"],
             swiftSettings: settings + optimised
         ),
-        tests("Analysis", ["TestSupport", "Analysis", "Fixtures", "Captures", "Dissection", "WireFormat", "Reporting"]),
+        tests(
+            "Analysis",
+            ["TestSupport", "Analysis", "Fixtures", "Captures", "Dissection", "WireFormat", "Reporting", "ClusterLogs", "TotemSecurity"]
+        ),
         tests("ClusterLogs", ["ClusterLogs", "EngineKit", "TestSupport"]),
         tests("Dissection", ["TestSupport", "Dissection", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "WireFormat"]),
         tests(
