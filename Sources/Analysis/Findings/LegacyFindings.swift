@@ -97,7 +97,9 @@ struct LegacyFindings {
                     advice: advice
                 )
             }
-            return incident(.notice, "node-left", .plannedLeave, "\(name) was stopped cleanly (\(message))")
+            var stop = incident(.notice, "node-left", .plannedLeave, "\(name) was stopped cleanly")
+            stop.finding.details = ["\(wording.node(departure.by)) announced it (\(message))"]
+            return stop
         }
         let last = departure.lastPacket
         let silence = last.map { departure.moment.time - $0.time }
