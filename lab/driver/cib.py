@@ -61,6 +61,8 @@ def first_cib(layout: Layout) -> str:
         attributes = _pairs("instance_attributes", f"rack{node}", {"rack": f"r{node}"})
         add("nodes", f'<node id="{node + ANONYMOUS_BASE * layout.anonymous}" uname="node{node}">{attributes}</node>')
     next(cib.iterfind(".//nvpair[@name='resource-stickiness']")).set("value", "100")
+    # A loaded machine must not fail an operation.
+    add(".", f"<op_defaults>{_pairs('meta_attributes', 'operations', {'timeout': '120s'})}</op_defaults>")
     if layout.delays:
         add("crm_config/cluster_property_set", '<nvpair id="priority-delay" name="priority-fencing-delay" value="60"/>')
         add("rsc_defaults/meta_attributes", '<nvpair id="priority" name="priority" value="1"/>')
