@@ -51,6 +51,9 @@ package final class Agent {
             try lock.release(for: envelope.owner)
             return AgentReply()
         }
+        if let host = envelope.host, host != NodeObserver.hostName {
+            throw Obstacle(.wrongSystem, "ssh reaches \(NodeObserver.hostName), not \(host): check its address and its host name")
+        }
         var takesOver = false
         if case .claim(let flag) = envelope.request { takesOver = flag }
         try lock.holding(for: envelope.owner, takesOver: takesOver) { try change(envelope) }
@@ -74,6 +77,7 @@ package final class Agent {
             let findings = try NodeChecks.check(old: old, new: new, key: key, contents: envelope.contents, pacemaker: pacemaker)
             reply.checks = findings.map(AgentReply.Check.init)
         case .examine(let cib): reply.checks = try NodeChecks.examine(cib).map(AgentReply.Check.init)
+        case .simulateStandby(let node): reply.instances = try NodeChecks.simulateStandby(of: node)
         case .listen(let sources, let addresses): reply.heard = try WireListener.listen(sources: sources, addresses: addresses)
         default: break
         }

@@ -16,11 +16,13 @@ package enum AgentProtocol {
     package struct Envelope: Codable, Sendable {
         var request: AgentRequest
         var owner: Owner
+        /// The host that it is meant for, if that is known.
+        var host: String?
         /// The content of the request's files, by name. Keys travel here, and never in an argument list.
         var contents: [String: [UInt8]]
 
-        package init(_ request: AgentRequest, owner: Owner, contents: [String: [UInt8]]) {
-            (self.request, self.owner, self.contents) = (request, owner, contents)
+        package init(_ request: AgentRequest, owner: Owner, host: String?, contents: [String: [UInt8]]) {
+            (self.request, self.owner, self.host, self.contents) = (request, owner, host, contents)
         }
     }
 

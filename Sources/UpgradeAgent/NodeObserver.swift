@@ -59,10 +59,15 @@ final class NodeObserver {
         report.relayProblems = problems.filter { $0.kind == .relay || $0.kind == .guard }.map { Obstacle($0) }
     }
 
-    private func system() -> NodeReport.System {
-        var (system, names) = (NodeReport.System(), utsname())
+    static var hostName: String {
+        var names = utsname()
         uname(&names)
-        system.host = withUnsafeBytes(of: names.nodename) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+        return withUnsafeBytes(of: names.nodename) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
+    }
+
+    private func system() -> NodeReport.System {
+        var system = NodeReport.System()
+        system.host = Self.hostName
         system.bootID = NodeFiles.text(of: "/proc/sys/kernel/random/boot_id")?.filter { !$0.isWhitespace } ?? ""
         let release = NodeFiles.text(of: "/etc/os-release") ?? NodeFiles.text(of: "/usr/lib/os-release") ?? ""
         system.release = ["ID", "VERSION_ID"].compactMap { NodeFiles.variable($0, in: release) }.joined(separator: "-")

@@ -10,7 +10,14 @@ enum Systemd {
 
     static func states() throws -> [ServiceUnit: NodeReport.UnitState] {
         let arguments = ["show", "--property=Id,LoadState,ActiveState,UnitFileState"] + ServiceUnit.allCases.map(\.rawValue)
-        return try states(from: try Tool.run("systemctl", arguments, isParsed: true, seconds: 20))
+        var states = try states(from: try Tool.run("systemctl", arguments, isParsed: true, seconds: 20))
+        // A mask outlives the package.
+        for (unit, state) in states where state.isMasked {
+            states[unit]?.isInstalled = ["/usr/lib", "/lib", "/usr/local/lib", "/run"].contains {
+                access("\($0)/systemd/system/\(unit.rawValue)", F_OK) == 0
+            }
+        }
+        return states
     }
 
     /// Reads a block of `NAME=VALUE` lines for each unit, in the order in which they were asked for.
@@ -23,6 +30,7 @@ enum Systemd {
             var state = NodeReport.UnitState()
             state.isInstalled = !["not-found", nil].contains(NodeFiles.variable("LoadState", in: block))
             state.isActive = !["inactive", "failed", nil].contains(NodeFiles.variable("ActiveState", in: block))
+            state.isMasked = NodeFiles.variable("LoadState", in: block) == "masked"
             state.isEnabled = NodeFiles.variable("UnitFileState", in: block) == "enabled"
             return state
         }
@@ -48,16 +56,15 @@ enum Systemd {
 
     static func unmaskStack() throws {
         let states = try states()
-        try control("unmask", masked.filter { states[$0]?.isInstalled == true })
+        try control("unmask", masked.filter { states[$0]?.isMasked == true })
         try reload()
     }
 
     /// Stops and masks `unit`, or undoes that.
     static func suspend(_ unit: ServiceUnit, _ isSuspended: Bool) throws {
-        guard let state = try states()[unit], state.isInstalled else { return }
+        guard let state = try states()[unit], state.isInstalled || state.isMasked else { return }
         if isSuspended, state.isActive { try control("stop", [unit]) }
         try control(isSuspended ? "mask" : "unmask", [unit])
-        // The new system may not have it, and then only the mask made it look installed.
-        if !isSuspended, try states()[unit]?.isInstalled == true { try control("start", [unit]) }
+        if !isSuspended, state.isInstalled { try control("start", [unit]) }
     }
 }

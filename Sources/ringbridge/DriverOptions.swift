@@ -22,6 +22,9 @@ struct DriverOptions: ParsableArguments {
     @Option(help: ArgumentHelp("A resource that may stay stopped while its node is away; repeatable.", valueName: "resource"))
     var allowStop: [String] = []
 
+    @Option(help: ArgumentHelp("Go on although this check fails: scheduler, agents or standby; repeatable.", valueName: "check"))
+    var accept: [String] = []
+
     @Option(help: ArgumentHelp("How long a gate waits.", valueName: "seconds"))
     var timeout = Int(defaults.timeout)
 
@@ -38,6 +41,9 @@ struct DriverOptions: ParsableArguments {
     var json = false
 
     func validate() throws {
+        guard Set(accept).isSubset(of: ["scheduler", "agents", "standby"]) else {
+            throw ValidationError("--accept takes scheduler, agents or standby")
+        }
         let week = 604_800
         guard [timeout, hookTimeout].allSatisfy((1...week).contains), (0...week).contains(settle) else {
             throw ValidationError("--timeout and --hook-timeout need 1 to \(week) seconds, and --settle 0 to \(week)")
@@ -47,7 +53,7 @@ struct DriverOptions: ParsableArguments {
     var options: Driver.Options {
         var options = Driver.Options()
         (options.timeout, options.hookTimeout, options.settle) = (Double(timeout), Double(hookTimeout), Double(settle))
-        (options.isSystemDone, options.expendable, options.takesOver) = (systemDone, allowStop, takeOver)
+        (options.isSystemDone, options.expendable, options.takesOver, options.accepted) = (systemDone, allowStop, takeOver, accept)
         return options
     }
 
@@ -61,6 +67,7 @@ struct DriverOptions: ParsableArguments {
             if let node, rollout[node] == nil {
                 throw ValidationError("the plan has no node \(node); it has \(rollout.order.joined(separator: ", "))".visible)
             }
+            guard node == nil || rollout.method != .reload else { throw ValidationError("a reload changes all nodes together: name none") }
             try directory.acquire()
             let site = Workstation(for: rollout, in: directory, version: Version.text, listener: display.show)
             outcome = try body(Driver(rollout, progress: try directory.progress(), site: site, options: options))

@@ -36,17 +36,13 @@ struct UpgradeCommand: ParsableCommand {
         @Flag(help: "Pass the point of no return, if the new scheduler would stop or move nothing.")
         var noWayBack = false
 
-        @Option(help: ArgumentHelp("Go on although this check fails: scheduler or agents; repeatable.", valueName: "check"))
-        var accept: [String] = []
-
         func validate() throws {
             guard limit ?? 1 > 0 else { throw ValidationError("--limit needs a number from 1") }
-            guard Set(accept).isSubset(of: ["scheduler", "agents"]) else { throw ValidationError("--accept takes scheduler or agents") }
         }
 
         func run() throws {
             var options = driver.options
-            (options.limit, options.node, options.passesPointOfNoReturn, options.accepted) = (limit, node, noWayBack, accept)
+            (options.limit, options.node, options.passesPointOfNoReturn) = (limit, node, noWayBack)
             try driver.run(options, node: node) { try $0.apply() }
         }
     }

@@ -43,6 +43,29 @@ import UpgradeEngine
         admin.expectRestored(isUpgraded: false)
     }
 
+    @Test func aServiceThatNoOtherNodeMayRunIsNeverStopped() throws {
+        let admin = Administrator(size: 2)
+        admin.cluster.bans = ["node1"]
+        let outcome = try admin.apply()
+        #expect(outcome.gate == .leave && outcome.seen.map(\.kind) == ["not-moved"] && admin.cluster.journal.isEmpty)
+        #expect(try admin.driver { $0.expendable = ["database"] }.apply().reason == .firstNode)
+    }
+
+    @Test func aRollbackThatCannotMoveTheServiceGivesItBack() throws {
+        let admin = Administrator(size: 2)
+        try admin.apply()
+        admin.cluster.bans = ["node1"]
+        #expect(try admin.driver().rollBack(nil).gate == .stop && admin.cluster.serviceNode == "node2")
+    }
+
+    @Test func noHookRunsOnANodeThatSomebodyHasBroughtBack() throws {
+        let admin = Administrator()
+        admin.cluster.hookFault = { _ in .failed("it failed") }
+        try admin.apply()
+        (admin.cluster.nodes[2].active, admin.cluster.hookFault) = ([.corosync, .pacemaker], { _ in nil })
+        #expect(try admin.apply().gate == .stop && admin.cluster.harm.isEmpty)
+    }
+
     @Test func withoutAHookItWaitsAndBelievesOnlyBootAndRelease() throws {
         let admin = Administrator(.rolling)
         admin.cluster.hooks = []

@@ -38,23 +38,38 @@ extension Gates {
         return obstacles.isEmpty ? margin(without: node) : obstacles
     }
 
+    /// Before a hook may reboot `node`: nobody has brought it back since it was stopped.
+    func absence(of node: Rollout.Node) -> [Obstacle] {
+        guard survey[node.name]?[node.base].isActive != false, !isOut(node) else { return [] }
+        let text = "runs the cluster stack again: put it into standby and stop the stack, or roll this node back"
+        return [survey[node.name] == nil ? silence(of: node) : Obstacle(.notMoved, node: node.name, text).final]
+    }
+
     private func moves(from node: Rollout.Node, before: [ResourceInstance]) -> [Obstacle] {
         guard let witness = witnesses(besides: node).first else { return [Obstacle(Problem(.pacemakerBusy, "no other node has a DC"))] }
         let now = witness.report.instances
         let left = now.filter { $0.node == node.name }.map(\.resource)
-        let running = now.filter { $0.node != node.name && $0.isRunning }
-        let (active, promoted) = (Set(running.map(\.resource)), Set(running.filter(\.isPromoted).map(\.resource)))
-        let down = Set(before.filter { !$0.isFenceDevice && !($0.isPromoted ? promoted : active).contains($0.resource) }.map(\.resource))
+        let down = node.stranded(before, now: now)
         let text: String
         if !left.isEmpty {
             text = "still runs \(Problem.list(left))"
         } else if !down.isEmpty {
             let remedy = "see `crm_simulate --live-check --show-scores`, or pass --allow-stop for a resource that belongs to this node"
-            text = "no other node has taken over \(Problem.list(down.sorted())): \(remedy)"
+            text = "no other node has taken over \(Problem.list(down)): \(remedy)"
         } else {
             return []
         }
         let obstacle = Obstacle(.notMoved, node: node.name, text)
         return [witness.pacemaker.isIdle == true && witness.pacemaker.pending.isEmpty ? obstacle.lasting(Self.idlePatience) : obstacle]
+    }
+}
+
+extension Rollout.Node {
+    /// The resources that ran `before`, and `now` do not run in their role on any other node. A fence device need not run to work.
+    func stranded(_ before: [ResourceInstance], now: [ResourceInstance]) -> [String] {
+        let running = now.filter { $0.node != name && $0.isRunning }
+        let (active, promoted) = (Set(running.map(\.resource)), Set(running.filter(\.isPromoted).map(\.resource)))
+        return Set(before.filter { !$0.isFenceDevice && !($0.isPromoted ? promoted : active).contains($0.resource) }.map(\.resource))
+            .sorted()
     }
 }

@@ -30,8 +30,9 @@ package final class ModelCluster: UpgradeSite {
     package private(set) var now = 0.0
     package var isPauseRequested = false
     package var hooks: Set<Hook> = [.upgradeSystem, .restoreSystem]
-    /// Whether the service can run on a new system, and what the new scheduler says.
+    /// Whether the service can run on a new system, where it may not, and what the new scheduler says.
     package var isServicePortable = true
+    package var bans: Set<String> = []
     package var scheduler = Finding.Severity.passed
     /// Called before and after each entry of the journal. Throwing kills the driver.
     package var interruption: () throws -> Void = {}
@@ -123,8 +124,13 @@ package final class ModelCluster: UpgradeSite {
         return service
     }
 
+    /// The nodes that the scheduler would choose from.
+    private func able(besides name: String? = nil) -> [Node] {
+        managed.filter { isQuorate && settings[.standby(node: $0.name)] == nil && $0.name != name && !bans.contains($0.name) }
+    }
+
     private func schedule() {
-        let able = managed.filter { isQuorate && settings[.standby(node: $0.name)] == nil && (isServicePortable || !$0.hasNewSystem) }
+        let able = able().filter { isServicePortable || !$0.hasNewSystem }
         if !able.contains(where: { $0.name == service }) { service = able.first?.name }
         if dc?.hasNewSystem == true { isCIBNew = true }
         if nodes.allSatisfy({ $0.hasRelay && $0.runs(.corosync) }) { isCommitted = true }
@@ -138,6 +144,8 @@ package final class ModelCluster: UpgradeSite {
         case .observe: reply.report = report(of: node)
         case .readSetting(let setting): reply.text = settings[setting]
         case .examine: reply.checks = [AgentReply.Check(Finding(scheduler, about: "scheduler", "its verdict"))]
+        case .simulateStandby(let name):
+            reply.instances = able(besides: name).prefix(1).map { ResourceInstance("database", on: $0.name) }
         case .change(let change): settings[change.setting] = change.value
         case .stop:
             if service == node.name { harm.append("\(node.name) was stopped with the service") }

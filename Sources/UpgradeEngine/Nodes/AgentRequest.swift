@@ -1,4 +1,5 @@
 import Reporting
+import UpgradeModel
 
 /// A value in the CIB that the driver changes for a while.
 package enum CIBSetting: Codable, Sendable, Hashable {
@@ -31,6 +32,8 @@ package enum AgentRequest: Codable, Sendable {
     case check(old: Rollout.File, new: Rollout.File, key: Rollout.File?, pacemaker: String?)
     /// The Pacemaker checks with this node's tools, on `cib` or else on the live CIB.
     case examine(cib: String?)
+    /// Where the scheduler would run the resources with this node in standby.
+    case simulateStandby(node: String)
     /// Captures corosync's packets until `sources` addresses were heard, among them `addresses`.
     case listen(sources: Int, addresses: [String])
 
@@ -70,7 +73,7 @@ package enum AgentRequest: Codable, Sendable {
 
     package var changesSomething: Bool {
         switch self {
-        case .observe, .readFile, .readCIB, .readSetting, .readDefinition, .readMembers, .check, .examine, .listen: false
+        case .observe, .readFile, .readCIB, .readSetting, .readDefinition, .readMembers, .check, .examine, .simulateStandby, .listen: false
         default: true
         }
     }
@@ -111,6 +114,7 @@ package struct AgentReply: Codable, Sendable {
     package var text: String?
     package var bytes: [UInt8]?
     package var checks: [Check]?
+    package var instances: [ResourceInstance]?
     /// By source address.
     package var heard: [String: Protection]?
 

@@ -53,6 +53,7 @@ package struct NodeReport: Codable, Sendable {
         /// It runs, starts or stops.
         package var isActive = false
         package var isEnabled = false
+        package var isMasked = false
 
         package init() {}
     }
@@ -88,6 +89,8 @@ package struct NodeReport: Codable, Sendable {
 
 /// The reports of all nodes at one moment.
 package struct ClusterSurvey: Sendable {
+    /// When they were asked for, in seconds since 1970.
+    var time = 0.0
     package var reports: [String: NodeReport] = [:]
     /// Why the other nodes gave none.
     package var failures: [String: Obstacle] = [:]

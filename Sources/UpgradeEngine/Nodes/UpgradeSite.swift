@@ -43,9 +43,15 @@ extension UpgradeSite {
     package func survey(_ plan: Rollout) -> ClusterSurvey {
         let request = AgentRequest.observe(paths: Set(plan.files.map(\.path)).sorted(), links: plan.method == .reload)
         var survey = ClusterSurvey()
-        for (name, reply) in ask(Dictionary(plan.nodes.map { ($0.name, request) }) { first, _ in first }) {
-            (survey.reports[name], survey.failures[name]) = (reply.report, reply.failure)
+        func collect(from names: [String]) {
+            survey.time = now
+            for (name, reply) in ask(Dictionary(names.map { ($0, request) }) { first, _ in first }) {
+                (survey.reports[name], survey.failures[name]) = (reply.report, reply.failure)
+            }
         }
+        collect(from: plan.order)
+        // The others' reports have aged while a silent node was waited for.
+        if !survey.failures.isEmpty, now - survey.time > 5 { collect(from: Array(survey.reports.keys)) }
         return survey
     }
 }

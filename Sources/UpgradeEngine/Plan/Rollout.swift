@@ -31,6 +31,8 @@ package struct Rollout: Codable, Sendable {
         package var kind = Kind.cluster
         /// What `ssh` is given.
         package var destination: String
+        /// Its `uname -n`. A host with another one refuses this node's steps.
+        package var host: String?
         /// Its node id; 0 for a remote or guest node.
         package var id: UInt32 = 0
         /// The id that it gets before the first node is upgraded, if knet cannot use its own.

@@ -103,8 +103,8 @@ package final class Driver {
         let start = site.now
         var (told, since, clearSince, probe) = ([Obstacle](), [Obstacle: Double](), Double?.none, probe)
         while true {
-            let asked = site.now
             let gates = look()
+            let asked = gates.survey.time
             var seen = check(gates)
             if seen.isEmpty, site.now - asked > lifetime {
                 seen = [Obstacle(Problem(.unknown, "the nodes took more than \(Int(lifetime)) s to answer: check their load and ssh"))]

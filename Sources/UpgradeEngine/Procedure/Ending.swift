@@ -85,7 +85,12 @@ extension Driver {
                 )
             }
             if let visit = progress.visit, visit.purpose == .upgrade, let node = plan[visit.node] { try turnBack(node, visit) }
+            if let visit = progress.visit, visit.purpose == .renumber, !visit.hasDone(.stop), let node = plan[visit.node] {
+                try abandon(node)
+            }
             try completeVisit()
+            // Remote nodes go first, and must not if the cluster nodes cannot follow.
+            if name == nil, progress.upgraded.count > plan.clusterNodes.count { try refuseIfIrreversible(plan.nodes[0]) }
             for node in plan.nodes.reversed() where progress.upgraded.contains(node.name) && name ?? node.name == node.name {
                 try refuseIfIrreversible(node)
                 try begin(node, .rollback)

@@ -5,7 +5,8 @@ extension Driver {
     /// Starts a visit once the cluster can spare `node`.
     func begin(_ node: Rollout.Node, _ purpose: VisitPurpose) throws {
         func isBroken(_ gates: Gates) -> Bool { purpose == .rollback || (gates.isPastPointOfNoReturn && gates.isOut(node)) }
-        let gates = try pass(.leave, node, probe: { isBroken($0) ? [] : self.applicationHealth(node) }) { gates in
+        func probe(_ gates: Gates) throws -> [Obstacle] { isBroken(gates) ? [] : try forecast(node, gates) + applicationHealth(node) }
+        let gates = try pass(.leave, node, probe: probe) { gates in
             guard purpose == .rollback else { return gates.leaving(node, isBroken: isBroken(gates)) }
             guard let report = gates.survey[node.name] else { return gates.isOut(node) ? [] : [gates.silence(of: node)] }
             // Nothing is lost by bringing back a node that is already out, whatever else is wrong.
@@ -17,6 +18,18 @@ extension Driver {
             entry.purpose = purpose
             entry.departure = gates.survey[node.name].map { Departure($0, instances: instances) }
         }
+    }
+
+    /// What would run nowhere with `node` in standby, as the DC's scheduler says before anything is stopped.
+    private func forecast(_ node: Rollout.Node, _ gates: Gates) throws -> [Obstacle] {
+        guard !options.accepted.contains("standby"), let witness = gates.witnesses().first,
+            let dc = witness.pacemaker.dc.flatMap({ plan[$0] }),
+            witness.report.instances.contains(where: { $0.node == node.name && !$0.isFenceDevice })
+        else { return [] }
+        let before = witness.report.instances.filter { $0.isRunning && !options.expendable.contains($0.resource) }
+        let down = node.stranded(before, now: try send(.simulateStandby(node: node.name), to: dc).instances ?? [])
+        let remedy = "check bans and promotion scores; pass --allow-stop for a resource that belongs to this node"
+        return down.isEmpty ? [] : [Obstacle(.notMoved, node: node.name, "no other node would take over \(Problem.list(down)): \(remedy)")]
     }
 
     /// What the hook `healthy` has against going on.
@@ -51,8 +64,9 @@ extension Driver {
         do {
             try evacuate(node, visit, isPointOfNoReturn: isLast)
         } catch var outcome as DriverOutcome {
-            // A rollback keeps its node out, and an old Pacemaker that has stopped last cannot come back.
-            guard visit.purpose != .rollback, !(isLast && look().isPastPointOfNoReturn) else { throw outcome }
+            // A node that is half upgraded cannot go back into service, nor can an old Pacemaker that has stopped last.
+            let isHalfUpgraded = visit.purpose == .rollback && (!progress.upgraded.contains(node.name) || visit.hasStarted(.stop))
+            guard !isHalfUpgraded, !(isLast && look().isPastPointOfNoReturn) else { throw outcome }
             do {
                 try abandon(node)
                 if outcome.outcome == .failed {

@@ -38,7 +38,15 @@ extension Driver {
         if !progress.hasDone(.prepare) { try prepare(gates) }
         let text = index < progress.verifiedStage || index == 0 ? "undo: \(plan.stages[index + 1].text)" : stage.text
         try take(.write, nil, text, with: { $0.stage = index }) { try send(requests(.write(stage.files), to: nodes)) }
-        try take(.reload, nil, "reload corosync.conf") { try send(.reload, to: nodes[0]) }
+        try take(.reload, nil, "reload corosync.conf") {
+            // A reload reaches one ring, and a node that has restarted with the other key has its own.
+            var rings: Set<[UInt32]> = []
+            let survey = look().survey
+            let firsts = nodes.filter { node in
+                survey[node.name]?.observed.corosync.value.map { rings.insert($0.members.map(\.id)).inserted } ?? false
+            }
+            try send(requests(.reload, to: firsts.isEmpty ? [nodes[0]] : firsts))
+        }
         var after = gates
         try take(.verify, nil, "verify it on the wire", with: { $0.stage = index }) {
             try pass(.links) { $0.health() + $0.connections(on: stage.links) }

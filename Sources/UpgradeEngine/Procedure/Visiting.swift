@@ -80,6 +80,7 @@ extension Driver {
     /// Runs a hook once for this visit, or waits for the run that an earlier driver started.
     func run(_ hook: Hook, for node: Rollout.Node) throws {
         guard let step = hook.step, let visit = progress.visit, !visit.hasDone(step) else { return }
+        if hook != .afterNode, !visit.isUnderWay(step) { try pass(.stop, node) { $0.absence(of: node) } }
         try record(step, .started, node, "hook \(hook.rawValue)")
         switch site.call(hook, for: node, run: visit.run(of: hook), timeout: options.hookTimeout) {
         case .succeeded: try record(step, .done, node, "hook \(hook.rawValue)")

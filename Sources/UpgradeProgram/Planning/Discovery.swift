@@ -13,12 +13,9 @@ import WireFormat
 extension Planner {
     func discover(from first: ClusterObservation) throws {
         let user = request.ssh.lastIndex(of: "@").map { String(request.ssh[...$0]) } ?? ""
+        // Not --ssh itself, which may be a service address that moves to another node.
         func destination(_ name: String) -> String { request.destinations[name] ?? user + name }
         plan.arrange(by: first, destination: destination)
-        // The name that has worked may be an alias with its own port or jump host.
-        if let index = plan.nodes.firstIndex(where: { $0.id == first.corosync.value?.node }) {
-            plan.nodes[index].destination = request.destinations[plan.nodes[index].name] ?? request.ssh
-        }
         if plan.hasPacemaker {
             let text = try ask(.readCIB, request.ssh).text ?? ""
             cib = try PacemakerCIB(text: text, file: try site.save(cib: text, as: "cib.xml"))
@@ -48,8 +45,9 @@ extension Planner {
     }
 
     private func checkIdentities() {
-        for node in plan.nodes {
+        for (index, node) in plan.nodes.enumerated() {
             guard let report = survey[node.name] else { continue }
+            plan.nodes[index].host = report.system.host
             if node.kind == .cluster, let id = report.observed.corosync.value?.node, id != node.id {
                 let remedy = "pass --ssh-node \(node.name)=DESTINATION"
                 fail("nodes", "`ssh \(node.destination)` reaches node id \(id), but \(node.name) has \(node.id)", remedy: remedy)

@@ -18,7 +18,7 @@ package final class Workstation: UpgradeSite {
     private let owner: AgentProtocol.Owner
     private let hooks: Hooks
     private let listener: (DriverEvent) -> Void
-    private var destinations: [String: String] = [:]
+    private var nodes: [String: Rollout.Node] = [:]
     private var sessions: [String: SSHSession] = [:]
 
     /// `version` is what `ringbridge --version` prints.
@@ -32,7 +32,7 @@ package final class Workstation: UpgradeSite {
         learn(plan.nodes)
     }
 
-    func learn(_ nodes: [Rollout.Node]) { for node in nodes { destinations[node.name] = node.destination } }
+    func learn(_ nodes: [Rollout.Node]) { for node in nodes { self.nodes[node.name] = node } }
 
     package var now: Double { Double(WallClock.now()) / 1e9 }
 
@@ -43,13 +43,15 @@ package final class Workstation: UpgradeSite {
     package func ask(_ requests: [String: AgentRequest]) -> [String: AgentReply] {
         let (replies, group) = (Replies(), DispatchGroup())
         for (name, request) in requests {
-            let destination = destinations[name] ?? name
+            let destination = nodes[name]?.destination ?? name
             let session = sessions[name] ?? SSHSession(to: destination, settings)
             sessions[name] = session
             group.enter()
             do {
                 let contents = try Dictionary(request.files.map { ($0.name, try directory.content(of: $0)) }) { first, _ in first }
-                let line = Array(try JSON.line(AgentProtocol.Envelope(request, owner: owner, contents: contents)).utf8)
+                let line = Array(
+                    try JSON.line(AgentProtocol.Envelope(request, owner: owner, host: nodes[name]?.host, contents: contents)).utf8
+                )
                 try BackgroundThread.start {
                     let reply = session.ask(line, isRepeatable: request.isRepeatable, timeout: request.timeout)
                     replies.byNode.withLock { $0[name] = reply }
