@@ -22,7 +22,7 @@ LATENESS_LIMIT = 0.4
 """A machine that keeps a thread waiting for more seconds than this makes stalls of its own."""
 FILE_HEADER, PACKET_HEADER = 24, struct.Struct("=IIII")
 
-NO_NODE_FAILS = HEALTHY | {Cause.SHORT_PAUSE, Cause.QDEVICE, Cause.TOO_MANY_STOPPED}
+NO_NODE_FAILS = HEALTHY | {Cause.QDEVICE, Cause.TOO_MANY_STOPPED}
 ONLY_VICTIMS_FAIL = {
     Cause.POWER_LOSS,
     Cause.REBOOT,
@@ -34,7 +34,8 @@ ONLY_VICTIMS_FAIL = {
     Cause.HASH,
     Cause.PORT,
 }
-STOPS_VICTIM = {Cause.PAUSE, Cause.SHORT_PAUSE, Cause.OVERLOAD}
+VICTIM_LOGS_PAUSES = {Cause.PAUSE, Cause.SHORT_PAUSE, Cause.OVERLOAD, Cause.TIMEOUTS}
+"""A node with a far longer token timeout than its ring logs pauses on an idle machine too."""
 STARVED = re.compile("was not scheduled|Process pause detected")
 FAILED = re.compile(r"Failed to receive the leave message\. failed:([ \d]+)")
 
@@ -44,7 +45,7 @@ def unplanned(plan: Plan, entries: Sequence[Entry], fault: float) -> Entry | Non
     for entry in entries:
         is_victim, is_calm = entry.host in plan.victims, entry.time < fault or plan.cause in NO_NODE_FAILS
         failed = {int(node) for found in FAILED.findall(entry.text) for node in found.split()}
-        is_starved = bool(STARVED.search(entry.text)) and not (is_victim and plan.cause in STOPS_VICTIM)
+        is_starved = bool(STARVED.search(entry.text)) and not (is_victim and plan.cause in VICTIM_LOGS_PAUSES)
         has_timed_out = is_calm and (bool(failed) or "A processor failed" in entry.text)
         has_lost_bystander = plan.cause in ONLY_VICTIMS_FAIL and not is_victim and not failed <= set(plan.victims)
         if entry.host in plan.members and (is_starved or has_timed_out or has_lost_bystander):
