@@ -98,6 +98,20 @@ import UpgradeEngine
         #expect(try admin.apply().gate == .leave && admin.cluster.journal.isEmpty)
     }
 
+    @Test func theApplicationIsAskedAgainAfterAProblem() throws {
+        let admin = Administrator()
+        admin.cluster.hooks = [.healthy, .upgradeSystem]
+        // The first answer is slow, and meanwhile Pacemaker stops on another node for a moment. Then the application is unhealthy.
+        admin.cluster.hookFault = { _ in
+            guard admin.cluster.hookRuns[.healthy] == 1 else { return .failed("replication lags") }
+            admin.cluster.sleep(5)
+            admin.cluster.nodes[1].active = [.corosync]
+            return nil
+        }
+        admin.cluster.listener = { _ in admin.cluster.nodes[1].active = [.corosync, .pacemaker] }
+        #expect(try admin.apply().gate == .leave && admin.cluster.journal.isEmpty)
+    }
+
     @Test func aFileThatSomebodyHasChangedStopsEverything() throws {
         let admin = Administrator()
         try admin.apply()

@@ -101,7 +101,7 @@ package final class Driver {
     ) throws -> Gates {
         let lifetime = Double(ClusterObservation.lifetime.milliseconds) / 1000
         let start = site.now
-        var (told, since, clearSince, probe) = ([Obstacle](), [Obstacle: Double](), Double?.none, probe)
+        var (told, since, clearSince, isProbed) = ([Obstacle](), [Obstacle: Double](), Double?.none, false)
         while true {
             let gates = look()
             let asked = gates.survey.time
@@ -109,9 +109,11 @@ package final class Driver {
             if seen.isEmpty, site.now - asked > lifetime {
                 seen = [Obstacle(Problem(.unknown, "the nodes took more than \(Int(lifetime)) s to answer: check their load and ssh"))]
             }
-            if seen.isEmpty, let question = probe {
-                seen = try question(gates)
-                if seen.isEmpty { probe = nil }
+            // What the probe said before a problem no longer counts after it.
+            if !seen.isEmpty { isProbed = false }
+            if seen.isEmpty, !isProbed, let probe {
+                seen = try probe(gates)
+                isProbed = seen.isEmpty
                 if seen.isEmpty, site.now - asked > 2 { continue }
             }
             let now = site.now
