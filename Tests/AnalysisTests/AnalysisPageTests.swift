@@ -61,7 +61,7 @@ import Testing
     /// The cause stands first, and the lane of the node shows since when it was gone.
     @Test func whatHappened() throws {
         let page = try Self.page(of: "corosync/3.1.7-udp-pause.pcap")
-        #expect(page.contains("<title>node 2 stood still for 4.7 s, and then went on</title>"))
+        #expect(page.contains("<title>node 2 paused for 4.7 s, then resumed</title>"))
         let data = try Self.data(of: page)
         let members = try #require(data["members"] as? [String: Any])
         let lanes = try #require(members["lanes"] as? [[Any]])

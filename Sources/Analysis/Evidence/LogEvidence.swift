@@ -292,7 +292,7 @@ struct LogEvidence {
         }
         if joined.isEmpty, left.isEmpty { course.reformations.append(now) }
         if let since = course.tokenLost {
-            let text = "the ring stood still for \(Wording.duration(now.time - since.time))"
+            let text = "the ring stalled for \(Wording.duration(now.time - since.time))"
             evidence.consequences.append(Consequence(kind: .ringStalled, moment: since, text: text))
         }
         for peer in gone where !failed.contains(peer) && peer != host {

@@ -147,7 +147,7 @@ struct RingEvidence {
             }
         }
         for (from, to) in stalls where to.time - from.time >= Span.second {
-            let text = "the ring stood still for \(analysis.tokens.count == 0 ? "at least " : "")\(Wording.duration(to.time - from.time))"
+            let text = "the ring stalled for \(analysis.tokens.count == 0 ? "at least " : "")\(Wording.duration(to.time - from.time))"
             evidence.consequences.append(Consequence(kind: .ringStalled, moment: from, text: text))
             evidence.observations.append(Observation(.stalled, [], from: from, until: to, text))
         }

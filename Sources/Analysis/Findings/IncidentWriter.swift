@@ -76,7 +76,7 @@ struct IncidentWriter {
         case .hostDown: "the host of \(name) went down" + (episode.isOpen ? "" : ", and was restarted")
         case .daemonDied: "corosync on \(name) ended without leaving the ring; the host stayed up"
         case .nodePaused:
-            episode.isOpen ? "corosync on \(name) hangs; the host is up" : "\(name) stood still for \(duration), and then went on"
+            episode.isOpen ? "corosync on \(name) hangs; the host is up" : "\(name) paused for \(duration), then resumed"
         case .nodeOverloaded: "\(name) is overloaded: corosync does not get to run in time"
         case .diskSlow: "\(name) waited for its disk"
         case .nodeIsolated: "\(name) was cut off from the network"
@@ -109,7 +109,7 @@ struct IncidentWriter {
             case .absent: "the ring lacks \(name)"
             case .hearsNobody: "\(name) lost contact with all other nodes"
             case .restarted: "\(name) was restarted without leaving the ring"
-            case .stalled: "the ring stood still"
+            case .stalled: "the ring stalled"
             case .rotationsErratic: "the token is often late"
             case .messagesStuck: "some messages never arrive"
             default: "the ring lost touch with \(name)"

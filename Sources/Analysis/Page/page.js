@@ -164,7 +164,7 @@
     const rows = held.filter(([, bars]) => bars.length).map(([name, bars]) => [name, bars.map(titled)]);
     if (!rotation.length && !rows.length) return null;
     element("token-legend").textContent = "First lane: the token's rotation time. Below: how long each node kept it. " +
-      `Each bar is the maximum over ${duration(step)}, on a logarithmic scale from 10 µs to 10 s. Shaded: the ring stood still.` +
+      `Each bar is the maximum over ${duration(step)}, on a logarithmic scale from 10 µs to 10 s. Shaded: the ring stalled.` +
       (omitted ? ` ${plural(omitted, "more node")} not shown.` : "");
     return drawBars(id, [["round", rotation.map(titled)], ...rows], logarithmic, (value, title) => title);
   }

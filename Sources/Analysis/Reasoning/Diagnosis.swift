@@ -90,7 +90,7 @@ struct Diagnosis {
                     Consequence(
                         kind: .ringStalled,
                         moment: Moment(time: silence.from),
-                        text: "the ring stood still until its timeouts expired"
+                        text: "the ring stalled until its timeouts expired"
                     )
                 )
             }
