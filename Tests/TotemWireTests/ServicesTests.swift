@@ -155,10 +155,10 @@ private let captures = TestSupport.captureNames(prefix: "corosync/3.1.7-udp")
         }
     }
 
-    /// docs/services.md has a row for every message with its fields by generation, or names those of which there is the header only.
+    /// docs/protocol/services.md has a row for every message with its fields by generation, or lists it as header-only.
     @Test(arguments: TotemGeneration.allCases) func thePageListsEveryMessage(_ generation: TotemGeneration) throws {
         let short = generation == .totem2005 ? "2005" : generation.name.description.split(separator: "-")[1]
-        let page = try TestSupport.text(of: "../docs/services.md").split(separator: "\n")
+        let page = try TestSupport.text(of: "../docs/protocol/services.md").split(separator: "\n")
         for kind in ServiceMessageKind.all(of: generation) {
             if case .opaque = kind {
                 #expect(page.contains { $0.contains(kind.name.description) }, "\(kind.name)")
