@@ -20,6 +20,8 @@ SERVICES = {
     "pacemaker": "pacemaker",
     "qdevice": "corosync-qdevice",
 }
+COROSYNC2_SERVICE = "Type=simple\nEnvironment=COROSYNC_OPTIONS=-p\nExecStop=\n"
+"""corosync 2 has no `sched_rr` setting, and notifies systemd only if it was built to."""
 STATUS_TIMEOUT = 20
 """Far more than the 3 s that `status` promises, so that only a hang counts, and never a slow machine."""
 
@@ -137,6 +139,11 @@ class Node:
         output = self.run_status(cluster)
         return output.code, document(output)
 
+    def crm_mon(self) -> str:
+        """Pacemaker's status as XML. Pacemaker 1.1 has only the older option."""
+        output = self.host.run("crm_mon", "--output-as=xml")
+        return self.host.run("crm_mon", "--as-xml").text if "unrecognized option" in output.errors else output.text
+
     def drop(self, matches: dict[str, str]) -> Callable[[], None]:
         """Drops the packets that match at each nftables hook, ahead of the reassembly of fragments. Returns what ends that."""
         table = f"table inet fault{time.monotonic_ns()}"
@@ -158,8 +165,7 @@ class Node:
         self.services = Services(self.host, system.prefix, self._report)
         self._journal.record("boot", node=self.number, upgraded=self.upgraded)
         if system.prefix:
-            # corosync 2 has no `sched_rr` setting, and notifies systemd only if it was built to.
-            self.drop_in("corosync", "corosync2.conf", "Type=simple\nEnvironment=COROSYNC_OPTIONS=-p\nExecStop=\n")
+            self.drop_in("corosync", "corosync2.conf", COROSYNC2_SERVICE)
             self.drop_in("pacemaker", "corosync2.conf", f"Environment=LD_PRELOAD={SHIM}\n")
         self.drop_in("pacemaker", "lab.conf", "Environment=PCMK_logfacility=none PCMK_logfile=/var/log/pacemaker/pacemaker.log\n")
         for unit in ("corosync", "pacemaker") if self.has_ringbridge else ():

@@ -100,7 +100,7 @@ def _reading(node: Node, with_controller: bool = False) -> dict[str, object]:
     seen: dict[str, object] = {"asked": time.time(), "processes": [process.arguments for process in node.host.processes()]}
     seen["quorum"] = _quorum(node)
     if node.runs("pacemaker"):
-        seen["crm_mon"] = report = node.host.run("crm_mon", "--output-as=xml").text
+        seen["crm_mon"] = report = node.crm_mon()
         if with_controller and (dc := re.search(r'<current_dc [^>]*\bname="(\w+)"', report)):
             seen["crmadmin"] = node.host.run("crmadmin", "--status", dc[1], timeout=TOOL_TIMEOUT).text
     return {**seen, "answered": time.time()}

@@ -180,7 +180,7 @@ class Procedure:
     @staticmethod
     def is_managed(asked: Node, online: list[Node]) -> bool:
         """Whether Pacemaker has a DC, `online` online and, if it has quorum, nothing left to fence and the service running."""
-        text = asked.host.run("crm_mon", "--output-as=xml").text
+        text = asked.crm_mon()
         if 'current_dc present="true"' not in text:
             return False
         if not all(re.search(rf'<node name="node{node.number}"[^>]* online="true"[^>]* pending="false"', text) for node in online):

@@ -20,7 +20,7 @@ from lab.campaign.trial import Outcome, Result
 from lab.driver import run
 from lab.driver.cases import CASES
 from lab.driver.draw import draw
-from lab.driver.installation import install
+from lab.driver.installation import install, named_pacemaker1
 from lab.driver.plan import Plan
 from lab.harness import REPOSITORY, LaboratoryError
 
@@ -54,6 +54,8 @@ def _jobs(options: argparse.Namespace) -> list[Job[Plan]]:
     for name in dict.fromkeys(name for pattern in options.names or ["*"] for name in fnmatch.filter(CASES, pattern)):
         if CASES[name].layout.corosync2 and not has_corosync2 and not options.list:
             print(f"{name}: skipped, because RINGBRIDGE_DAEMON names no corosync 2.4")
+        elif CASES[name].layout.pacemaker1 and not options.list and not named_pacemaker1():
+            print(f"{name}: skipped, because RINGBRIDGE_PACEMAKER names no system with Pacemaker 1.1")
         else:
             jobs.append(Job(name, CASES[name], Stack.RINGBRIDGE))
     return jobs
@@ -81,7 +83,8 @@ def _conduct(options: argparse.Namespace, jobs: list[Job[Plan]]) -> dict[str, Re
         words += ["python3 -m lab.driver", *([f"--package {shlex.quote(str(options.package))}"] if options.package else [])]
 
         def repetition(job: Job[Plan], _: Result) -> str:
-            return " ".join([*words, f"--again --seeds {job.name.removeprefix('seed-')}" if options.seeds else job.name])
+            root = [f"RINGBRIDGE_PACEMAKER={shlex.quote(str(named_pacemaker1()))}"] if job.plan.layout.pacemaker1 else []
+            return " ".join([*root, *words, f"--again --seeds {job.name.removeprefix('seed-')}" if options.seeds else job.name])
 
         results = Results(output / "results.ndjson", installation.fingerprint, reuses=not options.again) if options.seeds else None
         return campaign.conduct(jobs, run.Trial(installation, options.keep).conduct, options.lanes, output, results, repetition)

@@ -48,7 +48,8 @@ class Administrator:
         plan, site = self._plan, self._site
         words = ["plan", "--ssh", f"{installation.USER if plan.layout.sudo else 'root'}@node1", "--output", DIRECTORY, "--seeds", "1"]
         words += [] if plan.no_hooks else ["--hooks", installation.HOOKS]
-        words += ["--release", "debian-13", *["--pacemaker", "3"] * plan.layout.pacemaker] if plan.changes_system else []
+        release, pacemaker = ("debian-12", "2") if plan.layout.pacemaker1 and plan.ending is not Ending.TWO_HOPS else ("debian-13", "3")
+        words += ["--release", release, *["--pacemaker", pacemaker] * plan.layout.pacemaker] if plan.changes_system else []
         words += ["--program", str(installation.program(site.installation))] if plan.layout.bare else []
         words += ["--keep-system"] * plan.keep_system + ["--encrypt"] * plan.encrypt + ["--new-key"] * plan.new_key
         for number in site.nodes if plan.new_addresses else ():

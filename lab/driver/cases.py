@@ -8,6 +8,7 @@ THREE = Layout(pacemaker=True)
 TWO = Layout(nodes=2, pacemaker=True)
 KNET = replace(THREE, knet=True)
 ENCRYPTED = replace(KNET, encrypted=True)
+PACEMAKER1 = replace(THREE, pacemaker1=True, encrypted=True, promotable=True)
 
 CASES = {
     "relay": Plan(THREE),
@@ -18,6 +19,10 @@ CASES = {
     "quorum-device": Plan(replace(TWO, qdevice=True)),
     "no-node-ids": Plan(replace(TWO, token=30_000, anonymous=True, delays=True)),
     "no-node-ids-corosync2": Plan(replace(TWO, token=30_000, anonymous=True, delays=True, corosync2=True, encrypted=True)),
+    "pacemaker1": Plan(PACEMAKER1),
+    "pacemaker1-rollback": Plan(PACEMAKER1, Ending.FIRST_NODE),
+    "pacemaker1-to-3": Plan(PACEMAKER1, Ending.TWO_HOPS),
+    "pacemaker1-no-node-ids": Plan(replace(PACEMAKER1, nodes=2, anonymous=True, delays=True)),
     "rolling": Plan(replace(ENCRYPTED, promotable=True, sudo=True), late_reboot=True),
     "reload-encrypt": Plan(KNET, encrypt=True),
     "reload-new-key": Plan(ENCRYPTED, new_key=True),

@@ -26,9 +26,12 @@ def _fence_device(node: int, has_delay: bool) -> str:
     return f'<primitive id="fence-node{node}" class="stonith" type="fence_lab">{parameters}</primitive>'
 
 
-def _promotable() -> str:
-    monitors = _operations("stateful", 'name="monitor" interval="20s" role="Promoted"', 'name="monitor" interval="21s" role="Unpromoted"')
+def _promotable(is_pacemaker1: bool) -> str:
+    roles = ("Master", "Slave") if is_pacemaker1 else ("Promoted", "Unpromoted")
+    monitors = _operations("stateful", *(f'name="monitor" interval="{20 + index}s" role="{role}"' for index, role in enumerate(roles)))
     primitive = f'<primitive id="stateful" class="ocf" provider="pacemaker" type="Stateful">{monitors}</primitive>'
+    if is_pacemaker1:
+        return f'<master id="database">{primitive}</master>'
     return f'<clone id="database">{_pairs("meta_attributes", "database", {"promotable": "true"})}{primitive}</clone>'
 
 
@@ -49,6 +52,8 @@ def first_cib(layout: Layout) -> str:
     """Every node has an attribute. The writer stays where it is, and never runs on a remote or guest node."""
     cib = ElementTree.fromstring(configuration.first_cib(layout, survivor=0))
     numbers = range(1, layout.nodes + 1)
+    if layout.pacemaker1:
+        cib.attrib |= {"crm_feature_set": "3.0.14", "validate-with": "pacemaker-2.10"}
 
     def add(path: str, *texts: str) -> None:
         next(cib.iterfind(f"configuration/{path}")).extend([ElementTree.fromstring(text) for text in texts])
@@ -67,7 +72,7 @@ def first_cib(layout: Layout) -> str:
         add("crm_config/cluster_property_set", '<nvpair id="priority-delay" name="priority-fencing-delay" value="60"/>')
         add("rsc_defaults/meta_attributes", '<nvpair id="priority" name="priority" value="1"/>')
     if layout.promotable:
-        add("resources", _promotable())
+        add("resources", _promotable(layout.pacemaker1))
     if layout.remote:
         remote, guest = layout.nodes + 1, layout.nodes + 2
         add("resources", *_remote_nodes(remote, guest))

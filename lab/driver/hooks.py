@@ -68,7 +68,7 @@ class Hooks:
             self.upgrade(node)
 
     def upgrade(self, node: Server) -> None:
-        """Boots Debian 13."""
+        """Boots the new system."""
         with self._site.power:
             if self._site.plan.reinstall:
                 node.erase()

@@ -1,6 +1,7 @@
 """What the hosts have installed beyond a campaign's: `systemctl`, the hooks, the guest's agent, and the settings of sshd and sudo."""
 
 import hashlib
+import os
 import shutil
 from dataclasses import replace
 from pathlib import Path
@@ -25,6 +26,15 @@ FILES = {
 }
 
 
+def named_pacemaker1() -> Path | None:
+    """The root that RINGBRIDGE_PACEMAKER names."""
+    name = os.environ.get("RINGBRIDGE_PACEMAKER")
+    if name and not Path(name, "usr/sbin/pacemakerd").exists():
+        remedy = "name a root with corosync 2 and Pacemaker 1.1 (docs/interop.md)"
+        raise LaboratoryError(f"RINGBRIDGE_PACEMAKER is {name}, which has no usr/sbin/pacemakerd: {remedy}")
+    return Path(name).resolve() if name else None
+
+
 def install(directory: Path, package: Path | None) -> Installation:
     """Fills `directory` as a campaign does, and adds a layer."""
     installation = campaign.install(directory, package)
@@ -46,8 +56,10 @@ def install(directory: Path, package: Path | None) -> Installation:
 
 
 def system(installation: Installation, layout: Layout, upgraded: bool) -> System:
-    """Debian 12 or Debian 13. A bare node lacks the product's files, but has the libraries that a dynamic build needs."""
-    base = installation.system(upgraded, old_wire=layout.corosync2 and not upgraded)
+    """The old system or the new one. A bare node lacks the product's files, but has the libraries that a dynamic build needs."""
+    base = installation.system(upgraded and not layout.pacemaker1, old_wire=layout.corosync2 and not upgraded)
+    if layout.pacemaker1 and not upgraded:
+        base = replace(base, root=named_pacemaker1())
     layers = base.layers[:1] if layout.bare else base.layers
     return replace(base, layers=(*layers, installation.directory / "driver"), binds=base.binds[:1])
 

@@ -14,6 +14,8 @@ class Layout(Shape):
     knet: bool = False
     corosync2: bool = False
     """The old system has the corosync in RINGBRIDGE_DAEMON."""
+    pacemaker1: bool = False
+    """The old system is the one in RINGBRIDGE_PACEMAKER, with corosync 2 and Pacemaker 1.1, and the new one is Debian 12."""
     anonymous: bool = False
     """The nodelist has no node ids."""
     sudo: bool = False
@@ -32,6 +34,8 @@ class Ending(StrEnum):
 
     FINISH = "finish"
     PLAN = "plan-only"
+    TWO_HOPS = "plan-for-pacemaker-3"
+    """From Pacemaker 1.1 that must be refused, with the advice to upgrade twice."""
     FIRST_NODE = "rollback-after-first-node"
     LAST_OLD_NODE = "rollback-before-point-of-no-return"
     UPGRADED = "rollback-when-upgraded"
@@ -108,7 +112,7 @@ class Plan:
 
     @property
     def changes_system(self) -> bool:
-        """Whether the nodes go from Debian 12 to Debian 13."""
+        """Whether the nodes get a new system."""
         return self.method != "reload" and not self.keep_system
 
     @property

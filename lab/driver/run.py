@@ -37,7 +37,7 @@ def cluster(plan: Plan, installation: Installation, directory: Path) -> Iterator
     with Journal(directory) as journal:
         threading.excepthook = lambda failure: journal.record("spoiled", text=f"a thread failed: {failure.exc_value!r}")
         wishes = {"changes_system": plan.changes_system, "new_key": plan.encrypt or plan.new_key, "new_addresses": plan.new_addresses}
-        journal.record("begin", shape=plan.layout.words(), method=plan.method, **wishes)
+        journal.record("begin", shape=plan.layout.words(), method=plan.method, two_hops=plan.ending is Ending.TWO_HOPS, **wishes)
         with Laboratory(directory, plan.networks) as laboratory:
             site = Site(plan, installation, laboratory, journal)
             administrator = Administrator(site, directory)
@@ -56,7 +56,7 @@ def _perform(site: Site, administrator: Administrator | Runbook) -> str:
     # sshd may still be ending the sessions.
     _await_rest(site)
     inventory.record(site, "planned")
-    if outcome == "planned" and site.plan.ending is not Ending.PLAN:
+    if outcome == "planned" and site.plan.ending not in (Ending.PLAN, Ending.TWO_HOPS):
         outcome = administrator.upgrade()
         _await_rest(site)
         inventory.record(site, "after")

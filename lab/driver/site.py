@@ -11,7 +11,7 @@ from lab.campaign import configuration
 from lab.campaign.cluster import Cluster, Stack, wait_until
 from lab.campaign.installation import Installation
 from lab.campaign.journal import Journal
-from lab.campaign.node import Node
+from lab.campaign.node import COROSYNC2_SERVICE, Node
 from lab.campaign.procedure import Procedure
 from lab.driver import cib
 from lab.driver.installation import system
@@ -115,7 +115,7 @@ class Site(Cluster):
 
     def _start_workstation(self, hook: Callable[[list[str]], Answer]) -> None:
         host = self.workstation
-        host.boot(system(self.installation, replace(self.layout, corosync2=False, bare=False), upgraded=False))
+        host.boot(system(self.installation, replace(self.layout, corosync2=False, pacemaker1=False, bare=False), upgraded=False))
         write_entrance(host)
         host.path("/etc/hosts").write_text(self._names)
         for key in ("/root/.ssh/id_ed25519", "/tmp/host_key"):
@@ -134,6 +134,8 @@ class Site(Cluster):
                 system(self.installation, self.layout, node.upgraded), self.layout.message, self._keys, lambda w: self._answer(node, w)
             )
             node.write("/etc/hosts", self._names)
+            if self.layout.pacemaker1 and not node.upgraded:
+                node.drop_in("corosync", "corosync2.conf", COROSYNC2_SERVICE)
             if not node.services.start("sshd"):
                 raise LaboratoryError(f"sshd does not start on {node.host.name}")
             if units := node.systemctl.enabled():

@@ -1,5 +1,6 @@
 """Checks what `ringbridge upgrade` says when it stops, against what the laboratory knows to have happened."""
 
+import re
 from collections.abc import Iterator
 
 from lab.judge.evidence import Event, Evidence, Finding, Kind
@@ -32,6 +33,8 @@ def _fault(evidence: Evidence, command: Event) -> tuple[str, str] | None:
         return (
             None if is_right else ("runbook-wrong", f"needs status 0 and {command['says']!r}, found {code} and {command['text'][-800:]!r}")
         )
+    if verb == "plan" and evidence.events("begin")[0].get("two_hops"):
+        return _missed_hop(code, result)
     if verb == "plan":
         method = evidence.events("begin")[0]["method"]
         is_right = code == 0 and result.get("method") == method
@@ -48,6 +51,13 @@ def _fault(evidence: Evidence, command: Event) -> tuple[str, str] | None:
         where = result.get("reason") or result.get("gate") or result.get("summary", "")
         return "false-hold", f"{outcome} ({where}) without a cause that the laboratory knows: {seen}"
     return None
+
+
+def _missed_hop(code: int, result: Event) -> tuple[str, str] | None:
+    """Pacemaker 3 cannot share a cluster with 1.1. That must be the only reason for the refusal, and the remedy must name both upgrades."""
+    remedies = [check.get("remedy", "") for check in result.get("checks", []) if check.get("verdict") == "fail"]
+    is_right = code == 1 and bool(remedies) and all(re.search(r"Pacemaker 2 first.* 3\b.*second upgrade", text) for text in remedies)
+    return None if is_right else ("two-hops-missed", f"exit status {code} and the remedies {remedies}, not 1 and an upgrade in two hops")
 
 
 def _shape(evidence: Evidence) -> list[str]:

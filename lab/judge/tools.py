@@ -71,7 +71,7 @@ class Pacemaker(NamedTuple):
 
 
 def parse_pacemaker(text: str) -> Pacemaker | None:
-    """Reads `crm_mon --output-as=xml`; None if Pacemaker did not answer."""
+    """Reads the XML of crm_mon; None if Pacemaker did not answer."""
     try:
         report = ElementTree.fromstring(text)
     except ElementTree.ParseError:

@@ -107,6 +107,16 @@ class ProcedureTests(DriverCase):
 
 
 class OutcomeTests(DriverCase):
+    def test_pacemaker_3_must_be_refused_for_its_version_alone(self):
+        hops = {"verdict": "fail", "remedy": "upgrade all nodes to Pacemaker 2 first, and to 3.0.0 in a second upgrade"}
+        other = {"verdict": "fail", "remedy": "give all nodes the same file"}
+        for code, checks, is_right in ((1, [hops], True), (0, [hops], False), (1, [], False), (1, [hops, other], False)):
+            with self.subTest(code=code, checks=checks):
+                self.setUp()
+                self.journal[0]["two_hops"] = True
+                self.journal[-1] |= {"code": code, "result": {"checks": checks}}
+                self.assert_finds(*[] if is_right else ["two-hops-missed"])
+
     def test_a_failure_needs_a_cause(self):
         causes = {
             "node-missing": lambda: self.event(26, "impaired", node=1, value=True),
