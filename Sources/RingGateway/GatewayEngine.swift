@@ -32,7 +32,6 @@ public struct GatewayEngine: NodeEngine {
     private var unjoined: Set<String> = []
     /// The other nodes with processes in each carried group.
     private var senders: [String: Set<UInt32>] = [:]
-    private var isPartitionGapDue = false
     /// Whether `work` stopped only to let the token pass.
     private var hasMoreWork = false
 
@@ -68,9 +67,11 @@ public struct GatewayEngine: NodeEngine {
         return channel.events
     }
 
-    /// The bytes to send to the far half now; see `GatewayChannel.output`.
+    /// The bytes to send to the far half now; see `GatewayChannel.output`. Records wait until a new ring is synchronised: it may have a
+    /// second gateway, which has received the same messages.
     public mutating func output(limit: Int, at now: Instant) -> [UInt8] {
-        channel.output(limit: limit, ring: RingSummary(of: processor), at: now)
+        let mayForward = phase == .carrying && processor.isSynchronised
+        return channel.output(limit: mayForward ? limit : 0, ring: RingSummary(of: processor), at: now)
     }
 
     // MARK: Engine
@@ -201,18 +202,20 @@ public struct GatewayEngine: NodeEngine {
             if case .event(let event) = effects.effects[index] { observe(event, at: now, &effects) }
             index += 1
         }
-        addPartitionGapIfDue()
     }
 
     private mutating func observe(_ event: ProcessorEvent, at now: Instant, _ effects: inout ProcessorEffects) {
         switch event {
         case .message(let group, let sender, let payload):
             guard phase == .carrying, !Self.isGateway(sender), let index = groupIndices[group] else { return }
-            addPartitionGapIfDue()
             guard payload.count <= GatewayFrame.largestPayload else { return channel.dropOversizeMessage() }
             channel.add(.message(group: index, from: sender, payload: effects.bytes(payload)))
-        case .membership(let membership) where membership.isTransitional:
-            if senders.values.contains(where: { !$0.isSubset(of: membership.members) }) { isPartitionGapDue = true }
+        case .membership(let membership) where phase == .carrying:
+            // Only Totem reliably reports a node that was in another ring. CPG shows nothing of a process that came and went there, and
+            // nothing of one whose departure it has missed. The new pid also restores the gateway's own membership, which a downlist
+            // from before the merge removes in openais (docs/protocol/cpg.md#downlist).
+            let hasLostSender = membership.isTransitional && senders.values.contains { !$0.isDisjoint(with: membership.left) }
+            if hasLostSender || !membership.joined.isEmpty { channel.addGap(.partition) }
         case .group(let change):
             if groupIndices[change.group] != nil {
                 observe(change, at: now, &effects)
@@ -225,28 +228,20 @@ public struct GatewayEngine: NodeEngine {
 
     private mutating func observe(_ change: CPGMembership, at now: Instant, _ effects: inout ProcessorEffects) {
         senders[change.group] = Set(change.members.filter { !Self.isGateway($0) }.map(\.node))
-        let merged = change.joined.filter { $0.reason == .nodeUp }.map(\.process)
-        if merged.contains(where: { !Self.isGateway($0) }) { isPartitionGapDue = true }
-        // A gateway that is still joining yields to any other. Of two that meet when partitions merge, the lower node id stays.
-        let rivals = phase == .joining ? change.members : merged.filter { $0.node < processor.id }
-        if phase != .waiting, let rival = rivals.first(where: isRival) {
+        // Of two gateways that have joined without seeing each other, the lower node id stays. The reason for the join does not matter:
+        // after a merge, openais delivers a queued join before the joinlists.
+        if phase != .waiting, let rival = change.joined.map(\.process).first(where: { isRival($0) && $0.node < processor.id }) {
             return refuse(.rival(node: rival.node, group: change.group), at: now, into: &effects)
         }
         guard change.members.contains(CPGProcess(node: processor.id, pid: pid)) else { return }
         unjoined.remove(change.group)
         guard phase == .joining, unjoined.isEmpty else { return }
-        (phase, isPartitionGapDue) = (.carrying, false)
+        phase = .carrying
         channel.events.append(.established)
         channel.addGap(.start)
     }
 
     private func isRival(_ process: CPGProcess) -> Bool { Self.isGateway(process) && process.node != processor.id }
-
-    /// One change of the ring causes an event for each group or process, but only one gap.
-    private mutating func addPartitionGapIfDue() {
-        if isPartitionGapDue, phase == .carrying { channel.addGap(.partition) }
-        isPartitionGapDue = false
-    }
 }
 
 extension RingSummary {

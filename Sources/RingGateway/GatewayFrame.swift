@@ -8,7 +8,7 @@ public enum GapReason: UInt8, Sendable, CaseIterable {
     case restart
     /// The queue was full.
     case overflow
-    /// A node with group members was separated from the gateway.
+    /// A node with group members has left the gateway's ring, or any node has joined it.
     case partition
     /// A message was larger than `GatewayFrame.largestPayload`.
     case oversize

@@ -59,7 +59,8 @@ final class RingHost: SimulatedHost {
     }
 
     func send(to group: String, padding: Int) {
-        guard let application, application.joined.count == SimulatedSites.groups.count, !sites.network.isPaused(number) else { return }
+        guard let application, application.isAlive, application.joined.count == SimulatedSites.groups.count else { return }
+        guard !sites.network.isPaused(number) else { return }
         let payload = sites.judge.nextMessage(of: application, padding: padding, at: sites.network.now)
         payload.withUnsafeBytes {
             do {
@@ -67,6 +68,16 @@ final class RingHost: SimulatedHost {
             } catch {
                 sites.judge.violations.append("the ring refuses a message: \(error)")
             }
+        }
+        carryOut()
+    }
+
+    /// The application leaves its groups, and the daemon goes on.
+    func endApplication() {
+        guard let application = application.take() else { return }
+        application.isAlive = false
+        for group in SimulatedSites.groups {
+            daemon?.leave(group: group, pid: UInt32(application.index + 1), at: sites.network.now, into: &effects)
         }
         carryOut()
     }
@@ -104,9 +115,10 @@ final class RingHost: SimulatedHost {
             case .event(.message(_, _, let payload)): if let application { sites.judge.deliver(effects.bytes(payload), to: application) }
             case .event(.group(let change)):
                 guard let application else { break }
-                if change.members.contains(CPGProcess(node: node, pid: UInt32(application.index + 1))) {
-                    if application.joined.insert(change.group).inserted { application.joinedAt = now }
-                }
+                let process = CPGProcess(node: node, pid: UInt32(application.index + 1))
+                if change.members.contains(process), application.joined.insert(change.group).inserted { application.joinedAt = now }
+                // After a merge, openais applies a stale downlist even to its own node. The application is told, and is no member any more.
+                if change.left.contains(where: { $0.process == process }) { application.isAlive = false }
                 if (change.joined + change.left).contains(where: { GatewayEngine.isGateway($0.process) }) {
                     application.lastAnnouncement = now
                 }
@@ -216,7 +228,10 @@ final class SimulatedSites {
         links = [4, 5].map { node in SimulatedLink(hosts.filter { $0.node == node }) }
     }
 
-    private var daemons: [RingHost] { hosts.filter { !$0.isGateway } }
+    var daemons: [RingHost] { hosts.filter { !$0.isGateway } }
+
+    /// The number of gateways that carry the groups, by ring.
+    var carrying: [Int] { (0...1).map { ring in hosts.count { $0.ring == ring && $0.gateway?.isCarrying == true } } }
 
     /// What went wrong.
     func run() -> [String] {
@@ -229,10 +244,7 @@ final class SimulatedSites {
         }
         heal()
         pass(.seconds(15))
-        guard family != .rival else {
-            let carrying = (0...1).map { ring in hosts.count { $0.ring == ring && $0.gateway?.isCarrying == true } }
-            return judge.violations + (carrying.contains(2) ? ["two gateways stay in one ring"] : [])
-        }
+        guard family != .rival else { return judge.violations + (carrying.contains(2) ? ["two gateways stay in one ring"] : []) }
         let end = network.now
         for host in daemons { host.send(to: Self.groups[0], padding: 0) }
         pass(.seconds(2))
@@ -243,7 +255,7 @@ final class SimulatedSites {
         return judge.violations + (network.stalledHost.map { ["host \($0) spins"] } ?? [])
     }
 
-    private func pass(_ time: Interval, sending: Bool = false) {
+    func pass(_ time: Interval, sending: Bool = false) {
         let end = network.now + time
         while network.now < end {
             network.run(until: network.now + .milliseconds(10)) { _ in }

@@ -3,6 +3,7 @@ import Foundation
 import RingGateway
 import Testing
 import TotemWire
+import VirtualNetworking
 
 @Suite struct GatewaySimulationTests {
     private static func number(_ name: String) -> UInt64? { ProcessInfo.processInfo.environment[name].flatMap { UInt64($0) } }
@@ -29,6 +30,34 @@ import TotemWire
         case .crashes, .everything: #expect(reasons == [.start, .restart, .overflow, .partition])
         case .rival: #expect(rivals > count / 2)
         }
+    }
+
+    @Test(arguments: [(SimulatedSites.Family.everything, 58), (.rival, 366)] as [(SimulatedSites.Family, UInt64)])
+    func seedsThatOnceFailedPass(family: SimulatedSites.Family, seed: UInt64) {
+        #expect(SimulatedSites(family, seed: seed).run() == [])
+    }
+
+    /// A sender may have come and gone while the gateway was away, and CPG then reports nothing.
+    @Test(arguments: UInt64(1)...8) func aMergeIsAnnouncedWithoutAnyChangeOfTheGroups(seed: UInt64) {
+        let sites = SimulatedSites(.link, seed: seed)
+        for host in sites.hosts where host.node <= 4 { host.start() }
+        sites.pass(.seconds(6))
+        for host in sites.daemons where host.ring == 0 { host.endApplication() }
+        sites.pass(.seconds(1))
+        sites.network.isolate(Set(sites.hosts.filter { $0.ring == 0 && $0.isGateway }.map(\.number)))
+        sites.pass(.seconds(6))
+        let healed = sites.network.now
+        sites.network.heal()
+        sites.pass(.seconds(6))
+        #expect(sites.daemons.compactMap(\.application).map { $0.lastAnnouncement > healed } == [true, true, true])
+    }
+
+    @Test(arguments: UInt64(1)...8) func oneOfTwoGatewaysThatStartTogetherStays(seed: UInt64) {
+        let sites = SimulatedSites(.rival, seed: seed)
+        for host in sites.hosts { host.start() }
+        sites.pass(.seconds(8), sending: true)
+        #expect(sites.carrying == [1, 1])
+        #expect(sites.judge.violations == [])
     }
 
     @Test(arguments: [([0, 1, 2], nil), ([0, 0], "twice"), ([1, 0], "depends on it"), ([0, 2], "announced gap")] as [([Int], String?)])
