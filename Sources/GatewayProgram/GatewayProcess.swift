@@ -27,12 +27,16 @@ public struct GatewayProcess: LoopParticipant {
     private var failures = RefusalLog()
     private var failure: String?
     private var nextTick = Instant.zero
+    /// Until then, output for the link accumulates.
+    private var batchEnd: Instant?
     private var ending: Instant?
 
     /// The tokens of half n begin at n times this.
     private static let tokensOfHalf: UInt64 = 1 << 16
     private static let linkToken = EventLoop.Token(rawValue: 2 * tokensOfHalf)
     private static let tick = Interval.milliseconds(250)
+    /// A ring over udp delivers a few messages at a time, and a write for each delivery costs more than the messages themselves.
+    private static let batchTime = Interval.milliseconds(2)
     /// How long a clean leave may take.
     private static let leaveLimit = Interval.seconds(10)
 
@@ -64,7 +68,7 @@ public struct GatewayProcess: LoopParticipant {
         if let link { try registry.watch(link.news.reading, as: Self.linkToken) }
     }
 
-    public var nextDeadline: Instant? { halves.reduce(nextTick) { min($0, $1.nextDeadline ?? $0) } }
+    public var nextDeadline: Instant? { halves.reduce(min(nextTick, batchEnd ?? nextTick)) { min($0, $1.nextDeadline ?? $0) } }
 
     public var isFinished: Bool { ending.map { halves.allSatisfy(\.hasLeft) || $0 <= MonotonicClock.now() } ?? false }
 
@@ -119,9 +123,13 @@ public struct GatewayProcess: LoopParticipant {
             isLinkStarted = true
             do { try link.start() } catch { failure = "\(error)" }
         }
+        if let batchEnd, now < batchEnd { return }
+        batchEnd = nil
         guard let connection, link.hasRoom else { return }
         let bytes = halves[0].engine.output(limit: SecureLink.bufferSize, at: now)
-        if !bytes.isEmpty { link.send(bytes, on: connection) }
+        guard !bytes.isEmpty else { return }
+        link.send(bytes, on: connection)
+        if bytes.count < SecureLink.bufferSize { batchEnd = now + Self.batchTime }
     }
 
     private mutating func handle(_ event: SecureLink.Event, at now: Instant) {

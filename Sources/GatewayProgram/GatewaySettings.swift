@@ -57,6 +57,17 @@ public struct GatewaySettings {
         usesRealTimePriority = try root.flag("realTime") ?? true
     }
 
+    /// What `--check` prints.
+    public var summary: String {
+        var lines = rings.map {
+            "ring \($0.gateway.ring): joins as node \($0.node.id) at \($0.node.local.address), one of \($0.totem.peers.count) nodes"
+        }
+        if let peer { lines.append("peer: \(peer.listens ? "listens at" : "connects to") \(peer.endpoint)") }
+        lines.append("groups: \(rings[0].gateway.groups.joined(separator: ", ").visible)")
+        lines.append("not checked: that neither ring runs Pacemaker or the DLM, which would fence the gateway's node")
+        return lines.joined(separator: "\n")
+    }
+
     private static func groups(of root: YAMLSection) throws(ConfigurationError) -> [String] {
         let (groups, place) = (try root.texts("groups") ?? [], root.place(of: "groups"))
         guard (1...255).contains(groups.count), Set(groups).count == groups.count else {
@@ -96,7 +107,13 @@ public struct GatewaySettings {
             throw ConfigurationError(ring.place(of: "dialect"), "dialect \(name.visible) is unknown", remedy: remedy)
         }
         let path = FilePaths.resolve(try ring.requiredText("config"), from: folder)
-        return try NodeConfiguration(contentsOf: path, name: try ring.text("node"), dialect: dialect)
+        do {
+            return try NodeConfiguration(contentsOf: path, name: try ring.text("node"), dialect: dialect)
+        } catch var error {
+            // The reader names the option of `ringbridge node`.
+            error.remedy = error.remedy.replacing("give --name with", with: "add the gateway to the nodelist, and set rings[].node to")
+            throw error
+        }
     }
 
     private static func timeout(of peer: YAMLSection) throws(ConfigurationError) -> Interval? {

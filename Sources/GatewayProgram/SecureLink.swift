@@ -39,12 +39,15 @@ final class SecureLink: Sendable {
     init(_ peer: GatewaySettings.Peer, timeout: Interval) throws(SystemCallError) {
         let (news, orders) = (try WakeUp(), try WakeUp())
         // poll ignores a negative number.
-        listener = peer.listens ? try StreamSocket.listen(at: peer.endpoint) : FileDescriptor(owning: -1)
+        listener = peer.listens ? try StreamSocket.bind(to: peer.endpoint) : FileDescriptor(owning: -1)
         (self.news, self.orders, self.peer, self.timeout) = (news, orders, peer, timeout)
     }
 
     /// Connects or accepts from now on, again after every failure.
-    func start() throws(SystemCallError) { try BackgroundThread.start { LinkWorker(self).run() } }
+    func start() throws(SystemCallError) {
+        if peer.listens { try StreamSocket.listen(listener, at: peer.endpoint) }
+        try BackgroundThread.start { LinkWorker(self).run() }
+    }
 
     /// Ends the thread, and with it the connection.
     func stop() { order { $0.isStopped = true } }

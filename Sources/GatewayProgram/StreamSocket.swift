@@ -4,12 +4,19 @@ import WireFormat
 
 /// Non-blocking TCP sockets.
 enum StreamSocket {
-    static func listen(at endpoint: Endpoint) throws(SystemCallError) -> FileDescriptor {
+    /// Linux doubles it. Its own limit for sending, 4 MiB, allows only about 30 MB/s at a round trip of 100 ms.
+    private static let bufferSize: Int32 = 16 << 20
+
+    /// Connections are refused until `listen`.
+    static func bind(to endpoint: Endpoint) throws(SystemCallError) -> FileDescriptor {
         try open(endpoint, "listen at \(endpoint)") { socket, address, length in
-            var isOn: Int32 = 1
-            setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &isOn, 4)
-            return bind(socket, address, length) == 0 && Glibc.listen(socket, 64) == 0
+            set(SO_REUSEADDR, to: 1, level: SOL_SOCKET, of: socket)
+            return Glibc.bind(socket, address, length) == 0
         }
+    }
+
+    static func listen(_ socket: borrowing FileDescriptor, at endpoint: Endpoint) throws(SystemCallError) {
+        guard Glibc.listen(socket.number, 64) == 0 else { throw SystemCallError("listen at \(endpoint)", code: errno) }
     }
 
     /// Only begins to connect: the first write reports a failure.
@@ -47,7 +54,17 @@ enum StreamSocket {
         let number = socket(info.ai_family, Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue), 0)
         guard number >= 0 else { throw SystemCallError(operation, code: errno) }
         let descriptor = FileDescriptor(owning: number)
+        // Accepted sockets inherit these. Without CAP_NET_ADMIN the buffers keep the kernel's autotuning.
+        for option in [SO_SNDBUFFORCE, SO_RCVBUFFORCE] { set(option, to: bufferSize, level: SOL_SOCKET, of: number) }
+        set(TCP_NODELAY, to: 1, level: Int32(IPPROTO_TCP), of: number)
+        // The send buffer is for bytes in flight. On a slow line, acknowledgements and pings must not wait behind all of it.
+        set(TCP_NOTSENT_LOWAT, to: Int32(SecureLink.bufferSize), level: Int32(IPPROTO_TCP), of: number)
         guard body(number, info.ai_addr, info.ai_addrlen) else { throw SystemCallError(operation, code: errno) }
         return descriptor
+    }
+
+    private static func set(_ option: Int32, to value: Int32, level: Int32, of socket: Int32) {
+        var value = value
+        setsockopt(socket, level, option, &value, 4)
     }
 }

@@ -67,8 +67,6 @@ final class TLSSession {
 
     init(_ socket: consuming FileDescriptor, peer: String, isServer: Bool, in context: TLSContext, deadline: Instant) {
         (self.peer, self.context, self.deadline) = (peer, context, deadline)
-        var isOn: Int32 = 1
-        setsockopt(socket.number, Int32(IPPROTO_TCP), TCP_NODELAY, &isOn, 4)
         ssl = SSL_new(context.context)
         if let ssl {
             SSL_set_fd(ssl, socket.number)

@@ -1,5 +1,7 @@
 import ArgumentParser
+import Configuration
 import GatewayProgram
+import LinuxRuntime
 
 /// `ringbridge gateway`: carries CPG groups between two rings.
 struct GatewayCommand: ParsableCommand {
@@ -8,8 +10,8 @@ struct GatewayCommand: ParsableCommand {
         abstract: "Carry CPG groups between two independent rings, on one network or across a WAN.",
         discussion: """
             Joins each ring as a member without votes. Keeps each sender's order and causal order, but no total order, so it is not for \
-            Pacemaker, the DLM or pmxcfs. Exit status: 0 stopped, 2 the configuration or a ring is unsuitable, or another gateway carries \
-            the groups. See docs/gateway.md.
+            Pacemaker, the DLM or pmxcfs. Exit status: 0 stopped, 1 an address or a file is unavailable, 2 the configuration or a ring is \
+            unsuitable, or another gateway carries the groups. See docs/gateway.md.
 
             Files:
               /etc/ringbridge/NAME.yaml  the configuration of the service ringbridge-gateway@NAME
@@ -23,7 +25,13 @@ struct GatewayCommand: ParsableCommand {
     var check = false
 
     func run() throws {
-        let settings = try GatewaySettings(contentsOf: config)
-        if !check { try GatewayProcess.run(settings) }
+        guard !check else { return print(try GatewaySettings(contentsOf: config).summary) }
+        do {
+            try GatewayProcess.run(GatewaySettings(contentsOf: config))
+        } catch  where error is SystemCallError || (error as? ConfigurationError)?.canPass == true {
+            // systemd restarts after this status: at boot, an address or the name service may not be there yet.
+            StandardError.report("ringbridge: \(error)")
+            throw ExitCode(1)
+        }
     }
 }

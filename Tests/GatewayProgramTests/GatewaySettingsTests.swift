@@ -40,6 +40,12 @@ import Testing
     @Test(arguments: ["last_man_standing: 1", "allow_downscale: 1", "auto_tie_breaker: 1", "device {\nmodel: net\nvotes: 1\n}"])
     func ringsThatCountMembersAreRefused(_ quorum: String) { expectRefusal("counts members instead of votes") { try read(quorum: quorum) } }
 
+    @Test func theSummarySaysWhatWasReadAndWhatWasNotChecked() throws {
+        let lines = try read().summary.split(separator: "\n")
+        #expect(lines.prefix(2) == ["ring east: joins as node 3 at 127.0.0.3, one of 3 nodes", "peer: listens at 127.0.0.1:5420"])
+        #expect(lines.last?.hasPrefix("not checked: that neither ring runs Pacemaker") == true)
+    }
+
     @Test func aGatewayWithAVoteIsRefused() { expectRefusal("quorum_votes to 0") { try read(votes: [1, 1, 1]) } }
 
     @Test(arguments: ["crmd", "\"cib\\0\"", "stonith-ng", "\"dlm:ls:gfs\"", "\"dlm:controld\"", "pve_dcdb_v1", "pve_kvstore_v1"])
@@ -52,6 +58,7 @@ import Testing
         ("listen", "connect: x, listen", "either listen or connect"), (":5420", "", "with a port"), ("peer: ", "#", "list two rings"),
         ("keyFile: key", "keyFile: short", "needs 32 to 256"), ("keyFile: key", "keyFile: none", "cannot read the key"),
         ("groups", "queueMiB: 1\ngroups", "from 2 to 4095"), ("keyFile", "timeout: 5, keyFile", "2 s or more"),
+        ("node: n3", "node: gw", "set rings[].node to one of n1, n2, n3"),
     ])
     func mistakesAreExplained(old: String, new: String, text: String) {
         expectRefusal(text) { try read(Self.yaml.replacing(old, with: new)) }
