@@ -109,27 +109,26 @@ struct GatewayInteropTests {
 
     /// A measurement, not a check (docs/performance.md#the-gateway).
     @Test(.enabled(if: ProcessInfo.processInfo.environment["RINGBRIDGE_GATEWAY_SPEED"] != nil)) func speed() throws {
-        let (sites, count) = (try GatewaySites(gateways: 1), 100_000)
+        let (sites, count) = (try GatewaySites(gateways: 1, pinsSites: true), 100_000)
         let hosts = try (0...1).map { try sites.addGatewayHost(node: 3, in: [$0]) }
         try sites.layCable(between: hosts)
         let gateways = try (0...1).map { try sites.startGateway(on: hosts[$0], node: 3, in: [$0], "queueMiB: 128") }
         for gateway in gateways { try gateway.waitUntilConnected() }
-        /// Messages per second, from node 1 of each of `rings` until node 2 of the ring `shift` further has the last one.
-        func rate(_ group: String, from rings: [Int], shift: Int) throws -> Int {
+        /// Messages per second, from the only sender on node 1 of `source` until the only receiver, on node 2 of `target`, has the last.
+        func rate(_ group: String, from source: Int, to target: Int) throws -> Int {
             let clients = try sites.clients(in: group, ignoring: "^DIGEST .* 1024 ")
-            for (_, process) in clients.joined() { try process.write("digest") }
+            let (sender, receiver) = (clients[source][0].process, clients[target][1].process)
+            for (_, process) in clients.joined() { try process.write(process === sender || process === receiver ? "digest" : "quit") }
             let start = ContinuousClock.now
-            for ring in rings { try clients[ring][0].process.write("measure \(group) \(count) 1024\nsend \(group) 00") }
-            for ring in rings {
-                try #require(waitUntil(within: 300) { clients[(ring + shift) % 2][1].process.lines.contains { $0.hasPrefix("DIGEST") } })
-            }
+            try sender.write("measure \(group) \(count) 1024\nsend \(group) 00")
+            try #require(waitUntil(within: 300) { receiver.lines.contains { $0.hasPrefix("DIGEST") } })
             let seconds = (ContinuousClock.now - start) / .seconds(1)
-            for (_, process) in clients.joined() { try process.write("quit") }
+            for process in [sender, receiver] { try process.write("quit") }
             return Int(Double(count) / seconds)
         }
-        let alone = try (0...1).map { try rate("local", from: [$0], shift: 0) }
-        let (both, carried) = (try rate("local", from: [0, 1], shift: 0), try (0...1).map { try rate("bulk", from: [$0], shift: 1) })
-        print("messages/s: each ring alone \(alone), the slower of both at once \(both), through the gateway from each ring \(carried)")
+        let alone = try (0...1).map { try rate("local", from: $0, to: $0) }
+        let carried = try (0...1).map { try rate("bulk", from: $0, to: 1 - $0) }
+        print("messages/s: within each ring \(alone), through the gateways from each ring \(carried)")
         for gateway in gateways {
             try gateway.wait(for: "lossless status") { $0.sides[0].delivered == count + 1 }
             let memory = try String(contentsOfFile: "/proc/\(gateway.process.identifier ?? 0)/status", encoding: .utf8)

@@ -56,9 +56,11 @@ final class GatewaySites {
     private let installations: [DaemonInstallation]
     private var clientCommands: [[String]] = []
     private var cable: TestProcess?
+    private let pinsSites: Bool
 
-    /// With one gateway in the nodelists, `east` has `two_node`.
-    init(gateways: Int) throws {
+    /// With one gateway in the nodelists, `east` has `two_node`. With `pinsSites`, each site has one processor to itself.
+    init(gateways: Int, pinsSites: Bool = false) throws {
+        self.pinsSites = pinsSites
         testbed = try Testbed()
         installations = [.system, try #require(DaemonInstallation.ofRings)]
         _ = FileManager.default.createFile(
@@ -97,7 +99,7 @@ final class GatewaySites {
             daemons.append(
                 try (1...2).map { node in
                     let host = try testbed.addHost(10 * ring + node, addresses: [Self.address(ring, node)], system: installation.hostSystem)
-                    return try CorosyncDaemon(node: UInt32(node), on: host, configuration: text, of: installation)
+                    return try atSite(ring) { try CorosyncDaemon(node: UInt32(node), on: host, configuration: text, of: installation) }
                 }
             )
         }
@@ -105,6 +107,15 @@ final class GatewaySites {
     }
 
     private static func address(_ ring: Int, _ node: Int) -> String { "10.77.\(ring + 1).\(node)" }
+
+    /// Processes that `start` starts inherit this thread's affinity.
+    private func atSite<Result>(_ ring: Int, _ start: () throws -> Result) throws -> Result {
+        guard pinsSites else { return try start() }
+        let thread = URL(filePath: try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/thread-self")).lastPathComponent
+        try run(["taskset", "--pid", "--cpu-list", "\(ring)", thread])
+        defer { _ = try? run(["taskset", "--pid", "--cpu-list", "0-\(ProcessInfo.processInfo.processorCount - 1)", thread]) }
+        return try start()
+    }
 
     func wait(for daemon: CorosyncDaemon, _ condition: (CorosyncDaemon.Quorum) -> Bool) throws {
         let holds = try waitUntil(within: 120) {
@@ -116,10 +127,10 @@ final class GatewaySites {
 
     /// A client in `group` on each daemon, by ring. It does not report lines that match `ignoring`.
     func clients(in group: String, ignoring: String? = nil) throws -> [[(client: CPGClient, process: TestProcess)]] {
-        try zip(daemons, clientCommands).map { daemons, command in
-            try daemons.map { daemon in
+        try daemons.indices.map { ring in
+            try daemons[ring].map { daemon in
                 let filter = ignoring.map { ["sh", "-c", "\"$@\" | grep --line-buffered -v \"$0\"", $0] } ?? []
-                let process = try daemon.client(filter + command)
+                let process = try atSite(ring) { try daemon.client(filter + clientCommands[ring]) }
                 let client = try CPGClient(process, ofNode: daemon.node)
                 try client.join(group)
                 return (client, process)
@@ -171,6 +182,6 @@ final class GatewaySites {
             """
         try text.write(toFile: base + ".yaml", atomically: true, encoding: .utf8)
         let command = ServiceUnit.gateway.command(writing: testbed.folder) + [Ringbridge.program, "gateway", "--config", base + ".yaml"]
-        return Gateway(process: try host.start("gateway", command), socket: base + ".sock")
+        return Gateway(process: try atSite(rings[0]) { try host.start("gateway", command) }, socket: base + ".sock")
     }
 }
