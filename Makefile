@@ -13,7 +13,12 @@ PROGRAMS := Laboratory|Program
 # `make check` does not optimise and installs no programs, so it skips these as well.
 NOT_IN_CHECK := Compatibility|Dissection|Sides
 
-RUN_TESTS := RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --skip-build
+# `make test-interop` runs these one after the other, and then its other suites: all at once, their daemons starve two cores.
+PACEMAKER := ^InteropTests\.(Pacemaker|Scheduler)InteropTests
+RINGS := ^InteropTests\.RingInteropTests
+BRIDGES := ^InteropTests\.Bridge
+
+RUN_TESTS := env RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --skip-build
 
 .PHONY: help imports build build-tests demo check test test-long test-interop test-all test-faults test-upgrade campaign test-machines fuzz sanitize \
 	lint package bench bench-decode clean
@@ -71,10 +76,13 @@ endif
 
 test-long: build-tests
 	$(RUN_TESTS) --filter '^($(LONG))Tests\.'
-	$(RUN_TESTS) --filter '^($(PROGRAMS))Tests\.'
+	scripts/test-live '^($(PROGRAMS))Tests\.' -- $(RUN_TESTS)
 
 test-interop: build-tests
-	$(RUN_TESTS) --filter '^InteropTests\.'
+	scripts/test-live '$(PACEMAKER)' -- $(RUN_TESTS)
+	scripts/test-live '$(RINGS)' -- $(RUN_TESTS)
+	scripts/test-live '$(BRIDGES)' -- $(RUN_TESTS)
+	scripts/test-live '^InteropTests\.' '$(PACEMAKER)|$(RINGS)|$(BRIDGES)' -- $(RUN_TESTS)
 
 test-all: test test-long test-interop
 
