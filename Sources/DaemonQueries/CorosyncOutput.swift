@@ -14,7 +14,8 @@ extension CorosyncState {
     ]
 
     /// Reads the output of `corosync-cmapctl`, of both maps, and of `corosync-quorumtool -s -i`, which fails without a quorum provider.
-    public init(cmap: String, quorumtool: String) throws(UnreadableOutput) {
+    /// `resolve` returns the addresses of a host name, and is asked only for nodes without `nodeid`.
+    public init(cmap: String, quorumtool: String, resolve: (String) -> [String] = { _ in [] }) throws(UnreadableOutput) {
         self.init()
         let keys = CmapKeys(cmap)
         cluster = keys.values["totem.cluster_name"]
@@ -34,7 +35,7 @@ extension CorosyncState {
         guard !members.isEmpty else { throw UnreadableOutput(of: "corosync-cmapctl") }
         // "r(0) ip(10.0.0.1) r(1) ip(10.1.0.1)"
         let addresses = known.compactMapValues { $0["ip"]?.split(separator: " ").first { $0.hasPrefix("ip(") }?.dropFirst(3).dropLast() }
-        readNodes(keys.groups(below: "nodelist.node."), addresses: addresses.mapValues { String($0) })
+        readNodes(keys.groups(below: "nodelist.node."), addresses: addresses.mapValues { String($0) }, resolve: resolve)
     }
 
     /// Whether two readings of the statistics show a retransmission with at least every other rotation, and more than a few.
@@ -75,13 +76,16 @@ extension CorosyncState {
         )
     }
 
-    private mutating func readNodes(_ list: [UInt32: [String: String]], addresses: [UInt32: String]) {
+    private mutating func readNodes(_ list: [UInt32: [String: String]], addresses: [UInt32: String], resolve: (String) -> [String]) {
         let ids = Dictionary(addresses.map { ($1, $0) }, uniquingKeysWith: min)
         var found: [UInt32: Node] = [:]
         hasNodelist = !list.isEmpty
         for (_, entry) in list.sorted(by: { $0.key < $1.key }) {
-            let address = entry["ring0_addr"] ?? ""
+            var address = entry["ring0_addr"] ?? ""
             let name = entry["name"] ?? address
+            if entry["nodeid"] == nil, ids[address] == nil, let known = resolve(address).first(where: { ids[$0] != nil }) {
+                address = known
+            }
             guard let id = entry["nodeid"].flatMap({ UInt32($0) }) ?? ids[address] else {
                 unidentified.append(name)
                 continue

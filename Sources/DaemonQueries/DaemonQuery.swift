@@ -64,13 +64,20 @@ package struct DaemonQuery: Sendable {
             // Its exit status tells of quorum, not of success.
             var state = try CorosyncState(
                 cmap: cmap.output + first,
-                quorumtool: try tools("corosync-quorumtool", ["-s", "-i"], false).output
+                quorumtool: try tools("corosync-quorumtool", ["-s", "-i"], false).output,
+                resolve: addresses(of:)
             )
             state.isRetransmitting = isRetransmitting
             return .running(state)
         } catch {
             return .unknown("\(error)")
         }
+    }
+
+    /// Asks the resolver through a tool, which ends at the deadline.
+    private func addresses(of name: String) -> [String] {
+        let lines = (try? output(of: "getent", ["--", "ahosts", name]))?.split(separator: "\n") ?? []
+        return lines.map { String($0.prefix { !$0.isWhitespace }) }
     }
 
     private func statistics() throws(ClusterTool.Failure) -> String {

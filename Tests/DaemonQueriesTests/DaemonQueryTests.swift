@@ -81,6 +81,8 @@ import UpgradeModel
         let named = cmap.replacing("ring0_addr (str) = 10.83.0.", with: "ring0_addr (str) = host")
         #expect(try CorosyncState(cmap: named, quorumtool: whole).unidentified.isEmpty)
         #expect(try CorosyncState(cmap: named, quorumtool: alone).unidentified.count == 3)
+        let resolved = try CorosyncState(cmap: named, quorumtool: whole) { ["::1", "10.83.0.\($0.suffix(1))"] }
+        #expect(resolved.nodes.map(\.name) == ["node1", "node2", "node3"] && resolved.nodes[0].address == "10.83.0.1")
     }
 
     /// After 49 days of uptime corosync 3.1.7 adds 2^32 ms.
