@@ -112,6 +112,14 @@ import UpgradeEngine
         #expect(try admin.apply().gate == .leave && admin.cluster.journal.isEmpty)
     }
 
+    @Test func theApplicationIsAskedAgainAtTheEndOfALongSettlingTime() throws {
+        let admin = Administrator()
+        admin.cluster.hooks = [.healthy, .upgradeSystem]
+        // It is healthy before the node leaves and when it has returned, but not ten minutes later.
+        admin.cluster.hookFault = { $0 == .healthy && admin.cluster.hookRuns[.healthy, default: 0] > 2 ? .failed("replication lags") : nil }
+        #expect(try admin.driver { $0.settle = 600 }.apply().gate == .next)
+    }
+
     @Test func aFileThatSomebodyHasChangedStopsEverything() throws {
         let admin = Administrator()
         try admin.apply()

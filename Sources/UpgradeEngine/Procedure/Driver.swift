@@ -101,7 +101,7 @@ package final class Driver {
     ) throws -> Gates {
         let lifetime = Double(ClusterObservation.lifetime.milliseconds) / 1000
         let start = site.now
-        var (told, since, clearSince, isProbed) = ([Obstacle](), [Obstacle: Double](), Double?.none, false)
+        var (told, since, clearSince, probedAt) = ([Obstacle](), [Obstacle: Double](), Double?.none, Double?.none)
         while true {
             let gates = look()
             let asked = gates.survey.time
@@ -109,16 +109,17 @@ package final class Driver {
             if seen.isEmpty, site.now - asked > lifetime {
                 seen = [Obstacle(Problem(.unknown, "the nodes took more than \(Int(lifetime)) s to answer: check their load and ssh"))]
             }
-            // What the probe said before a problem no longer counts after it.
-            if !seen.isEmpty { isProbed = false }
-            if seen.isEmpty, !isProbed, let probe {
+            // What the probe said no longer counts after a problem, nor if it has expired by the time that the gate would open.
+            let isDue = site.now - (clearSince ?? site.now) >= quiet
+            if !seen.isEmpty || isDue && asked - (probedAt ?? asked) > lifetime { probedAt = nil }
+            if seen.isEmpty, probedAt == nil, let probe {
                 seen = try probe(gates)
-                isProbed = seen.isEmpty
+                if seen.isEmpty { probedAt = site.now }
                 if seen.isEmpty, site.now - asked > 2 { continue }
             }
             let now = site.now
             clearSince = seen.isEmpty ? clearSince ?? now : nil
-            if let clearSince, now - clearSince >= quiet { return gates }
+            if seen.isEmpty, isDue { return gates }
             since = Dictionary(seen.map { ($0, since[$0] ?? now) }) { first, _ in first }
             if seen.contains(where: { now - start >= options.timeout || now - (since[$0] ?? now) >= $0.patience ?? .infinity }) {
                 throw failure(at: gate, node, seen)
