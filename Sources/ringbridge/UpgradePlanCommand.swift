@@ -69,8 +69,10 @@ struct UpgradePlanCommand: ParsableCommand {
     )
     var program: String?
 
-    @Option(help: ArgumentHelp("The number of simulated upgrades with faults.", valueName: "count"))
-    var seeds = 2
+    @Option(
+        help: ArgumentHelp("The number of simulated upgrades with faults. (default: 2; above 8 nodes 1; above 16 none)", valueName: "count")
+    )
+    var seeds: Int?
 
     @Flag(help: "One JSON object.")
     var json = false
@@ -82,7 +84,7 @@ struct UpgradePlanCommand: ParsableCommand {
             throw ValidationError("--release, --pacemaker and --no-reboot describe a new system, and this plan keeps the systems")
         }
         if let pacemaker, PacemakerVersion(pacemaker) == nil { throw ValidationError("--pacemaker needs a version such as 3 or 2.1.7") }
-        guard (0...10_000).contains(seeds) else { throw ValidationError("--seeds needs a number from 0 to 10000") }
+        guard (0...10_000).contains(seeds ?? 0) else { throw ValidationError("--seeds needs a number from 0 to 10000") }
         _ = (try Self.pairs(address, "--address"), try Self.pairs(sshNode, "--ssh-node"))
     }
 

@@ -29,7 +29,8 @@ package final class Planner {
         /// The new address of each node on `link`.
         package var addresses: [String: String] = [:]
         package var link = 0
-        package var seeds = 4
+        /// How many rehearsals with faults. By default it depends on the size of the cluster.
+        package var seeds: Int?
 
         package init() {}
 

@@ -118,10 +118,13 @@ extension Planner {
         let (oldPath, newPath) = ("\(directory.path)/\(old.name)", "\(directory.path)/\(new.name)")
         let rehearsal = try UpgradeRehearsal(old: oldPath, new: newPath, pacemaker: plan.stages.isEmpty ? cib : nil)
         let command = "ringbridge rehearse --old \(old.name) --new \(new.name)"
-        let report = rehearsal.run(seeds: (0..<request.seeds).map { UInt64($0 + 1) }, command: command) { _, _ in }
+        // A run visits every node, and each token rotation does too.
+        let seeds = request.seeds ?? (plan.clusterNodes.count <= 8 ? 2 : plan.clusterNodes.count <= 16 ? 1 : 0)
+        let report = rehearsal.run(seeds: (0..<seeds).map { UInt64($0 + 1) }, command: command) { _, _ in }
         try directory.write(Array(report.page.utf8), as: "rehearsal.html")
         let failures = report.findings.map(\.finding).filter { $0.severity == .critical }.map { $0.about("rehearsal") }
-        findings += failures.isEmpty ? [.ok("the simulated upgrade and rollback held; see rehearsal.html", about: "rehearsal")] : failures
+        let success = "the simulated upgrade and rollback succeeded, \(seeds == 0 ? "without" : "with") faults; see rehearsal.html"
+        findings += failures.isEmpty ? [.ok(success, about: "rehearsal")] : failures
     }
 
     private func noteAlternatives(isCorosync3: Bool) {
