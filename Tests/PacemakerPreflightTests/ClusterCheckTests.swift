@@ -91,8 +91,6 @@ import Testing
         (Cluster(resources: primitive("web", "lsb:w", meta(["resource-stickiness": "0"], rule: true))), "stickiness", .notice, "rules"),
         (Cluster(properties: ["cluster-name": "billing"]), "names", .warning, "cluster-name is billing"),
         (Cluster(resources: "<bundle id='b'><docker/>\(primitive("db"))</bundle>"), "not tried", .notice, "bundles has not been tested: b"),
-        (Cluster(resources: primitive("vm", "lsb:vm", meta(["remote-node": "guest1"]))), "not tried", .notice, "guest nodes"),
-        (Cluster(resources: primitive("far", "ocf:pacemaker:remote")), "not tried", .notice, "remote nodes"),
         (Cluster(constraints: "<rsc_ticket id='t' rsc='web' ticket='site-a'/>"), "not tried", .notice, "site-a"),
     ]
 

@@ -35,6 +35,7 @@ CASES = {
     "second-driver": Plan(Layout(nodes=2), faults=(Fault(Mishap.SECOND_DRIVER, "after", "stop"),)),
     "pause": Plan(Layout(knet=True), faults=(Fault(Mishap.PAUSE, "after", "stop", 2),)),
     "remote-nodes": Plan(replace(TWO, knet=True, remote=True)),
+    "remote-nodes-relay": Plan(replace(TWO, remote=True)),
     "upload": Plan(Layout(nodes=2, bare=True, sudo=True), reinstall=True),
     "kill-everywhere": Plan(replace(TWO, delays=True), kill_everywhere=True),
     "plan-16-nodes": Plan(Layout(nodes=16, token=10_000, pacemaker=True), Ending.PLAN),

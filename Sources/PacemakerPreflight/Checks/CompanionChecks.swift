@@ -41,8 +41,6 @@ extension PacemakerUpgrade {
 
     var untested: [Finding] {
         let features: [(name: String, isUsedBy: (Resource) -> Bool)] = [
-            ("remote nodes", { $0.isRemoteNode }),
-            ("guest nodes", { $0.isGuestNode }),
             ("bundles", { $0.kind == .bundle }),
             ("booth", { $0.agent == "ocf:pacemaker:booth-site" }),
             ("OCFS2", { $0.fileSystem == "ocfs2" || $0.type == "o2cb" }),
