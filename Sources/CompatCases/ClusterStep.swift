@@ -29,7 +29,7 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
     /// One of two networks fails.
     case fail(network: Int)
     /// The failed network recovers.
-    case mend
+    case restoreLink
     /// This percentage of all datagrams is lost while every node sends.
     case lose(Int)
     /// Every node sends this many messages at once.
@@ -52,7 +52,7 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
         case .part(let parts): "partition into \(parts.map { "\($0)" }.joined(separator: " and "))"
         case .heal: "heal the partition"
         case .fail(let network): "cut link \(network)"
-        case .mend: "restore the link"
+        case .restoreLink: "restore the link"
         case .lose: "lose packets"
         case .burst(let count, let bytes): "send \(count) messages of \(bytes) bytes"
         case .expect(let votes, let node): "set expected votes to \(votes) on node \(node)"

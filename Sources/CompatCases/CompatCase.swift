@@ -91,7 +91,7 @@ package enum CompatCase: String, Sendable, CaseIterable {
             ]
         case .loss: return [.lose(1), .lose(5)]
         case .largeMessages: return [.burst(3, bytes: 60_000), .burst(1, bytes: 300_000)]
-        case .linkFailure: return [.fail(network: 0), .mend]
+        case .linkFailure: return [.fail(network: 0), .restoreLink]
         case .twoNode, .waitForAll, .lastManStanding, .allowDownscale, .autoTieBreaker: return rule?.steps ?? []
         }
     }

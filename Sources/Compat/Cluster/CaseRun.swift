@@ -70,7 +70,7 @@ final class CaseRun {
         case .part(let groups):
             partition = groups
             try cluster.separate(groups[0], from: groups[1])
-        case .heal, .mend:
+        case .heal, .restoreLink:
             partition = nil
             try cluster.drop([])
         case .fail(let network): try cluster.drop(["ip saddr \(Trial.address(of: 0, link: network))/24"])

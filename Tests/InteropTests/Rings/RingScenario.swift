@@ -123,7 +123,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
         /// One of two networks fails for everyone; the other one carries on.
         case fail(network: Int)
         /// It works again.
-        case mend
+        case restoreLink
         /// So many percent of all datagrams are lost, for as long as it takes everyone to receive a hundred messages of each, or, when
         /// that is more than a ring needs to hold, for some seconds.
         case lose(Int)
@@ -144,7 +144,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             case .part(let parts): self = .part(parts)
             case .heal: self = .heal
             case .fail(let network): self = .fail(network: network)
-            case .mend: self = .mend
+            case .restoreLink: self = .restoreLink
             case .lose(let percent): self = .lose(percent)
             case .burst(let count, let bytes): self = .burst(count, bytes: bytes)
             case .expect(let votes, let node): self = .expect(votes, by: node)
@@ -158,7 +158,8 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
             switch self {
             case .freeze: true
             case .lose(let percent): percent > 5
-            case .start, .change, .replaceRelay, .delayRelay, .loseRules, .loseRelay, .leave, .kill, .part, .heal, .fail, .mend, .burst,
+            case .start, .change, .replaceRelay, .delayRelay, .loseRules, .loseRelay, .leave, .kill, .part, .heal, .fail, .restoreLink,
+                .burst,
                 .expect,
                 .quorum:
                 false
@@ -273,7 +274,7 @@ struct RingScenario: Sendable, CustomTestStringConvertible {
                 .kill(let node),
                 .freeze(let node, _):
                 touched.insert(node)
-            case .part, .heal, .fail, .mend, .lose, .burst, .expect, .quorum: break
+            case .part, .heal, .fail, .restoreLink, .lose, .burst, .expect, .quorum: break
             }
         }
         return (1...kinds.count).filter { !late.contains($0) }
@@ -321,8 +322,8 @@ enum RingProcedure: String, Sendable, CaseIterable {
         case .loss: return steps(of: .loss)
         case .heavyLoss: return [.lose(10), .lose(20)]
         case .burst: return [.burst(1000, bytes: 100), .burst(60, bytes: 60_000), .burst(20, bytes: 100_000)]
-        case .networkFailure: return [.fail(network: 1), .mend]
-        case .networkFailures: return [.fail(network: 0), .mend, .fail(network: 1), .mend]
+        case .networkFailure: return [.fail(network: 1), .restoreLink]
+        case .networkFailures: return [.fail(network: 0), .restoreLink, .fail(network: 1), .restoreLink]
         case .everything:
             return [
                 .start(last), .burst(20, bytes: 100_000), .lose(5), .kill(first), .start(first), .leave(last), .start(last),

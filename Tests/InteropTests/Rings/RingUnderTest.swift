@@ -101,7 +101,7 @@ final class RingUnderTest {
         case .fail(let network):
             failedNetworks = [network]
             try testbed.cut(77 + network)
-        case .mend:
+        case .restoreLink:
             // In openais an administrator has to say so.
             if installation.dialect > .openais080 { failedNetworks = [] }
             try testbed.heal()

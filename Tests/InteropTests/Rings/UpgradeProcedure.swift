@@ -35,7 +35,8 @@ enum UpgradeProcedure: String, Sendable, CaseIterable {
         case .wayBack: return upgrade(later) + later.flatMap { [.leave($0), .change($0, to: .old)] }
         case .kill: return upgrade(later) + [.kill(nodes), .start(nodes), .kill(1), .start(1)]
         case .networkFailures:
-            return upgrade(later) + [.fail(network: 0), .mend, .fail(network: 1), .mend] + upgrade(all.filter { !later.contains($0) })
+            return upgrade(later) + [.fail(network: 0), .restoreLink, .fail(network: 1), .restoreLink]
+                + upgrade(all.filter { !later.contains($0) })
         case .relays: return upgrade(later) + later.flatMap { [.replaceRelay($0), .loseRules($0)] } + [.loseRelay(nodes), .start(nodes)]
         case .slowRelay: return upgrade([nodes]) + [true, false].map { .delayRelay(nodes, isKilled: $0) }
         case .half: return upgrade([nodes / 2])
