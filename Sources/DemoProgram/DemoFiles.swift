@@ -26,7 +26,7 @@ struct DemoFiles {
     struct Unusable: Error, CustomStringConvertible {
         var path: String
         var reason: String
-        var description: String { "\(path) \(reason); name a new folder" }
+        var description: String { "\(path) \(reason); name a new directory" }
     }
 
     /// Makes the folder at `path`, or one of its own below the system's folder for temporary files.

@@ -42,7 +42,7 @@ public final class Demonstration {
     public func run() -> Bool {
         do {
             try play()
-            say("\nPASS  everything held, \(elapsed) s")
+            say("\nPASS  all checks passed, \(elapsed) s")
             explainFolder()
             return true
         } catch {
@@ -74,9 +74,10 @@ public final class Demonstration {
     private func introduce() {
         say(
             """
-            \(showsRelay ? "Two small clusters, in each of which" : "A small cluster, in which") node3 is upgraded while the others go on. Nothing leaves this host, and nothing needs root.
+            \(showsRelay ? "Two small clusters, in each of which" : "A small cluster, in which") node3 is upgraded while the other \
+            nodes keep running. No packet leaves this host, and nothing needs root.
 
-            folder   \(files.path)
+            files    \(files.path)
             """
         )
     }
@@ -85,8 +86,8 @@ public final class Demonstration {
         say(
             """
 
-            A legacy cluster, as of cman (node1 node2 node3), and a Totem ring, as of \(files.ring.rawValue) (node4 node5 node6), are to be one cluster of six
-            votes, with the bridge between them. Then node3 moves from the one side to the other.
+            The bridge joins a legacy cman cluster (node1 node2 node3) and a \(files.ring.rawValue) Totem ring (node4 node5 node6) into one
+            cluster with six votes. Then node3 is upgraded from the legacy side to the Totem side.
 
             network  legacy \(files.legacyAddress(1))-\(files.legacyAddress(6)) port \(site.legacyPort), Totem \(files.totemAddress(1))-\(files.totemAddress(6)) port \(site.totemPort)
             timers   set for the demonstration:
@@ -111,7 +112,7 @@ public final class Demonstration {
                 return false
             }
         }
-        try waitForViews("each side forms a cluster of its own three nodes") { node in
+        try waitForViews("each side forms its own three-node cluster") { node in
             DemoNode.View(members: node.side == .legacy ? [1, 2, 3] : [4, 5, 6], isQuorate: false, votes: 3, needed: 4)
         }
         showViews()
@@ -138,7 +139,7 @@ public final class Demonstration {
         traffic.unicast("only-for-node5", from: try node(1), to: 5)
         traffic.unicast("only-for-node2", from: try node(6), to: 2)
         try waitForMessages()
-        say("   each node got 100 broadcasts of the other five, in order, none twice; node5 and node2 alone got what was for them")
+        say("   each node got 100 broadcasts from the other five, in order, without duplicates; only node5 and node2 got their unicasts")
     }
 
     private func upgradeNode3() throws {
@@ -146,11 +147,11 @@ public final class Demonstration {
         try upgradeNode3(
             to: .totem,
             meanwhile: DemoNode.View(members: [1, 2, 4, 5, 6], isQuorate: true, votes: 5, needed: 4),
-            "the other five go on, quorate",
+            "the other five nodes stay quorate",
             afterwards: Self.complete,
-            "node3 is back, on the totem side; all six again",
+            "node3 has rejoined on the Totem side; the cluster has six nodes again",
             preparing: {
-                try wait("the proxy of node3 has given back its address") {
+                try wait("the proxy of node3 has released its address") {
                     (try? StatusClient.ask(files.path("bridge.sock")))?.totem.proxies.contains { $0.id == 3 } == false
                 }
             },
@@ -198,7 +199,7 @@ public final class Demonstration {
 
         for node in nodes { traffic.broadcast(10, from: node, label: "e") }
         try waitForMessages(ignoring: new)
-        try wait("node3 has the last message of everyone") {
+        try wait("node3 has received the last message of every node") {
             traffic.broadcasts.allSatisfy { sender, sent in
                 sender == new.id || sent.last.map { last in new.messages.contains { $0.text == last } } ?? true
             }
@@ -208,28 +209,28 @@ public final class Demonstration {
         try check(traffic.fault(of: new, from: joined))
         for node in others { try check(traffic.fault(of: node)) }
         let total = traffic.counts.values.reduce(0, +)
-        say("   \(total) broadcasts in all: nothing lost, nothing twice, every sender's in order, through the move as well")
+        say("   \(total) broadcasts in total: none lost, duplicated or out of order, even during the upgrade")
     }
 
     private func checkOrder() throws {
         let rings = nodes.filter { $0.side == .totem && $0.id != 3 }
         let orders = rings.map { $0.messages.filter { $0.target == 0 } }
         try check(orders.allSatisfy { $0 == orders.first } ? nil : "the Totem nodes delivered in different orders")
-        say("   node4, node5 and node6 delivered all of it in one and the same order")
+        say("   node4, node5 and node6 delivered all messages in the same order")
     }
 
     private func stopEverything() throws {
-        begin("stop in order")
+        begin("shut down cleanly")
         joiner?.send(signal: SIGTERM)
         try wait("the bridge has withdrawn its proxies") { joiner?.exitStatus() != nil }
-        try check(joiner?.exitStatus() == 0 ? nil : "the bridge ended with status \(joiner?.exitStatus() ?? -1)")
+        try check(joiner?.exitStatus() == 0 ? nil : "the bridge exited with status \(joiner?.exitStatus() ?? -1)")
         for node in nodes { node.send("quit") }
         try wait("all nodes have left") { nodes.allSatisfy { $0.exitStatus != nil } }
         for node in nodes {
             try node.saveEvents()
-            try check(node.exitStatus == 0 ? nil : "\(node.title) ended with status \(node.exitStatus ?? -1)")
+            try check(node.exitStatus == 0 ? nil : "\(node.title) exited with status \(node.exitStatus ?? -1)")
         }
-        say("   the bridge and all nodes ended with status 0")
+        say("   the bridge and all nodes exited with status 0")
     }
 
     private func mergeCaptures() throws {
@@ -244,7 +245,7 @@ public final class Demonstration {
             output: .file(files.path("demo.ndjson"))
         )
         try wait("the capture is decoded") { decoder.exitStatus() != nil }
-        try check(decoder.exitStatus() == 0 ? nil : "decode ended with status \(decoder.exitStatus() ?? -1)")
+        try check(decoder.exitStatus() == 0 ? nil : "decode exited with status \(decoder.exitStatus() ?? -1)")
         let text = try String(contentsOfFile: files.path("demo.ndjson"), encoding: .utf8)
         let packets = text.utf8.count { $0 == UInt8(ascii: "\n") }
         let bad = text.split(separator: "\n").count { !$0.contains("\"problems\":[]") || $0.contains("\"dialect\":null") }
@@ -274,17 +275,19 @@ public final class Demonstration {
             for node in nodes { node.poll() }
             if try condition() { return }
             try checkProcesses()
-            guard MonotonicClock.now() < end else { throw Failure(description: "not within \(Self.patience) s: \(what)") }
+            guard MonotonicClock.now() < end else {
+                throw Failure(description: "timed out after \(Self.patience) s waiting until: \(what)")
+            }
             usleep(5000)
         }
     }
 
     private func checkProcesses() throws {
         for node in nodes {
-            if let status = node.exitStatus, status != 0 { throw Failure(description: "\(node.title) ended with status \(status)") }
+            if let status = node.exitStatus, status != 0 { throw Failure(description: "\(node.title) exited with status \(status)") }
         }
         if let status = joiner?.exitStatus(), status != 0 {
-            throw Failure(description: "the relay or the bridge ended with status \(status); see relay.log and bridge.log")
+            throw Failure(description: "the relay or the bridge exited with status \(status); see relay.log and bridge.log")
         }
     }
 
@@ -318,7 +321,7 @@ public final class Demonstration {
         var result: [Int: Int] = [:]
         for (sender, sent) in traffic.broadcasts where sender != node.id {
             guard let first = node.messages.first(where: { $0.source == sender })?.text, let position = sent.firstIndex(of: first) else {
-                throw Failure(description: "\(node.title) heard nothing of node\(sender)")
+                throw Failure(description: "\(node.title) received nothing from node\(sender)")
             }
             guard position >= counts[sender] ?? 0 else {
                 throw Failure(description: "\(node.title) got \(first), which was sent before it started")
@@ -380,7 +383,7 @@ public final class Demonstration {
     private func explainFolder() {
         say(
             """
-            \(files.path) has the configurations, the logs (*.log), what each node said (*.events) and one capture of it all:
+            \(files.path) has the configurations, the logs (*.log), each node's events (*.events) and a capture of all traffic:
                 ringbridge decode \(files.path("demo.pcap"))
             """
         )

@@ -11,10 +11,10 @@ extension Demonstration {
         say(
             """
 
-            Three members of a ring with the packets of corosync 2 (node1 node2 node3). node3 gets those of corosync 3, with a relay beside it.
+            Three ring members use the corosync 2 protocol (node1 node2 node3). node3 is upgraded to the corosync 3 protocol, with a relay.
             """
         )
-        begin("start three nodes of corosync 2")
+        begin("start three corosync 2 nodes")
         for id in 1...3 { nodes.append(try DemoNode(id, .corosync2, executable: executable, files: files)) }
         let all = DemoNode.View(members: [1, 2, 3], isQuorate: true, votes: 3, needed: 2)
         try waitForViews("they form a ring") { _ in all }
@@ -28,9 +28,9 @@ extension Demonstration {
         try upgradeNode3(
             to: .corosync3,
             meanwhile: DemoNode.View(members: [1, 2], isQuorate: true, votes: 2, needed: 2),
-            "the other two go on, quorate",
+            "the other two nodes stay quorate",
             afterwards: all,
-            "node3 is back as a node of corosync 3; one ring of all three",
+            "node3 has rejoined as a corosync 3 node; all three nodes are in one ring",
             preparing: startRelay
         )
         let orders = nodes.filter { $0.id != 3 }.map { $0.messages.filter { $0.target == 0 } }
@@ -57,10 +57,10 @@ extension Demonstration {
         try wait("all nodes have left") { nodes.allSatisfy { $0.exitStatus != nil } }
         for node in nodes {
             try node.saveEvents()
-            try check(node.exitStatus == 0 ? nil : "\(node.title) ended with status \(node.exitStatus ?? -1)")
+            try check(node.exitStatus == 0 ? nil : "\(node.title) exited with status \(node.exitStatus ?? -1)")
         }
         joiner?.send(signal: SIGTERM)
-        try wait("the relay has ended") { joiner?.exitStatus() != nil }
+        try wait("the relay has exited") { joiner?.exitStatus() != nil }
         joiner = nil
         (nodes, traffic) = ([], DemoTraffic())
     }

@@ -50,12 +50,22 @@ package struct NetworkFindings: Sendable {
         let subject = "generation"
         guard !understood.isEmpty else { return [] }
         guard !speech.isEmpty else {
-            return [.warn("no node is heard at the old port", remedy: "ask on a member of the ring, with its own file", about: subject)]
+            return [
+                .warn(
+                    "no corosync traffic seen on the old port",
+                    remedy: "run the check on a ring member, with its own corosync.conf",
+                    about: subject
+                )
+            ]
         }
         return Dictionary(grouping: speech, by: \.value).sorted { "\($0.key)" < "\($1.key)" }.map { heard, nodes in
             let finding = "\(heard) is heard from \(names(nodes.map(\.key)))"
             guard !understood.contains(heard) else { return .ok(finding, about: subject) }
-            return .fail("\(finding), which the relay does not take", remedy: "name the file that the ring runs with", about: subject)
+            return .fail(
+                "\(finding), which the relay does not accept",
+                remedy: "pass the running cluster's corosync.conf with --old",
+                about: subject
+            )
         }
     }
 
@@ -70,10 +80,12 @@ package struct NetworkFindings: Sendable {
             let list = hosts.map(\.description).sorted().joined(separator: " and ")
             if isOwn(address) {
                 let finding = "another host (\(list)) answers for this host's address \(address)"
-                results.append(.fail(finding, remedy: "find it by its Ethernet address, and take the address from it", about: subject))
+                results.append(
+                    .fail(finding, remedy: "find that host by its MAC address, and remove the IP address from it", about: subject)
+                )
             } else {
                 let finding = "\(list) answer for \(name(address)): two hosts have the address, or one has two interfaces in this network"
-                results.append(.warn(finding, remedy: "look which; two hosts with one address break the ring", about: subject))
+                results.append(.warn(finding, remedy: "check the MAC addresses: a duplicate IP address breaks the ring", about: subject))
             }
         }
         // A host of its own that answers for several nodes.
@@ -81,13 +93,15 @@ package struct NetworkFindings: Sendable {
         for (address, hosts) in holders { for host in hosts { nodes[host, default: []].insert(address) } }
         for (host, held) in nodes.sorted(by: { "\($0.key)" < "\($1.key)" }) where nodeCount(held) > 1 {
             let finding = "one host (\(host)) answers for \(names(held)): a bridge, or a router with proxy ARP"
-            results.append(.fail(finding, remedy: "end it before the first node is upgraded", about: subject))
+            results.append(.fail(finding, remedy: "stop the bridge or proxy ARP before you upgrade the first node", about: subject))
         }
         let silent = holders.filter { $0.value.isEmpty && !isOwn($0.key) }.keys
         if !silent.isEmpty {
-            results.append(.warn("nobody answers for \(names(silent))", remedy: "start what is down first", about: subject))
+            results.append(
+                .warn("no host answers for \(names(silent))", remedy: "start the nodes that are down before the upgrade", about: subject)
+            )
         }
-        return results.isEmpty ? [.ok("each of the \(holders.count) is held by one host", about: subject)] : results
+        return results.isEmpty ? [.ok("no duplicates among the \(holders.count) addresses", about: subject)] : results
     }
 
     private func nodeCount(_ addresses: Set<IPAddress>) -> Int {
@@ -106,8 +120,8 @@ package struct NetworkFindings: Sendable {
         for (port, hosts) in endpoints(ports, .nothing) {
             results.append(
                 .warn(
-                    "nothing is heard from \(names(hosts)) on port \(port): a firewall drops it, or a program listens there",
-                    remedy: "\(remedy); on a node that is upgraded already the relay listens",
+                    "no reply from \(names(hosts)) on port \(port): a firewall drops the probe, or a program listens on the port",
+                    remedy: "\(remedy); on an upgraded node this is expected, because the relay listens",
                     about: subject
                 )
             )
@@ -115,7 +129,7 @@ package struct NetworkFindings: Sendable {
         let open = ports.values.count { $0 == .closed }
         if results.isEmpty, open > 0 {
             let numbers = Set(ports.keys.map(\.port)).sorted().map { "\($0)" }.joined(separator: " and ")
-            results.append(.ok("lets datagrams from here through to \(numbers) of the others; ask on them too", about: subject))
+            results.append(.ok("UDP from this node reaches \(numbers) on the other nodes; run the check there too", about: subject))
         }
         return results
     }
@@ -129,13 +143,13 @@ package struct NetworkFindings: Sendable {
         guard lost.isEmpty else {
             return [
                 .fail(
-                    "\(largestSize) bytes do not reach \(names(lost)), and small packets do: fragments are dropped on the way",
-                    remedy: "let the firewall pass fragments, or lower netmtu in the new file (docs/preparing.md#packet-size)",
+                    "packets of \(largestSize) bytes do not reach \(names(lost)), but small ones do: IP fragments are dropped",
+                    remedy: "allow IP fragments in the firewall, or lower netmtu in the new file (docs/preparing.md#packet-size)",
                     about: subject
                 )
             ]
         }
-        return [.ok("\(largestSize) bytes reach all nodes that are up", about: subject)]
+        return [.ok("packets of \(largestSize) bytes reach all nodes that are up", about: subject)]
     }
 
     /// The hosts whose `answer` it was, by port.
@@ -153,12 +167,12 @@ package struct NetworkFindings: Sendable {
         guard !clocks.isEmpty else { return [] }
         let subject = "clocks"
         let wrong = clocks.filter { abs($0.value) > Self.largestDifference }
-        guard !wrong.isEmpty else { return [.ok("within a second on the \(clocks.count) nodes that tell", about: subject)] }
+        guard !wrong.isEmpty else { return [.ok("within one second on the \(clocks.count) nodes that replied", about: subject)] }
         return wrong.sorted { $0.key < $1.key }.map { host, difference in
             let seconds = (Double(abs(difference)) / 100).rounded() / 10
             return .warn(
-                "that of \(name(host)) is \(seconds) s \(difference > 0 ? "ahead" : "behind")",
-                remedy: "let chrony or ntpd set all clocks",
+                "the clock of \(name(host)) is \(seconds) s \(difference > 0 ? "ahead" : "behind")",
+                remedy: "synchronise the clocks of all nodes with chrony or ntpd",
                 about: subject
             )
         }

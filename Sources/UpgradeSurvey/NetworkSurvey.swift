@@ -13,7 +13,7 @@ public enum NetworkSurvey {
         do {
             return try findings(settings).results
         } catch {
-            return [.warn("could not be asked: \(error)", remedy: "run the check as root on a node of the cluster", about: "network")]
+            return [.warn("could not be probed: \(error)", remedy: "run the check as root on a node of the cluster", about: "network")]
         }
     }
 

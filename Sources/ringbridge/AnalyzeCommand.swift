@@ -20,7 +20,7 @@ struct AnalyzeCommand: ParsableCommand {
         abstract: "Diagnose a cluster's outage from captures and logs.",
         discussion: """
             Reports each incident with its cause, the evidence and the consequences, worst first. Where the evidence cannot decide, it lists \
-            the possible causes and what to record next. Several captures are taken for the same cluster, recorded on different hosts. See \
+            the possible causes and what to record next. Several captures are treated as one cluster, recorded on different hosts. See \
             docs/analysis.md.
             """
     )
@@ -36,7 +36,7 @@ struct AnalyzeCommand: ParsableCommand {
 
     @Option(
         name: .customLong("config"),
-        help: ArgumentHelp("The cluster's corosync.conf, for names, links, votes and the nodes that should be there.", valueName: "file"),
+        help: ArgumentHelp("The cluster's corosync.conf, for names, links, votes and the expected members.", valueName: "file"),
         completion: .file()
     )
     var configuration: String?
@@ -44,7 +44,7 @@ struct AnalyzeCommand: ParsableCommand {
     @Option(
         name: .customLong("recorded-on"),
         help: ArgumentHelp(
-            "The id, name or address of the node that recorded, once for each capture. Usually the packets show it.",
+            "The id, name or address of the capturing node, once for each capture. Usually detected from the packets.",
             valueName: "node"
         )
     )
@@ -56,12 +56,12 @@ struct AnalyzeCommand: ParsableCommand {
     @Flag(name: .customLong("mask-addresses"), help: "Replace IP addresses and leave out the content of messages, for a public ticket.")
     var masksAddresses = false
 
-    @Flag(name: .customLong("json"), help: "Write the report as one JSON object, for programs.")
+    @Flag(name: .customLong("json"), help: "Print the report as one JSON object.")
     var isJSON = false
 
     @Option(
         name: .customLong("html"),
-        help: ArgumentHelp("Write the report with pictures to this file too, as one page.", valueName: "file"),
+        help: ArgumentHelp("Also write the report, with charts, to this HTML file.", valueName: "file"),
         completion: .file()
     )
     var page: String?

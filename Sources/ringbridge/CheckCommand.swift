@@ -9,39 +9,39 @@ import UpgradeSurvey
 struct CheckCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "check",
-        abstract: "Look for what would stop an upgrade half way.",
+        abstract: "Run the preflight checks for a rolling upgrade.",
         discussion: """
             Run it as root before the first node is upgraded: on a node, or with --config on the bridge's host. It changes nothing, and \
-            talks to nobody without --network. Exit status: 0 the upgrade can begin, 1 a check failed, 2 a file or an argument cannot be \
+            sends no packets without --network. Exit status: 0 the upgrade can begin, 1 a check failed, 2 a file or an argument cannot be \
             used. See docs/preparing.md.
             """
     )
 
-    @Option(help: ArgumentHelp("The corosync.conf of the nodes as they are.", valueName: "file"), completion: .file())
+    @Option(help: ArgumentHelp("The current corosync.conf of the nodes.", valueName: "file"), completion: .file())
     var old: String?
 
     @Option(help: ArgumentHelp("The corosync.conf of upgraded nodes, from `ringbridge convert`.", valueName: "file"), completion: .file())
     var new: String?
 
-    @Option(help: ArgumentHelp("In place of both: bridge.yaml, as `ringbridge run` takes it.", valueName: "file"), completion: .file())
+    @Option(help: ArgumentHelp("The bridge's bridge.yaml, instead of --old and --new.", valueName: "file"), completion: .file())
     var config: String?
 
     @OptionGroup var pacemaker: PacemakerOptions
 
     @OptionGroup var target: PacemakerTargetOptions
 
-    @Option(help: ArgumentHelp("Of two nodes the one that is upgraded first; by default the one with the higher id.", valueName: "node"))
+    @Option(help: ArgumentHelp("In a two-node cluster, the node to upgrade first; by default the higher id.", valueName: "node"))
     var first: String?
 
     @Flag(
         help: ArgumentHelp(
-            "Ask the other nodes too: who has which address, what firewalls let through, clocks.",
-            discussion: "Takes a few seconds, and says nothing to any program there."
+            "Also probe the other nodes for address conflicts, blocked ports and clock skew.",
+            discussion: "Takes a few seconds, and does not disturb the running cluster."
         )
     )
     var network = false
 
-    @Flag(help: "One JSON object.")
+    @Flag(help: "Print one JSON object.")
     var json = false
 
     func validate() throws {

@@ -16,10 +16,10 @@ struct ConvertCommand: ParsableCommand {
             """
     )
 
-    @Argument(help: ArgumentHelp("The corosync.conf of the nodes as they are.", valueName: "file"), completion: .file())
+    @Argument(help: ArgumentHelp("The current corosync.conf of the nodes.", valueName: "file"), completion: .file())
     var old: String
 
-    @Option(help: ArgumentHelp("Write the new file here instead of to the standard output.", valueName: "file"), completion: .file())
+    @Option(help: ArgumentHelp("Write the new file here instead of to standard output.", valueName: "file"), completion: .file())
     var output: String?
 
     @Flag(help: "Overwrite existing --output and --old-copy files.")
@@ -30,7 +30,7 @@ struct ConvertCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "For an old file without a nodelist: what `corosync-cmapctl` prints on a node where corosync runs.",
+            "For an old file without a nodelist: the output of `corosync-cmapctl` from a running node.",
             valueName: "file"
         ),
         completion: .file()

@@ -7,11 +7,11 @@ import TotemSecurity
 struct DecodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "decode",
-        abstract: "Show what the packets of capture files mean.",
+        abstract: "Decode cluster packets from capture files or a live interface.",
         discussion: """
-            Reads pcap and pcapng files, plain or compressed, or captures live, and says of every packet what it is: one line a packet, with \
-            -V all fields, with -x all bytes, with -T and -e what programs read. -Y chooses packets, -z counts them. Options are named as \
-            tshark's. `ringbridge fields` lists the names for -e and -Y. See docs/decoding.md.
+            Reads pcap and pcapng files, plain or compressed, or captures live, and decodes every packet. It prints one line per packet; \
+            -V adds all fields, -x a hex dump, and -T and -e select machine-readable output. -Y filters, -z prints statistics. Options \
+            follow tshark's. `ringbridge fields` lists the names for -e and -Y. See docs/decoding.md.
             """
     )
 
@@ -21,10 +21,10 @@ struct DecodeCommand: ParsableCommand {
     @OptionGroup(title: "Input")
     var input: PacketInput
 
-    @Option(name: .customShort("c"), help: ArgumentHelp("Stop after so many packets have been read.", valueName: "count"))
+    @Option(name: .customShort("c"), help: ArgumentHelp("Stop after reading this many packets.", valueName: "count"))
     var limit: Int?
 
-    @Option(name: .customShort("Y"), help: ArgumentHelp("Show and count only packets that the display filter admits.", valueName: "filter"))
+    @Option(name: .customShort("Y"), help: ArgumentHelp("Show and count only packets that match the display filter.", valueName: "filter"))
     var displayFilter: String?
 
     @OptionGroup(title: "Keys")

@@ -31,42 +31,42 @@ struct DecodeOutput: ParsableArguments {
 
     @Option(
         name: .customShort("O"),
-        help: ArgumentHelp("As -V, with the fields of these protocols only, with commas in between.", valueName: "protocols")
+        help: ArgumentHelp("Like -V, but only for these protocols (comma-separated).", valueName: "protocols")
     )
     var openedProtocols: String?
 
     @Option(
         name: .customShort("t"),
         help:
-            "The time of a line: r since the first packet, a or u UTC time, ad or ud with the date, d or dd since the packet before, e epoch."
+            "Timestamps: r since the first packet, a or u UTC time, ad or ud with the date, d or dd since the previous packet, e epoch."
     )
     var times = TextRenderer.TimeColumn.relative
 
-    @Flag(name: .customLong("local-time"), help: "Show -t a and -t ad in the local time zone, as tshark does. By itself it means -t ad.")
+    @Flag(name: .customLong("local-time"), help: "Show -t a and -t ad in the local time zone, as tshark does. Without -t it implies -t ad.")
     var isLocalTime = false
 
     @Option(
         name: .customShort("w"),
-        help: ArgumentHelp("Write the packets to a capture file (pcap) and show none.", valueName: "file"),
+        help: ArgumentHelp("Write the packets to a capture file (pcap) instead of printing them.", valueName: "file"),
         completion: .file()
     )
     var file: String?
 
-    @Flag(name: .customShort("n"), help: "No effect: nothing is looked up by name.")
+    @Flag(name: .customShort("n"), help: "No effect: names are never resolved.")
     var resolvesNothing = false
 
-    @Flag(name: .customShort("l"), help: "No effect: lines come out as soon as there is nothing more to read.")
+    @Flag(name: .customShort("l"), help: "No effect: output is flushed whenever input is idle.")
     var flushesLines = false
 
-    @Flag(name: .customShort("q"), help: "Show no packets, only what -z counts.")
+    @Flag(name: .customShort("q"), help: "Print no packets, only the -z statistics.")
     var isQuiet = false
 
     @Option(
         name: .customShort("z"),
         help: ArgumentHelp(
             """
-            Count packets: types, nodes, conversations or carried; or tell of the cluster: ring, links or members; repeatable. ring,1 and \
-            links,1 have a line a second.
+            Packet statistics (types, nodes, conversations, carried) or cluster statistics (ring, links, members); repeatable. ring,1 and \
+            links,1 print one line per second.
             """,
             valueName: "statistics"
         )
@@ -75,7 +75,7 @@ struct DecodeOutput: ParsableArguments {
 
     func validate() throws {
         guard format == .text || !(showsFields || showsBytes || openedProtocols != nil) else {
-            throw ValidationError("-V, -O and -x go with -T text only; -T ndjson has all fields")
+            throw ValidationError("-V, -O and -x apply only to -T text; -T ndjson has all fields")
         }
         guard !isLocalTime || (format == .text && [.relative, .absolute, .absoluteWithDate].contains(times)) else {
             throw ValidationError("--local-time applies only to -T text with -t a or -t ad")
@@ -85,9 +85,9 @@ struct DecodeOutput: ParsableArguments {
         case .fields where names.isEmpty: throw ValidationError("-T fields needs a field: -e NAME; `ringbridge fields` lists the names")
         case .fields, .csv: break
         default:
-            guard names.isEmpty else { throw ValidationError("-e goes with -T fields and -T csv") }
+            guard names.isEmpty else { throw ValidationError("-e needs -T fields or -T csv") }
         }
-        guard fieldOptions.isEmpty || format == .fields else { throw ValidationError("-E goes with -T fields") }
+        guard fieldOptions.isEmpty || format == .fields else { throw ValidationError("-E needs -T fields") }
         _ = try options()
     }
 

@@ -7,12 +7,12 @@ struct DemoCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
         abstract: "Show an upgrade: a legacy cluster, a Totem ring and the bridge, as processes on this host.",
-        discussion: "Needs no root and no configuration, and takes less than a minute. Exit status: 0 all of it held, 1 it did not."
+        discussion: "Needs no root and no configuration, and takes less than a minute. Exit status: 0 every check passed, 1 a check failed."
     )
 
     @Option(
         help: ArgumentHelp(
-            "Where configurations, logs and the capture go; a new folder below the temporary one by default.",
+            "The directory for configurations, logs and the capture; by default a new temporary directory.",
             valueName: "path"
         ),
         completion: .directory

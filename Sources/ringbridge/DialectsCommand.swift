@@ -5,10 +5,10 @@ import Dissection
 struct DialectsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dialects",
-        abstract: "List every dialect: what speaks it, how it is recognised, and how sure its layouts are."
+        abstract: "List the protocol dialects: which software uses each, how it is recognised, and how well it is verified."
     )
 
-    @Flag(help: "One JSON array.")
+    @Flag(help: "Print one JSON array.")
     var json = false
 
     func run() throws {

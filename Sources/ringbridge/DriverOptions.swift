@@ -16,16 +16,16 @@ struct DriverOptions: ParsableArguments {
 
     @OptionGroup var plan: PlanArgument
 
-    @Flag(help: "You have upgraded or restored the system of the node that waits.")
+    @Flag(help: "Confirm that you have upgraded or restored the operating system of the waiting node.")
     var systemDone = false
 
-    @Option(help: ArgumentHelp("A resource that may stay stopped while its node is away; repeatable.", valueName: "resource"))
+    @Option(help: ArgumentHelp("A resource that may stay stopped while its node is offline; repeatable.", valueName: "resource"))
     var allowStop: [String] = []
 
-    @Option(help: ArgumentHelp("Go on although this check fails: scheduler, agents or standby; repeatable.", valueName: "check"))
+    @Option(help: ArgumentHelp("Continue even if this check fails: scheduler, agents or standby; repeatable.", valueName: "check"))
     var accept: [String] = []
 
-    @Option(help: ArgumentHelp("How long a gate waits.", valueName: "seconds"))
+    @Option(help: ArgumentHelp("How long to wait for a gate to pass.", valueName: "seconds"))
     var timeout = Int(defaults.timeout)
 
     @Option(help: ArgumentHelp("How long to wait for a hook. It is never killed.", valueName: "seconds"))
@@ -34,10 +34,10 @@ struct DriverOptions: ParsableArguments {
     @Option(help: ArgumentHelp("How long the cluster must be healthy before the next node.", valueName: "seconds"))
     var settle = Int(defaults.settle)
 
-    @Flag(help: "Take the nodes' locks from a driver that is gone for good.")
+    @Flag(help: "Take over the nodes' locks from a driver that is no longer running.")
     var takeOver = false
 
-    @Flag(help: "One JSON object for each event, and one for the result.")
+    @Flag(help: "Print one JSON object for each event, and one for the result.")
     var json = false
 
     func validate() throws {
@@ -67,7 +67,9 @@ struct DriverOptions: ParsableArguments {
             if let node, rollout[node] == nil {
                 throw ValidationError("the plan has no node \(node); it has \(rollout.order.joined(separator: ", "))".visible)
             }
-            guard node == nil || rollout.method != .reload else { throw ValidationError("a reload changes all nodes together: name none") }
+            guard node == nil || rollout.method != .reload else {
+                throw ValidationError("a reload changes all nodes together: do not name a node")
+            }
             try directory.acquire()
             let site = Workstation(for: rollout, in: directory, version: Version.text, listener: display.show)
             outcome = try body(Driver(rollout, progress: try directory.progress(), site: site, options: options))

@@ -10,9 +10,9 @@ import TotemSecurity
 struct ExtcapCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "extcap",
-        abstract: "Give Wireshark interfaces with a cluster's packets only.",
+        abstract: "Provide Wireshark with capture interfaces that show only cluster traffic.",
         discussion: """
-            Wireshark starts this itself, by a link to ringbridge in its folder for extcap programs; `tshark -G folders` names it. See \
+            Wireshark runs this command through a link to ringbridge in its extcap directory, which `tshark -G folders` shows. See \
             docs/wireshark.md.
             """
     )
@@ -20,13 +20,13 @@ struct ExtcapCommand: ParsableCommand {
     @Flag(name: .customLong("extcap-interfaces"), help: "List the interfaces.")
     var listsInterfaces = false
 
-    @Flag(name: .customLong("extcap-dlts"), help: "Say what the frames of the interface begin with.")
+    @Flag(name: .customLong("extcap-dlts"), help: "List the link-layer types of the interface.")
     var listsLinkTypes = false
 
     @Flag(name: .customLong("extcap-config"), help: "List the options of the interface.")
     var listsOptions = false
 
-    @Flag(name: .customLong("capture"), help: "Capture until SIGINT or SIGTERM comes.")
+    @Flag(name: .customLong("capture"), help: "Capture until SIGINT or SIGTERM.")
     var captures = false
 
     @Option(name: .customLong("extcap-interface"), help: ArgumentHelp("The interface.", valueName: "interface"))
@@ -37,7 +37,7 @@ struct ExtcapCommand: ParsableCommand {
 
     @Option(
         name: .customLong("extcap-capture-filter"),
-        help: ArgumentHelp("Which packets to take, as in pcap-filter(7). Otherwise cluster traffic.", valueName: "filter")
+        help: ArgumentHelp("The capture filter, as in pcap-filter(7); by default cluster traffic.", valueName: "filter")
     )
     var filter: String?
 
@@ -58,16 +58,16 @@ struct ExtcapCommand: ParsableCommand {
 
     func run() throws {
         if listsInterfaces { return try listInterfaces() }
-        guard let interface else { throw ValidationError("--extcap-interface is missing; --extcap-interfaces lists all") }
+        guard let interface else { throw ValidationError("--extcap-interface is missing; --extcap-interfaces lists the interfaces") }
         guard interface.hasPrefix(Self.prefix) else {
-            throw ValidationError("there is no interface \(interface); --extcap-interfaces lists all")
+            throw ValidationError("there is no interface \(interface); --extcap-interfaces lists the interfaces")
         }
         let device = String(interface.dropFirst(Self.prefix.count))
         if listsLinkTypes { return try tellLinkType(of: device) }
         if listsOptions { return listOptions() }
         // Wireshark also asks whether a filter is right, by a call without --capture. The capture says it.
         guard captures else { return }
-        guard let output else { throw ValidationError("--fifo is missing: where to write the packets") }
+        guard let output else { throw ValidationError("--fifo is missing: name the pipe to write the packets to") }
         try capture(device, to: output)
     }
 
@@ -102,9 +102,9 @@ struct ExtcapCommand: ParsableCommand {
     private func listOptions() {
         print(
             """
-            arg {number=0}{call=--key}{display=Key file}{tooltip=The authkey of the cluster. What it opens is written decrypted.}\
+            arg {number=0}{call=--key}{display=Key file}{tooltip=The authkey of the cluster. Packets are decrypted with it.}\
             {type=fileselect}{mustexist=true}{group=Keys}
-            arg {number=1}{call=--cluster}{display=Cluster name}{tooltip=Of a cluster with cman that has no key file}{type=string}{group=Keys}
+            arg {number=1}{call=--cluster}{display=Cluster name}{tooltip=For a cman cluster that has no key file}{type=string}{group=Keys}
             """
         )
     }

@@ -5,14 +5,14 @@ import Dissection
 struct FieldsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fields",
-        abstract: "List every field: name, type, dialects, what it says.",
-        discussion: "The names are those of -e and -Y of `ringbridge decode`, and the keys of its JSON."
+        abstract: "List every field: name, type, dialects and description.",
+        discussion: "Use the names with -e and -Y of `ringbridge decode`. They are also the keys of its JSON output."
     )
 
-    @Flag(help: "One JSON array.")
+    @Flag(help: "Print one JSON array.")
     var json = false
 
-    @Flag(help: "The JSON Schema of `decode -T ndjson`.")
+    @Flag(help: "Print the JSON Schema of `decode -T ndjson`.")
     var schema = false
 
     func run() throws {

@@ -9,11 +9,12 @@ struct GuardCommand: ParsableCommand {
         discussion: """
             A node that is cut off could stay quorate and have healthy ones fenced. If no relay comes back in time, the guard therefore kills \
             corosync. If SBD or a DLM lockspace is active, it also resets the host, so that the node cannot write after it counts as fenced. \
-            It takes the files of the relay. Exit status: 0 it was stopped, 1 the system lacks resources for now, 2 a file cannot be used. See docs/relay.md.
+            It reads the same files as the relay. Exit status: 0 it was stopped, 1 the system is temporarily out of resources, 2 a file \
+            cannot be used. See docs/relay.md.
 
             Files:
-              /etc/corosync/corosync-old.conf  what the services have for --old
-              /etc/corosync/corosync.conf      what they have for --new
+              /etc/corosync/corosync-old.conf  the --old file of the systemd services
+              /etc/corosync/corosync.conf      the --new file of the systemd services
               /run/ringbridge                  the relay's heartbeat, and the record that the guard has acted
             """
     )

@@ -12,14 +12,14 @@ struct KeyOptions: ParsableArguments {
 
     @Option(
         name: .customLong("key-dir"),
-        help: ArgumentHelp("Try every file of this folder as a key; repeatable.", valueName: "folder"),
+        help: ArgumentHelp("Try every file in this directory as a key; repeatable.", valueName: "directory"),
         completion: .directory
     )
     var folders: [String] = []
 
     @Option(
         name: .customLong("cluster"),
-        help: ArgumentHelp("Try the key that cman makes of this cluster name when it has no key file; repeatable.", valueName: "name")
+        help: ArgumentHelp("Try the key that cman derives from this cluster name when it has no key file; repeatable.", valueName: "name")
     )
     var clusterNames: [String] = []
 

@@ -7,8 +7,8 @@ struct MonitorCommand: ParsableCommand {
         commandName: "monitor",
         abstract: "Serve an admin page, metrics and events of a running bridge or relay.",
         discussion: """
-            Answers HTTP on this host, and changes nothing: / is a page, /metrics is for Prometheus, /events tells what happens, /healthz \
-            whether the program lives. Logs to its standard error. See docs/watching.md.
+            Serves read-only HTTP on this host: / is a status page, /metrics is for Prometheus, /events reports events, and /healthz shows \
+            whether the bridge or relay is running. Logs to standard error. See docs/watching.md.
             """
     )
 
@@ -16,7 +16,7 @@ struct MonitorCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Where to answer: 127.0.0.1:PORT, or the path of a Unix socket.",
+            "Where to listen: 127.0.0.1:PORT, or the path of a Unix socket.",
             valueName: "address"
         )
     )

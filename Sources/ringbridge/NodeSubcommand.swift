@@ -9,10 +9,10 @@ struct NodeSubcommand: ParsableCommand {
         commandName: "node",
         abstract: "Run one legacy or Totem member with a line interface.",
         discussion: """
-            Reads commands from its input, one a line: send PORT|GROUP NODE|all TEXT, burst COUNT PORT|GROUP NODE|all PREFIX, \
+            Reads commands from standard input, one per line: send PORT|GROUP NODE|all TEXT, burst COUNT PORT|GROUP NODE|all PREFIX, \
             listen PORT, join GROUP, close PORT|GROUP, probe NODE PORT, barrier NAME NODES, members, quorum, expected VOTES, votes VOTES, \
             track [off], status, kill NODE, leave [removed], start, reenable, reread, quit. Writes one line per event. At the end of its \
-            input, and at SIGTERM, it leaves its cluster in order. See docs/configuration.md.
+            input, and at SIGTERM, it leaves its cluster cleanly. See docs/configuration.md.
             """
     )
 
@@ -27,7 +27,7 @@ struct NodeSubcommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Whose an existing corosync.conf is, by default corosync-3, or on whose Totem the cman of a cluster.conf runs, by default on none.",
+            "The dialect of a corosync.conf (default: corosync-3), or the Totem dialect under a cluster.conf's cman (default: none).",
             valueName: "dialect"
         )
     )
@@ -35,8 +35,8 @@ struct NodeSubcommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Where a member of a ring keeps the ring's number for its next start, by default in $STATE_DIRECTORY or nowhere.",
-            valueName: "folder"
+            "Where a Totem member saves the ring id for its next start; by default $STATE_DIRECTORY, if set.",
+            valueName: "directory"
         ),
         completion: .directory
     )
@@ -48,7 +48,7 @@ struct NodeSubcommand: ParsableCommand {
     @Flag(help: "Write events as JSON lines.")
     var json = false
 
-    @Flag(help: "Go on when the input ends.")
+    @Flag(help: "Keep running when standard input ends.")
     var stay = false
 
     func run() throws {
@@ -58,13 +58,15 @@ struct NodeSubcommand: ParsableCommand {
         options.filter = filter
         let ring = try dialect.map { name in
             guard let ring = RingDialect(name: name) else {
-                throw ValidationError("--dialect \(name) is unknown; it is one of \(RingDialect.names.joined(separator: ", "))")
+                throw ValidationError("--dialect \(name) is unknown; use one of \(RingDialect.names.joined(separator: ", "))")
             }
             return ring
         }
         var configuration = try NodeConfiguration(contentsOf: config, name: name, dialect: ring)
         if let state {
-            guard case .totem = configuration.side else { throw ValidationError("--state: a legacy member has nothing to keep") }
+            guard case .totem = configuration.side else {
+                throw ValidationError("--state: a legacy member has no state to save; remove the option")
+            }
             configuration.stateFolder = state
         }
         throw ExitCode(try NodeProcess.run(configuration, options: options))

@@ -5,7 +5,7 @@ import LinuxRuntime
 
 /// The options that say where packets come from.
 struct PacketInput: ParsableArguments {
-    @Argument(help: ArgumentHelp("Capture files, merged by time; - is the standard input.", valueName: "file"), completion: .file())
+    @Argument(help: ArgumentHelp("Capture files, merged by time; - is standard input.", valueName: "file"), completion: .file())
     var files: [String] = []
 
     @Option(name: .customShort("r"), help: ArgumentHelp("A capture file, as with tshark.", valueName: "file"), completion: .file())
@@ -16,23 +16,23 @@ struct PacketInput: ParsableArguments {
 
     @Option(
         name: .customShort("f"),
-        help: ArgumentHelp("With -i: which packets to take, as in pcap-filter(7). Otherwise cluster traffic.", valueName: "filter")
+        help: ArgumentHelp("With -i: the capture filter, as in pcap-filter(7); by default cluster traffic.", valueName: "filter")
     )
     var filter: String?
 
-    @Option(name: .customShort("s"), help: ArgumentHelp("With -i: take so many bytes of a packet; 0 takes all.", valueName: "length"))
+    @Option(name: .customShort("s"), help: ArgumentHelp("With -i: bytes to capture per packet; 0 captures all.", valueName: "length"))
     var snapLength: Int?
 
     @Flag(name: .customShort("p"), help: "With -i: only packets for this host (no promiscuous mode).")
     var isNotPromiscuous = false
 
-    @Flag(inversion: .prefixedNo, help: "Tell how far long files have been read. By default when standard error alone is a terminal.")
+    @Flag(inversion: .prefixedNo, help: "Show progress for large files. On by default if only standard error is a terminal.")
     var progress: Bool?
 
     /// Says so when nothing is to be read.
     func requireInput() throws {
         guard interfaces.isEmpty, paths.isEmpty else { return }
-        throw ValidationError("no input: give a capture file, - for the standard input, or -i INTERFACE")
+        throw ValidationError("no input: give a capture file, - for standard input, or -i INTERFACE")
     }
 
     /// The files, in the order in which they count.
@@ -49,14 +49,14 @@ struct PacketInput: ParsableArguments {
             }
             guard files.isEmpty else {
                 throw ValidationError(
-                    "-i captures live, and a file is read: \(files.joined(separator: " ")). Give one of the two; a capture filter goes behind -f"
+                    "-i captures live, but a file is given too: \(files.joined(separator: " ")). Give one; pass a capture filter with -f"
                 )
             }
         } else {
-            guard filter == nil, snapLength == nil, !isNotPromiscuous else { throw ValidationError("-f, -s and -p go with -i") }
+            guard filter == nil, snapLength == nil, !isNotPromiscuous else { throw ValidationError("-f, -s and -p need -i") }
         }
-        if paths.count(where: { $0 == "-" }) > 1 { throw ValidationError("the standard input can be read once only") }
-        if let snapLength, snapLength < 0 { throw ValidationError("-s needs a number from 0") }
+        if paths.count(where: { $0 == "-" }) > 1 { throw ValidationError("standard input can be read only once") }
+        if let snapLength, snapLength < 0 { throw ValidationError("-s needs a number of 0 or more") }
     }
 
     /// Opens what the options name. Several files are merged; `offsets` are added to the times of each, in nanoseconds.

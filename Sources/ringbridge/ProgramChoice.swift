@@ -16,7 +16,7 @@ struct ProgramChoice: ParsableArguments {
     )
     var socket: String?
 
-    @Flag(help: "If no relay answers, report what corosync, Pacemaker, SBD and the DLM of this node say.")
+    @Flag(help: "If no relay answers, report what corosync, Pacemaker, SBD and the DLM of this node show.")
     var cluster = false
 
     func validate() throws {

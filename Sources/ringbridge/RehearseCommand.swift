@@ -16,18 +16,18 @@ struct RehearseCommand: ParsableCommand {
             """
     )
 
-    @Option(help: ArgumentHelp("corosync.conf of the old nodes, as `ringbridge relay` takes it.", valueName: "file"))
+    @Option(help: ArgumentHelp("corosync.conf of the old nodes, as for `ringbridge relay`.", valueName: "file"))
     var old: String?
 
     @Option(help: ArgumentHelp("corosync.conf of the upgraded nodes, from `ringbridge convert`.", valueName: "file"))
     var new: String?
 
-    @Option(help: ArgumentHelp("In place of both: bridge.yaml, as `ringbridge run` takes it.", valueName: "file"))
+    @Option(help: ArgumentHelp("The bridge's bridge.yaml, instead of --old and --new.", valueName: "file"))
     var config: String?
 
     @OptionGroup var pacemaker: PacemakerOptions
 
-    @Option(help: ArgumentHelp("Of two nodes, the one that is upgraded first; by default the one with the higher id.", valueName: "node"))
+    @Option(help: ArgumentHelp("In a two-node cluster, the node to upgrade first; by default the higher id.", valueName: "node"))
     var first: String?
 
     @Option(help: ArgumentHelp("The number of simulation runs, each with different faults.", valueName: "count"))
@@ -36,19 +36,19 @@ struct RehearseCommand: ParsableCommand {
     @Option(help: ArgumentHelp("Repeat only the run with this seed.", valueName: "number"))
     var seed: UInt64?
 
-    @Flag(help: "One JSON object.")
+    @Flag(help: "Print one JSON object.")
     var json = false
 
     @Option(
         name: .customLong("html"),
-        help: ArgumentHelp("Write the report with the timeline to this file too, as one page.", valueName: "file")
+        help: ArgumentHelp("Also write the report, with a timeline, to this HTML file.", valueName: "file")
     )
     var page: String?
 
     func validate() throws {
         try UpgradeFiles.validate(old: old, new: new, config: config, forRelay: [pacemaker.cib, first])
         if let page { try PageFile.check(page) }
-        guard (0...10_000).contains(seeds) else { throw ValidationError("--seeds \(seeds): 0 to 10000 are possible") }
+        guard (0...10_000).contains(seeds) else { throw ValidationError("--seeds \(seeds): give a number from 0 to 10000") }
     }
 
     func run() throws {

@@ -8,13 +8,13 @@ struct RelayCommand: ParsableCommand {
         abstract: "Run the relay beside the corosync 3 of an upgraded node.",
         discussion: """
             Old nodes, with corosync 2 or with corosync 3 over udpu, and upgraded ones with corosync 3 form one ring. Start it before \
-            corosync, with the same two files on every upgraded node. Logs to its standard error. SIGTERM ends it when corosync has ended. \
+            corosync, with the same two files on every upgraded node. Logs to standard error. SIGTERM stops it once corosync has exited. \
             Exit status: 0 it was stopped, 1 another relay has taken over, 2 a file or a port cannot be used. See docs/relay.md.
 
             Files:
-              /etc/corosync/corosync-old.conf  what the services have for --old
-              /etc/corosync/corosync.conf      what they have for --new
-              /run/ringbridge                  the heartbeat, the saved settings, and where `ringbridge status` asks
+              /etc/corosync/corosync-old.conf  the --old file of the systemd services
+              /etc/corosync/corosync.conf      the --new file of the systemd services
+              /run/ringbridge                  the heartbeat, the saved settings, and the socket for `ringbridge status`
               /var/lib/ringbridge              the completion record, and recordings
             """
     )
@@ -26,7 +26,7 @@ struct RelayCommand: ParsableCommand {
     var new: String
 
     @Option(
-        help: ArgumentHelp("The node that it stands beside, where this host has the addresses of several: a trial.", valueName: "name")
+        help: ArgumentHelp("The local node, if this host has the addresses of several nodes (for testing).", valueName: "name")
     )
     var node: String?
 

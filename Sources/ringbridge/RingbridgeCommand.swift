@@ -9,7 +9,7 @@ struct RingbridgeCommand: ParsableCommand {
         commandName: "ringbridge",
         abstract: "Rolling upgrades of corosync and Pacemaker clusters across incompatible wire protocols.",
         discussion: """
-            Exit status: 0 done, 1 a check failed, 2 the input or the arguments cannot be used. Errors are one line on the standard error.
+            Exit status: 0 done, 1 a check failed, 2 the input or the arguments cannot be used. Errors are one line on standard error.
             """,
         version: Version.text,
         groupedSubcommands: [

@@ -8,14 +8,14 @@ struct RunCommand: ParsableCommand {
         commandName: "run",
         abstract: "Run the bridge.",
         discussion: """
-            Gives every native member of one side a proxy on the other. Logs to its standard error. SIGTERM withdraws all \
-            proxies in order and gives the addresses back; SIGHUP has it read its files again. Exit status: 0 it was stopped, 1 it ended \
-            before all was withdrawn, 2 a file or an address cannot be used. See docs/operating.md.
+            Gives every native member of one side a proxy on the other. Logs to standard error. SIGTERM withdraws all \
+            proxies cleanly and releases their addresses; SIGHUP reloads the configuration. Exit status: 0 it was stopped, 1 it exited \
+            before all proxies were withdrawn, 2 a file or an address cannot be used. See docs/operating.md.
 
             Files:
-              /etc/ringbridge/NAME.yaml          the file of the service ringbridge-bridge@NAME
-              /var/lib/ringbridge/CLUSTER.state  what survives a crash of the bridge
-              /run/ringbridge/CLUSTER.sock       where `ringbridge status` asks
+              /etc/ringbridge/NAME.yaml          the configuration of the service ringbridge-bridge@NAME
+              /var/lib/ringbridge/CLUSTER.state  the state that survives a crash of the bridge
+              /run/ringbridge/CLUSTER.sock       the socket for `ringbridge status`
             """,
         aliases: ["bridge"]
     )
@@ -23,7 +23,7 @@ struct RunCommand: ParsableCommand {
     @Option(help: ArgumentHelp("bridge.yaml; see docs/configuration.md.", valueName: "file"), completion: .file())
     var config: String
 
-    @Flag(help: ArgumentHelp("Stop in order when the standard input ends.", visibility: .hidden))
+    @Flag(help: ArgumentHelp("Shut down cleanly when standard input ends.", visibility: .hidden))
     var untilInputEnds = false
 
     func run() throws {

@@ -7,15 +7,15 @@ import StatusAPI
 struct SetCIBAsideCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set-cib-aside",
-        abstract: "Before Pacemaker starts on an upgraded node: move its CIB away while old nodes have it.",
+        abstract: "Before Pacemaker starts on an upgraded node: move its CIB aside if an old node has a copy.",
         discussion: """
-            A CIB that an upgraded Pacemaker has written alone is not taken by older ones, and nothing would be managed any more. The files \
+            Older Pacemakers reject a CIB that an upgraded Pacemaker has written alone, and resources would be left unmanaged. The files \
             are moved only while corosync has an old node's Pacemaker in its process groups, and no symbolic link is followed that root does \
             not own. See docs/relay.md.
             """
     )
 
-    @Option(help: ArgumentHelp("Where Pacemaker keeps it.", valueName: "path"), completion: .directory)
+    @Option(help: ArgumentHelp("The directory in which Pacemaker keeps the CIB.", valueName: "path"), completion: .directory)
     var folder = CIBFolder.standardPath
 
     @Option(help: ArgumentHelp("The relay's socket.", valueName: "path"), completion: .file())
@@ -28,13 +28,13 @@ struct SetCIBAsideCommand: ParsableCommand {
         // Pacemaker's unit throws the standard error away, and nobody would learn why it does not start.
         if getenv("INVOCATION_ID") != nil { dup2(STDOUT_FILENO, STDERR_FILENO) }
         switch try CIBFolder(path: folder).setAside(socket: socket, patience: max(0, wait)) {
-        case .moved(let target): print("moved the CIB of this node to \(target); Pacemaker gets it from the others")
+        case .moved(let target): print("moved the CIB of this node to \(target); Pacemaker gets it from the other nodes")
         case .kept: break
         case .keptAsOnlyCopy(let reason):
             if let action = GuardAction.recorded(beside: socket), action.needsFencing {
                 return print("\(reason), so the CIB stays; \(action.notice)")
             }
-            print("\(reason), so the CIB stays; a newer Pacemaker that becomes the DC lets no older one join")
+            print("\(reason), so the CIB stays; if a newer Pacemaker becomes the DC, older ones cannot join")
         }
     }
 }

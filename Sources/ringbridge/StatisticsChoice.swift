@@ -22,16 +22,18 @@ struct StatisticsChoice: ExpressibleByArgument {
     func validate() throws {
         if let kind = ClusterStatistics.Kind(rawValue: name) {
             guard let interval else { return }
-            guard kind.hasIntervals else { throw ValidationError("-z \(name) has a line for each change, and no intervals") }
-            guard interval > 0 else { throw ValidationError("-z \(argument): behind the comma seconds are expected, as in \(name),1") }
+            guard kind.hasIntervals else { throw ValidationError("-z \(name) prints a line for each change, and accepts no interval") }
+            guard interval > 0 else {
+                throw ValidationError("-z \(argument): give an interval in seconds after the comma, as in \(name),1")
+            }
             return
         }
         if StatisticsKind(rawValue: argument) != nil { return }
         let advice =
             switch name {
-            case "io": "packets of the ring every second are `-z ring,1`, packets by type `-z types`"
-            case "conv", "endpoints": "that is `-z conversations` here"
-            default: "there are \(Self.allValueStrings.joined(separator: ", "))"
+            case "io": "use `-z ring,1` for ring packets per second, or `-z types` for packets by type"
+            case "conv", "endpoints": "use `-z conversations`"
+            default: "use one of \(Self.allValueStrings.joined(separator: ", "))"
             }
         throw ValidationError("-z \(argument): there are no such statistics; \(advice)")
     }

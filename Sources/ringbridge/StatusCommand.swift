@@ -20,10 +20,10 @@ struct StatusCommand: ParsableCommand {
 
     @OptionGroup var program: ProgramChoice
 
-    @Flag(help: "One JSON object.")
+    @Flag(help: "Print one JSON object.")
     var json = false
 
-    @Flag(help: "Show it again every two seconds, until interrupted; on a terminal in place, with what has changed and the last events.")
+    @Flag(help: "Refresh every two seconds until interrupted. On a terminal, redraw in place and show changes and recent events.")
     var watch = false
 
     func run() throws {

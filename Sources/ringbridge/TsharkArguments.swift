@@ -40,7 +40,7 @@ enum TsharkArguments {
     }
 
     private static func unknown(_ option: String, of command: String) -> ValidationError {
-        ValidationError("there is no option \(option); `ringbridge \(command) --help` lists all")
+        ValidationError("there is no option \(option); `ringbridge \(command) --help` lists all options")
     }
 
     /// `arguments` with every option and value by itself. Throws for a letter that is none, before anything is concluded from what follows

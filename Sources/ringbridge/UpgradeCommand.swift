@@ -13,7 +13,7 @@ struct UpgradeCommand: ParsableCommand {
         abstract: "Plan a rolling upgrade, and apply it to one node at a time over ssh.",
         discussion: """
             Run it on a workstation outside the cluster. Every subcommand can be interrupted and repeated. \
-            Exit status: 0 done or held as planned, 1 a check, gate or hook failed, 2 the arguments or the plan cannot be used, \
+            Exit status: 0 done or paused as planned, 1 a check, gate or hook failed, 2 the arguments or the plan cannot be used, \
             3 a node waits for you to upgrade its system. See docs/rolling-upgrade.md.
             """,
         subcommands: [UpgradePlanCommand.self, Apply.self, Status.self, Pause.self, Rollback.self, Finish.self, Step.self]
@@ -21,8 +21,8 @@ struct UpgradeCommand: ParsableCommand {
 
     struct Apply: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Upgrade nodes until the next hold, or resume an interrupted run.",
-            discussion: "It holds after the first node, and before the point of no return."
+            abstract: "Upgrade nodes until the next planned pause, or resume an interrupted run.",
+            discussion: "It pauses after the first node, and before the point of no return."
         )
 
         @OptionGroup var driver: DriverOptions
@@ -37,7 +37,7 @@ struct UpgradeCommand: ParsableCommand {
         var noWayBack = false
 
         func validate() throws {
-            guard limit ?? 1 > 0 else { throw ValidationError("--limit needs a number from 1") }
+            guard limit ?? 1 > 0 else { throw ValidationError("--limit needs a number of 1 or more") }
         }
 
         func run() throws {
@@ -49,7 +49,7 @@ struct UpgradeCommand: ParsableCommand {
 
     struct Rollback: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Take one node, or the whole cluster, back to how it was.",
+            abstract: "Roll back one node, or the whole cluster.",
             discussion: "After the point of no return it prints the procedure that needs downtime."
         )
 
@@ -73,11 +73,11 @@ struct UpgradeCommand: ParsableCommand {
     }
 
     struct Status: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Show how far the upgrade has come, and what the nodes report now.")
+        static let configuration = CommandConfiguration(abstract: "Show the progress of the upgrade and the current state of the nodes.")
 
         @OptionGroup var plan: PlanArgument
 
-        @Flag(help: "One JSON object.")
+        @Flag(help: "Print one JSON object.")
         var json = false
 
         func run() throws {
@@ -91,7 +91,7 @@ struct UpgradeCommand: ParsableCommand {
     }
 
     struct Pause: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Make a running `apply` hold once its node is back in the cluster.")
+        static let configuration = CommandConfiguration(abstract: "Pause a running `apply` once its node is back in the cluster.")
 
         @OptionGroup var plan: PlanArgument
 
@@ -100,7 +100,7 @@ struct UpgradeCommand: ParsableCommand {
             _ = try directory.plan()
             guard directory.isBeingDriven else { return print("No driver is running, so there is nothing to pause.") }
             try directory.requestPause()
-            print("The driver will hold once its node is back, unless exactly half of the nodes run a relay then.")
+            print("The driver will pause once its node is back, unless exactly half of the nodes run a relay then.")
         }
     }
 

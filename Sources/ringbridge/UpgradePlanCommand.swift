@@ -10,14 +10,14 @@ import UpgradeProgram
 struct UpgradePlanCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "plan",
-        abstract: "Find the cluster from one node, choose a method, and check it. This changes nothing in the cluster."
+        abstract: "Discover the cluster from one node, choose a method, and check it. This changes nothing in the cluster."
     )
 
     @Option(help: ArgumentHelp("Any node, as for ssh. A user other than root needs sudo without a password.", valueName: "[user@]host"))
     var ssh: String
 
     @Option(
-        help: ArgumentHelp("A new directory for the plan. It will hold the cluster's key.", valueName: "directory"),
+        help: ArgumentHelp("A new directory for the plan. It will contain the cluster's key.", valueName: "directory"),
         completion: .directory
     )
     var output: String
@@ -28,7 +28,7 @@ struct UpgradePlanCommand: ParsableCommand {
     )
     var hooks: String?
 
-    @Option(help: "By default relay for a ring on udp or udpu, rolling for one on knet, and reload with the options for it.")
+    @Option(help: "By default relay for a ring on udp or udpu, rolling for one on knet, and reload with a reload option.")
     var method: Rollout.Method?
 
     @Option(help: ArgumentHelp("ID-VERSION_ID of the new /etc/os-release, such as debian-13 or sles-16.", valueName: "release"))
@@ -40,10 +40,10 @@ struct UpgradePlanCommand: ParsableCommand {
     @Flag(help: "Leave the operating systems alone: change the transport only, or just restart the cluster stack.")
     var keepSystem = false
 
-    @Flag(help: "The upgrade of a system needs no reboot.")
+    @Flag(help: "Do not reboot a node after its system is upgraded.")
     var noReboot = false
 
-    @Flag(help: "Reload: switch on encryption, with a new key.")
+    @Flag(help: "Reload: enable encryption, with a new key.")
     var encrypt = false
 
     @Flag(help: "Reload: replace the key.")
@@ -74,7 +74,7 @@ struct UpgradePlanCommand: ParsableCommand {
     )
     var seeds: Int?
 
-    @Flag(help: "One JSON object.")
+    @Flag(help: "Print one JSON object.")
     var json = false
 
     func validate() throws {

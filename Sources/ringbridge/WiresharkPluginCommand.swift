@@ -10,12 +10,12 @@ struct WiresharkPluginCommand: ParsableCommand {
         commandName: "wireshark-plugin",
         abstract: "Write a dissector for Wireshark and tshark, in Lua.",
         discussion: """
-            Put the file into a folder that Wireshark reads plugins from; `tshark -G folders` names
+            Put the file into one of Wireshark's plugin directories; `tshark -G folders` lists
             them. See docs/wireshark.md.
             """
     )
 
-    @Option(name: .short, help: ArgumentHelp("Write here instead of to the standard output.", valueName: "file"), completion: .file())
+    @Option(name: .short, help: ArgumentHelp("Write here instead of to standard output.", valueName: "file"), completion: .file())
     var output: String?
 
     func run() throws {

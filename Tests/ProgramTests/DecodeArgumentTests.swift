@@ -58,7 +58,7 @@ import Testing
 
     /// What cannot be done is called by its name, with the way to go.
     @Test(arguments: [
-        (["-Q", "x"], "there is no option -Q"), (["-i", "lo", "udp port 5405"], "a capture filter goes behind -f"),
+        (["-Q", "x"], "there is no option -Q"), (["-i", "lo", "udp port 5405"], "pass a capture filter with -f"),
         (["token.pcap.xz"], "xz -dc token.pcap.xz | ringbridge decode -"),
         (["-q", "-z", "conv,udp", "token.pcap"], "`-z conversations`"),
         (["-Y", "corosync_totemsrp", "token.pcap"], "here it is totem"), (["-i", "a", "-i", "a"], "-i a is given twice"),
@@ -98,7 +98,7 @@ import Testing
         let capture = "\(folder.path)/mine.pcap"
         try FileManager.default.copyItem(atPath: "\(Self.folder)/token.pcap", toPath: capture)
         let refused = try Self.run(["analyze", "--html", capture, "token.pcap"])
-        #expect(refused.status == 2 && refused.errors.contains("is no page"), "\(refused.errors)")
+        #expect(refused.status == 2 && refused.errors.contains("is not an HTML page"), "\(refused.errors)")
         #expect(try Self.run(["decode", capture]).status == 0)
     }
 }

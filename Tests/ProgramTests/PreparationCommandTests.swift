@@ -93,10 +93,10 @@ import Testing
         let files = ["rehearse", "--old", "old.conf", "--new", "new.conf", "--cib", "cib.xml", "--seeds", "0"]
         // corosync.conf without votequorum: nobody counts votes.
         let result = try run(files + ["--html", "page.html"])
-        #expect(result.status == 0 && result.output.contains("\nAll held: 3 steps"), "\(result.output)\(result.errors)")
+        #expect(result.status == 0 && result.output.contains("\nRehearsal passed: 3 steps"), "\(result.output)\(result.errors)")
         #expect(try String(contentsOfFile: "\(folder.path)/page.html", encoding: .utf8).hasPrefix("<!DOCTYPE html>"))
         let refused = try run(files + ["--html", "old.conf"])
-        #expect(refused.status == 2 && refused.errors.contains("is no page"))
+        #expect(refused.status == 2 && refused.errors.contains("is not an HTML page"))
         #expect(try run(["rehearse", "--old", "old.conf"]).status == 2)
     }
 

@@ -8,7 +8,7 @@ import Testing
         var file = RingFile()
         file.nodes[0] = file.nodes[0].replacing("node1", with: "<img_src=x>")
         let page = try file.report(seeds: []).page
-        #expect(page.contains("&lt;img_src=x&gt; moves") && !page.contains("<img"))
+        #expect(page.contains("Upgrade &lt;img_src=x&gt;") && !page.contains("<img"))
         for loader in ["<script", "<link", "@import", "url(", "<iframe"] { #expect(!page.contains(loader), "\(loader)") }
         #expect(page.contains("default-src 'none'"))
     }

@@ -82,7 +82,7 @@ struct NetworkFindingsTests {
         for node in findings.others { findings.ports[Endpoint(node.address, 5407)] = .nothing }
         let result = try #require(findings.results.first { $0.subject == "firewall" })
         #expect(result.severity == .warning)
-        #expect(result.summary.hasPrefix("nothing is heard from node2 (10.0.0.2) and node3 (10.0.0.3) on port 5407"))
+        #expect(result.summary.hasPrefix("no reply from node2 (10.0.0.2) and node3 (10.0.0.3) on port 5407"))
     }
 
     @Test func fragmentsAreDropped() throws {
@@ -90,7 +90,7 @@ struct NetworkFindingsTests {
         findings.largest[Endpoint(findings.others[1].address, 5407)] = .nothing
         let result = try #require(findings.results.first { $0.subject == "large packets" })
         #expect(result.severity == .critical)
-        #expect(result.summary.hasPrefix("7952 bytes do not reach node3 (10.0.0.3)"))
+        #expect(result.summary.hasPrefix("packets of 7952 bytes do not reach node3 (10.0.0.3)"))
         // What not even small packets reach is no matter of their size.
         findings.ports[Endpoint(findings.others[1].address, 5407)] = .nothing
         #expect(verdicts(findings)["large packets"] == .passed)
@@ -101,7 +101,7 @@ struct NetworkFindingsTests {
         findings.clocks[findings.others[0].address] = -90_040
         let result = try #require(findings.results.first { $0.subject == "clocks" })
         #expect(result.severity == .warning)
-        #expect(result.summary == "that of node2 (10.0.0.2) is 90.0 s behind")
+        #expect(result.summary == "the clock of node2 (10.0.0.2) is 90.0 s behind")
     }
 
     @Test(arguments: [(5, 2, 3), (2, 5, -3), (10, 86_399_990, 20), (86_399_990, 10, -20)])

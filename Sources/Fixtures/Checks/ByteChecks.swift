@@ -23,12 +23,12 @@ struct ByteChecks {
     private mutating func compare(_ packet: Dissection) {
         do {
             if let (field, offset) = try RoundTrip.difference(packet) {
-                different = "frame \(packet.frame), \(field): written otherwise than read from byte \(offset) on"
+                different = "frame \(packet.frame), \(field): the re-encoded bytes differ from byte \(offset) on"
             }
             for carried in packet.carries {
                 messages += 1
                 guard let offset = try RoundTrip.difference(carried, in: packet) else { continue }
-                different = "frame \(packet.frame), \(carried.message): written otherwise than read from byte \(offset) on"
+                different = "frame \(packet.frame), \(carried.message): the re-encoded bytes differ from byte \(offset) on"
                 break
             }
         } catch {

@@ -30,7 +30,7 @@ struct DeliveryCheck {
         }
         var text = "\(compared) messages received by \(expected.count) programs"
         if local > 0 { text += ", \(local) of their own while they were alone" }
-        if timeline.missingMessages > 0 { text += "; the capture misses \(timeline.missingMessages) packets of the order" }
+        if timeline.missingMessages > 0 { text += "; the capture lacks \(timeline.missingMessages) packets of the sequence" }
         return .passed(text)
     }
 

@@ -8,14 +8,14 @@ struct DepartureCheck {
     let timeline: CaptureTimeline
 
     func outcome(_ expected: [Departure]) -> CheckOutcome {
-        guard !expected.isEmpty else { return .skipped("nobody went") }
+        guard !expected.isEmpty else { return .skipped("no node departed") }
         for departure in expected {
             if let reason = difference(departure) {
                 let text = "node \(departure.node) was \(departure.manner.rawValue) at \(yamlSeconds(departure.at)) s"
                 return .failed("\(text), but \(reason)")
             }
         }
-        return .passed("\(expected.count) nodes went")
+        return .passed("\(expected.count) nodes departed")
     }
 
     /// What contradicts `departure`; nil when nothing does.
@@ -25,7 +25,7 @@ struct DepartureCheck {
         let totem = timeline.totemLeaves.first { $0.node == departure.node && window.contains($0.at) }
         switch departure.manner {
         case .killed:
-            if cman != nil || totem != nil { return "it said that it leaves" }
+            if cman != nil || totem != nil { return "it sent a LEAVE" }
             return nextSending(of: departure.node, in: (departure.at + Self.latency)...(departure.at + 1)).map {
                 "it sent a packet at \(yamlSeconds($0)) s"
             }
@@ -39,7 +39,7 @@ struct DepartureCheck {
             let saysGoodbye = timeline.dialects.keys.contains {
                 $0.hasPrefix("cman") || ["corosync-1", "corosync-2", "corosync-3"].contains($0)
             }
-            if saysGoodbye, totem == nil { return "the packets hold no LEAVE of it" }
+            if saysGoodbye, totem == nil { return "the capture has no LEAVE from it" }
             return nil
         }
     }

@@ -86,7 +86,7 @@ public struct FixtureVerifier: Sendable {
     private func dialect(of timeline: CaptureTimeline, _ fixture: Fixture) -> CheckOutcome {
         let wanted = fixture.settings.dialect
         guard timeline.dialects[wanted] != nil else {
-            if timeline.encrypted > 0 { return .failed("no key opens its \(timeline.encrypted) encrypted packets") }
+            if timeline.encrypted > 0 { return .failed("no key decrypts its \(timeline.encrypted) encrypted packets") }
             return .failed("no packet is \(wanted); the packets are \(timeline.dialects.keys.sorted().joined(separator: ", "))")
         }
         return .passed(wanted)

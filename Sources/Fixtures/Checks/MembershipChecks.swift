@@ -11,7 +11,7 @@ struct MembershipChecks {
 
     /// Every reported view is the one that the packets give.
     func views(_ expected: [MembershipView]) -> CheckOutcome {
-        guard !expected.isEmpty else { return .skipped("the daemons' reports hold no member list") }
+        guard !expected.isEmpty else { return .skipped("the daemons' reports contain no member list") }
         var invisible = 0
         for view in expected {
             let isVisible: Bool?
@@ -23,11 +23,11 @@ struct MembershipChecks {
             switch isVisible {
             case true?: continue
             case nil: invisible += 1
-            case false?: return .failed("\(Self.describe(view)), but the packets say \(packetsSay(view))")
+            case false?: return .failed("\(Self.describe(view)), but the packets show \(packetsSay(view))")
             }
         }
         let compared = expected.count - invisible
-        let rest = invisible == 0 ? "" : ", \(invisible) of nodes alone, which the packets do not show"
+        let rest = invisible == 0 ? "" : ", \(invisible) of isolated nodes, which the packets do not show"
         return .passed("\(compared) reported views\(rest)")
     }
 
@@ -45,7 +45,7 @@ struct MembershipChecks {
             return "\(latest.members) generation \(latest.generation.map { String($0) } ?? "?")\(quorum) at \(yamlSeconds(latest.at)) s"
         }
         guard let presence = timeline.presences(of: view.node).last(where: { $0.begin <= view.at + Self.slack }) else {
-            return "nothing of that node"
+            return "nothing from that node"
         }
         return
             "\(members(of: presence.ring, seenBy: view.node, at: view.at).sorted()) ring \(presence.ring) until \(yamlSeconds(presence.end)) s"
@@ -100,7 +100,7 @@ struct MembershipChecks {
 
     /// Every ring that a daemon took into use is in the packets, with its members, and no others are.
     func formations(_ expected: [RingFormation], incompleteLogs: [UInt32]) -> CheckOutcome {
-        guard !expected.isEmpty else { return .skipped("the daemons' logs tell of no new ring") }
+        guard !expected.isEmpty else { return .skipped("the daemons' logs report no new ring") }
         var compared = 0
         for node in Set(expected.map(\.node)).sorted() {
             // The ring in which the capture begins was formed before it; a ring of one has no commit token on the network.
@@ -124,7 +124,7 @@ struct MembershipChecks {
                 return .failed("the packets show ring \(more.ring ?? "?") of \(more.members), which node \(node) does not report")
             }
         }
-        return .passed("\(compared) rings taken into use")
+        return .passed("\(compared) rings installed")
     }
 
     private static func agree(_ one: RingFormation, _ other: RingFormation) -> Bool {

@@ -96,7 +96,7 @@ extension Departure {
     fileprivate init(_ section: YAMLFile) throws {
         try section.allowOnly(["at", "node", "how"])
         let word = try section.text("how")
-        guard let manner = Manner(rawValue: word) else { throw section.error("\(word) is no way to go", key: "how") }
+        guard let manner = Manner(rawValue: word) else { throw section.error("\(word) is not a known kind of departure", key: "how") }
         self.init(at: try section.requiredSeconds("at"), node: try section.requiredNumber("node"), manner: manner)
     }
 
@@ -109,16 +109,16 @@ extension Reception {
     fileprivate init(_ section: YAMLFile) throws {
         try section.allowOnly(["receiver", "node", "process", "service", "hash", "places", "from", "until", "messages"])
         let service = try section.text("service")
-        guard let known = Service(rawValue: service) else { throw section.error("\(service) is no service", key: "service") }
+        guard let known = Service(rawValue: service) else { throw section.error("\(service) is not a known service", key: "service") }
         let hash = try section.text("hash")
-        guard let kind = ContentHash(rawValue: hash) else { throw section.error("\(hash) is no hash", key: "hash") }
+        guard let kind = ContentHash(rawValue: hash) else { throw section.error("\(hash) is not a known hash", key: "hash") }
         self.init(receiver: try section.text("receiver"), node: try section.requiredNumber("node"), service: known, hash: kind)
         process = try section.number("process") ?? 0
         places = try section.texts("places")
         from = try section.seconds("from")
         until = try section.seconds("until")
         messages = try section.texts("messages").map { line in
-            guard let message = DeliveredMessage(line: line) else { throw section.error("\(line) is no message", key: "messages") }
+            guard let message = DeliveredMessage(line: line) else { throw section.error("\(line) is not a valid message", key: "messages") }
             return message
         }
     }

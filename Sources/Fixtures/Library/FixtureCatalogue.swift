@@ -75,7 +75,7 @@ public struct FixtureCatalogue: Sendable {
     public func names() throws -> [String] {
         let manager = FileManager.default
         guard manager.fileExists(atPath: fixturesFolder) else {
-            throw FixtureError(fixturesFolder, "there is no library; name its folder with --library")
+            throw FixtureError(fixturesFolder, "there is no library; name its directory with --library")
         }
         var names: [String] = []
         for dialect in try manager.contentsOfDirectory(atPath: fixturesFolder) {

@@ -123,7 +123,7 @@ public struct FixtureDraft {
     {
         let folder = "\(catalogue.fixturesFolder)/\(name)"
         if !replaces, FileManager.default.fileExists(atPath: folder) {
-            throw FixtureError(folder, "is there already; choose another name, or remove it first")
+            throw FixtureError(folder, "already exists; choose another name, or remove it first")
         }
         try LibraryFile.write(settings.yaml, to: "\(folder)/fixture.yaml")
         try LibraryFile.write(expected.yaml, to: "\(folder)/expected.yaml")

@@ -13,7 +13,7 @@ extension FixtureCatalogue {
         }
         let parent = "\(fixturesFolder)/\(settings.dialect)"
         guard !FileManager.default.fileExists(atPath: "\(parent)/\(name)") else {
-            throw FixtureError("\(parent)/\(name)", "is there already; choose another name, or remove it first")
+            throw FixtureError("\(parent)/\(name)", "already exists; choose another name, or remove it first")
         }
         try FileManager.default.createDirectory(atPath: parent, withIntermediateDirectories: true)
         try FileManager.default.copyItem(atPath: directory, toPath: "\(parent)/\(name)")

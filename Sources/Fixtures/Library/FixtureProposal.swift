@@ -30,7 +30,7 @@ public struct FixtureProposal {
         table("messages", timeline.messages)
         table("carried", timeline.carried)
         for node in settings.nodes { text += "node \(node.id): \(node.addresses.joined(separator: " "))\n" }
-        if timeline.encrypted > 0 { text += "\(timeline.encrypted) packets are encrypted and no key opens them: name one with --key\n" }
+        if timeline.encrypted > 0 { text += "\(timeline.encrypted) packets are encrypted and no key decrypts them: name one with --key\n" }
         for problem in timeline.problems { text += "problem in \(problem)\n" }
         return text
     }
@@ -67,7 +67,7 @@ public struct FixtureProposal {
             settings.nodes[index].name = String(name)
             guard name.count < parts[0].count else { continue }
             guard let id = UInt32(parts[0].prefix { $0 != ":" }) else {
-                throw FixtureError("--node \(entry)", "the id is no number")
+                throw FixtureError("--node \(entry)", "the id is not a number")
             }
             settings.nodes[index].id = id
         }
@@ -76,7 +76,7 @@ public struct FixtureProposal {
     /// Writes the fixture and says what was written and what is left to do. With `behaviourOnly` it holds for any recording of the scenario.
     public func write(as name: String, behaviourOnly: Bool = false) throws -> String {
         guard !settings.dialect.isEmpty else {
-            throw FixtureError(settings.captures.joined(separator: ", "), "no packet of a known dialect; nothing can be said about it")
+            throw FixtureError(settings.captures.joined(separator: ", "), "no packet of a known dialect, so no expectations can be derived")
         }
         let draft = FixtureDraft(catalogue)
         let full = "\(settings.dialect)/\(name)"
@@ -106,7 +106,7 @@ public struct FixtureProposal {
         if reported == nil {
             text +=
                 "expected.yaml is a draft from the decoder itself. Compare it with what the daemons reported, then remove «draft: true»\n"
-            text += "and name in «source» whose words it is.\n"
+            text += "and set «source» to the origin of the values.\n"
         }
         return text + "check it with: ringbridge fixtures verify \(full)\n"
     }

@@ -28,7 +28,7 @@ public enum FixtureText {
         if !settings.clusters.isEmpty { text += "clusters    \(settings.clusters.joined(separator: ", "))\n" }
         if !settings.reports.isEmpty { text += "reports     \(settings.reports.joined(separator: ", "))\n" }
         for node in settings.nodes { text += "node        \(node.id) \(node.name) \(node.addresses.joined(separator: " "))\n" }
-        text += "\nexpected by \(expected.source)\(expected.isDraft ? " (draft: nobody has confirmed it)" : "")\n"
+        text += "\nexpected by \(expected.source)\(expected.isDraft ? " (draft: not confirmed yet)" : "")\n"
         text += expected.behaviour.yaml + "packets     \(expected.packets > 0 ? "\(expected.packets)" : "not counted")"
         if !expected.messages.isEmpty {
             text += ": " + expected.messages.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", ")
@@ -60,7 +60,7 @@ public enum FixtureText {
             text += "\(String(repeating: " ", count: max(0, 10 - time.count)))\(time)  \(event.text)\n"
         }
         for formation in expected.formations {
-            text += "    ring    node \(formation.node) took \(formation.ring ?? "one") of \(formation.members) into use\n"
+            text += "    ring    node \(formation.node) installed \(formation.ring ?? "a ring") of \(formation.members)\n"
         }
         return text
     }

@@ -16,7 +16,7 @@ package enum LibraryFile {
         var chunk = [UInt8](repeating: 0, count: 1 << 16)
         while true {
             let count = gzread(file, &chunk, UInt32(chunk.count))
-            guard count >= 0 else { throw FixtureError(path, "cannot be inflated") }
+            guard count >= 0 else { throw FixtureError(path, "cannot be decompressed") }
             if count == 0 { break }
             guard content.count < sizeLimit else { throw FixtureError(path, "is larger than \(sizeLimit >> 20) MiB") }
             content.append(contentsOf: chunk[..<Int(count)])

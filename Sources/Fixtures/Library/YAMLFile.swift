@@ -44,7 +44,7 @@ package struct YAMLFile {
         guard let mapping = node.mapping else { throw error("is not a mapping") }
         for entry in mapping {
             let name = entry.key.text ?? ""
-            guard known.contains(name) else { throw error("is not a key that is known here", key: name) }
+            guard known.contains(name) else { throw error("is not a known key", key: name) }
         }
     }
 
@@ -52,7 +52,7 @@ package struct YAMLFile {
 
     func optionalText(_ key: String) throws(FixtureError) -> String? {
         guard let value = value(key) else { return nil }
-        guard let text = value.text else { throw error("is not a text", key: key) }
+        guard let text = value.text else { throw error("is not a string", key: key) }
         return text
     }
 
@@ -66,7 +66,7 @@ package struct YAMLFile {
         guard let sequence = value.sequence else { throw error("is not a list", key: key) }
         var texts: [String] = []
         for element in sequence {
-            guard let text = element.text else { throw error("is not a list of texts", key: key) }
+            guard let text = element.text else { throw error("is not a list of strings", key: key) }
             texts.append(text)
         }
         return texts
@@ -137,7 +137,7 @@ package struct YAMLFile {
 
     /// The text that this node itself is.
     package func scalarText() throws(FixtureError) -> String {
-        guard let text = node.text else { throw error("is not a text") }
+        guard let text = node.text else { throw error("is not a string") }
         return text
     }
 

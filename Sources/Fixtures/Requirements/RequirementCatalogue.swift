@@ -15,19 +15,21 @@ public struct RequirementCatalogue: Sendable {
             guard line.hasPrefix("| "), line.dropFirst(2).prefix(while: { $0 != " " }).contains("-") else { continue }
             let place = "\(file):\(number + 1)"
             let cells = line.split(separator: "|").map { $0.trimmingBlanks }
-            guard cells.count == 4 else { throw FixtureError(place, "a row has four cells: id, level, demand, evidence") }
+            guard cells.count == 4 else { throw FixtureError(place, "a row needs four cells: id, level, demand, evidence") }
             // The line under a table's head.
             if cells[0].allSatisfy({ $0 == "-" }) { continue }
             let id = String(cells[0])
-            guard id.split(separator: "-").count == 3 else { throw FixtureError(place, "\(id) is no id: PROTOCOL-SECTION-NUMBER") }
+            guard id.split(separator: "-").count == 3 else {
+                throw FixtureError(place, "\(id) is not an id of the form PROTOCOL-SECTION-NUMBER")
+            }
             guard let level = Requirement.Level(rawValue: String(cells[1])) else {
                 throw FixtureError(place, "\(cells[1]) is neither MUST nor SHOULD")
             }
-            guard index[id] == nil else { throw FixtureError(place, "\(id) is there twice") }
+            guard index[id] == nil else { throw FixtureError(place, "\(id) is listed twice") }
             var evidence: [Evidence] = []
             for word in cells[3].split(separator: " ") where word != "-" {
                 guard word.first == "`", word.last == "`", word.count > 2, let sign = Evidence(word.dropFirst().dropLast()) else {
-                    throw FixtureError(place, "\(word) is no evidence")
+                    throw FixtureError(place, "\(word) is not valid evidence")
                 }
                 evidence.append(sign)
             }

@@ -10,11 +10,12 @@ enum MoveInstructions {
         }
         let second = settings.secondAddresses[node].map { ", " + add("\($0)", to: settings.secondInterface) } ?? ""
         return [
-            "stop what uses the cluster, then `fence_tool leave` and `cman_tool leave`; never `leave force`, which gets the node fenced",
-            "`ip addr del \(legacyAddress)/PREFIX dev \(settings.legacyInterface ?? "INTERFACE")`; wait until `ringbridge status` shows no proxy of it",
-            "\(add(totemAddress, to: settings.totemInterface))\(second); the same for the next start of the host",
+            "stop the cluster's services, then `fence_tool leave` and `cman_tool leave`; never `leave force`, which gets the node fenced",
+            "`ip addr del \(legacyAddress)/PREFIX dev \(settings.legacyInterface ?? "INTERFACE")`; "
+                + "wait until `ringbridge status` shows no proxy for it",
+            "\(add(totemAddress, to: settings.totemInterface))\(second); make the change persistent across reboots",
             settings.totemClusterConf == nil ? "`systemctl start corosync`" : "`service cman start`",
-            "go on when `ringbridge status` says `healthy` on the bridge's host",
+            "continue when `ringbridge status` reports `healthy` on the bridge's host",
         ]
     }
 

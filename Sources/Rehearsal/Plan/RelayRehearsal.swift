@@ -27,7 +27,7 @@ extension UpgradeRehearsal {
             )
         }
         self.plan = plan
-        premises = files.ringFailures.map { RehearsalFinding($0, headline: "the two files do not fit together") }
+        premises = files.ringFailures.map { RehearsalFinding($0, headline: "the two files are incompatible") }
         instructions = plan.nodes.map { MoveInstructions.besideRelay($0.name, address: $0.oldAddress, count: plan.nodes.count) }
         timing = RingTiming(
             token: files.old.timers.token,

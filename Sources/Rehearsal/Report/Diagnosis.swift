@@ -60,7 +60,7 @@ struct Diagnosis {
 
     private func when(_ breach: Breach) -> String {
         let fault = breach.place.fault.map { "with \($0.title(plan.kind))" } ?? "without any fault"
-        return breach.place.isAway ? "\(fault) while the node was away" : fault
+        return breach.place.isAway ? "\(fault) while the node was offline" : fault
     }
 
     private func explanation(_ breach: Breach) -> RehearsalFinding {
@@ -83,7 +83,12 @@ struct Diagnosis {
             let remedy = "compare both files with `ringbridge check`; if it finds nothing, repeat the run, and report it"
             return RehearsalFinding(.critical, "the nodes do not form one cluster again", cause: breach.detail, remedy: remedy)
         case .delivers(let invariant):
-            return RehearsalFinding(.critical, "messages are not delivered correctly", cause: "broken: \(invariant)", remedy: report)
+            return RehearsalFinding(
+                .critical,
+                "messages are not delivered correctly",
+                cause: "violated invariant: \(invariant)",
+                remedy: report
+            )
         }
     }
 
@@ -103,7 +108,7 @@ struct Diagnosis {
             .warning,
             "after a loss of quorum, the others also wait for the node that is being upgraded",
             cause: "with wait_for_all, a cluster that has lost quorum regains it only when all nodes are present",
-            remedy: "remove wait_for_all from both files for the upgrade, or watch the remaining nodes while one is away"
+            remedy: "remove wait_for_all from both files for the upgrade, or watch the remaining nodes while one is offline"
         )
     }
 

@@ -75,7 +75,7 @@ struct RehearsalPage {
         let lanes = plan.steps.enumerated().map { turn, step in
             row(plan.nodes[step.node].name) { column in
                 let state = column < turn ? "old" : column == turn ? "away" : "new"
-                return "<span class=\"\(state)\">\(state == "away" ? "moves" : state)</span>"
+                return "<span class=\"\(state)\">\(state == "away" ? "offline" : state)</span>"
             }
         }
         func quorum(_ text: @escaping (UpgradeSchedule.Quorum) -> String) -> (Int) -> String {
@@ -84,19 +84,19 @@ struct RehearsalPage {
         let facts = [
             row("votes left", quorum { "\($0.votes)" }), row("needed", quorum { "\($0.needed)" }),
             row("quorum", quorum { $0.isQuorate ? "yes" : "<b class=\"bad\">no</b>" }),
-            row("may fail, too") { html(plan.spareText(plan.steps[$0])) },
+            row("may also fail") { html(plan.spareText(plan.steps[$0])) },
             row("faults") { count($0, isBack: false) }, row("rollback") { count($0, isBack: true) },
         ].joined()
         return """
             <section id="timeline">
-            <h2>From one side to the other</h2>
+            <h2>Timeline</h2>
             <div class="wide" tabindex="0" role="region" aria-label="Timeline"><table class="moves">
             <thead><tr><th>step</th>\(columns.map { "<th scope=\"col\">\($0 + 1)</th>" }.joined())</tr></thead>
             <tbody>
             \(lanes.joined())\(facts)</tbody>
             </table></div>
-            <p class="legend">Votes: what is left while the node is away. Faults: how many were gone through at the step, and how many of them broke a \
-            promise.</p>
+            <p class="legend">Votes: those that remain while the node is offline. Faults: how many were injected at this step, and how \
+            many of them caused a failure.</p>
             </section>
 
             """
@@ -107,7 +107,7 @@ struct RehearsalPage {
         guard !outcomes.isEmpty else { return "–" }
         let broken = outcomes.reduce(0) { $0 + $1.broken }
         let count = outcomes.reduce(0) { $0 + ($1.fault == nil ? 0 : $1.count) }
-        return broken == 0 ? count == 0 ? "held" : "\(count) held" : "<b class=\"bad\">\(broken) broke</b>"
+        return broken == 0 ? count == 0 ? "passed" : "\(count) passed" : "<b class=\"bad\">\(broken) failed</b>"
     }
 
     // MARK: Steps
@@ -117,11 +117,12 @@ struct RehearsalPage {
             let node = plan.nodes[step.node]
             return """
                 <li id="step-\(index + 1)">
-                <h3>\(index + 1). \(html(node.name)) moves</h3>
+                <h3>\(index + 1). Upgrade \(html(node.name))</h3>
                 <p>\(html(step.reason)) · id \(node.id) · \(html(addresses(of: node)))</p>
                 \(votes(step))
-                <p>\(step.quorum.allSatisfy(\.isQuorate) ? "" : "<b class=\"bad\">No quorum.</b> ")Votes of the others: \(html(step.quorumText)). \
-                Who may fail, too: \(html(plan.spareText(step))).</p>
+                <p>\(step.quorum.allSatisfy(\.isQuorate) ? "" : "<b class=\"bad\">No quorum.</b> ")Remaining votes: \
+                \(html(step.quorumText)). \
+                Nodes that may also fail: \(html(plan.spareText(step))).</p>
                 \(nights(index))
                 <details><summary>What to do on \(html(node.name))</summary>
                 <ol>\(report.instructions[step.node].map { "<li>\(marked($0))</li>" }.joined())</ol>
@@ -161,9 +162,9 @@ struct RehearsalPage {
             let count = these.reduce(0) { $0 + $1.count }
             guard count > 0 else { return nil }
             let broken = these.reduce(0) { $0 + $1.broken }
-            let title = fault.map { $0.title(plan.kind) } ?? "the move itself"
+            let title = fault.map { $0.title(plan.kind) } ?? "the upgrade without faults"
             return broken == 0
-                ? "<li>✓ \(html(title)), \(count) ×</li>" : "<li class=\"bad\">✗ \(html(title)): \(broken) of \(count) broke</li>"
+                ? "<li>✓ \(html(title)), \(count) ×</li>" : "<li class=\"bad\">✗ \(html(title)): \(broken) of \(count) failed</li>"
         }
         return "<ul class=\"nights\">\(items.joined())</ul>"
     }
@@ -171,7 +172,7 @@ struct RehearsalPage {
     private var repetition: String {
         """
         <section>
-        <h2>Again</h2>
+        <h2>Repeat this rehearsal</h2>
         <p><code>\(html(report.command))</code></p>
         </section>
         """

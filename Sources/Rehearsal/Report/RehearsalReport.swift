@@ -45,10 +45,10 @@ public struct RehearsalReport: Sendable {
     public var result: String {
         let steps = plan.steps.count == 1 ? "1 step" : "\(plan.steps.count) steps"
         let critical = findings.count { $0.finding.severity == .critical }
-        guard !outcomes.isEmpty else { return "Do not begin: nothing could be run with these files." }
+        guard !outcomes.isEmpty else { return "Do not begin: the upgrade cannot be simulated with these files." }
         let time = virtualSeconds < 120 ? "\(virtualSeconds) seconds" : "\(virtualSeconds / 60) minutes"
         let what = "\(steps) and the rollback, \(faultCount) faults, \(time) of simulated time"
         guard hasHeld else { return "Do not begin: \(critical) critical \(critical == 1 ? "finding" : "findings") in \(what)." }
-        return "All held: \(what)."
+        return "Rehearsal passed: \(what)."
     }
 }

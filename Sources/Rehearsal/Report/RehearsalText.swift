@@ -15,7 +15,7 @@ extension RehearsalReport {
     }
 
     private var table: [String] {
-        let head = ["step", "node", "id", "votes of the others", "who may fail meanwhile", "why now"]
+        let head = ["step", "node", "id", "remaining votes", "may also fail", "reason"]
         let rows = plan.steps.enumerated().map { index, step in
             [
                 "\(index + 1)", plan.nodes[step.node].name, "\(plan.nodes[step.node].id)", step.quorumText, plan.spareText(step),
@@ -28,7 +28,8 @@ extension RehearsalReport {
     private var firstInstructions: [String] {
         guard let step = plan.steps.first else { return [] }
         let node = plan.nodes[step.node]
-        return ["On each node, here \(node.name):"] + instructions[step.node].enumerated().map { "  \($0.offset + 1). \($0.element)" }
+        return ["On each node, starting with \(node.name):"]
+            + instructions[step.node].enumerated().map { "  \($0.offset + 1). \($0.element)" }
     }
 
     private func text(of entry: RehearsalFinding) -> [String] {

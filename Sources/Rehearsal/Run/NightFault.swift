@@ -27,9 +27,9 @@ public enum NightFault: String, Sendable, Hashable, CaseIterable, Encodable {
         switch self {
         case .loss: "packet loss"
         case .freeze: "a frozen node"
-        case .crash: "a crash of the node that moves"
-        case .gatewayRestart: "the \(kind) killed and started again"
-        case .gatewayDeath: "the \(kind) gone for a while"
+        case .crash: "a crash of the node being upgraded"
+        case .gatewayRestart: "a crash and restart of the \(kind)"
+        case .gatewayDeath: "a longer outage of the \(kind)"
         case .partition: "a partition"
         }
     }

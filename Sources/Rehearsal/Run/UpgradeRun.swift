@@ -66,7 +66,9 @@ struct UpgradeRun {
         disturbed = [node]
         cluster.leave(node)
         let hasLeft = pass(atMost: cluster.patience.recovery) { !$0.isRunning(node) && $0.isWhole }
-        guard hasLeft else { return fail(.becomesWhole, running, "the others did not go on without \(plan.nodes[node].name)") }
+        guard hasLeft else {
+            return fail(.becomesWhole, running, "the remaining nodes did not form a membership without \(plan.nodes[node].name)")
+        }
         pass(cluster.patience.move)
         checkQuorum(of: running)
         checkMembers()
@@ -170,7 +172,7 @@ struct UpgradeRun {
         let quorate = parts.filter { $0.contains(where: cluster.isQuorate) }
         if quorate.count > 1 {
             let names = parts.map(names).joined(separator: " and ")
-            breach(.worksOnce, running, "parted into \(names), both had quorum")
+            breach(.worksOnce, running, "the cluster split into \(names), and both partitions had quorum")
         }
         for part in connected where plan.isQuorate(without: Set(nodes).subtracting(part)) && plan.nodes.count > 2 { checkQuorum(of: part) }
     }
@@ -189,7 +191,7 @@ struct UpgradeRun {
             if place.step == nil { checkQuorum(of: nodes) }
             return true
         }
-        guard cluster.isWhole else { return fail(.becomesWhole, nodes, "the nodes did not find each other again") }
+        guard cluster.isWhole else { return fail(.becomesWhole, nodes, "the nodes did not merge into one membership again") }
         // The run goes on: when the node that moves is back, they may have quorum again.
         checkQuorum(of: nodes)
         return true
@@ -198,7 +200,7 @@ struct UpgradeRun {
     private mutating func checkQuorum(of nodes: [Int]) {
         let without = nodes.filter { !cluster.isQuorate($0) }
         guard !without.isEmpty, !plan.hasQuorumDevice else { return }
-        breach(.keepsQuorum, without, "left: \(names(nodes)); without quorum: \(names(without))")
+        breach(.keepsQuorum, without, "remaining nodes: \(names(nodes)); without quorum: \(names(without))")
     }
 
     /// Nobody loses a node that nothing happened to, nor quorum while the votes are there, be it for a moment.
@@ -211,8 +213,8 @@ struct UpgradeRun {
             let name = plan.nodes[change.node].name
             switch change.kind {
             case .lost(let node) where !disturbed.contains(node):
-                breach(.keepsMembers, [node], "\(name) lost \(plan.nodes[node].name), to which nothing had happened")
-            case .lostQuorum where isPromised: breach(.keepsQuorum, [change.node], "\(name) lost quorum for a moment")
+                breach(.keepsMembers, [node], "\(name) lost \(plan.nodes[node].name), which was healthy")
+            case .lostQuorum where isPromised: breach(.keepsQuorum, [change.node], "\(name) briefly lost quorum")
             case .lost, .lostQuorum: break
             }
         }

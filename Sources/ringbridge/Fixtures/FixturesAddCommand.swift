@@ -8,9 +8,9 @@ struct FixturesAddCommand: ParsableCommand {
         commandName: "add",
         abstract: "Add a capture to the library.",
         discussion: """
-            Decodes the capture, shows what it found, and writes a draft: fixture.yaml, summary.txt, expected.yaml. What the options do not \
-            tell is asked for when the standard input is a terminal. Without a report of the daemons the expected values come from the \
-            decoder itself and are marked as a draft until somebody has confirmed them. See docs/fixtures.md.
+            Decodes the capture, shows what it found, and writes a draft: fixture.yaml, summary.txt, expected.yaml. On a terminal, \
+            it prompts for missing options. Without a report from the daemons, the expected values come from the \
+            decoder itself and are marked as a draft until you confirm them. See docs/fixtures.md.
             """
     )
 
@@ -19,7 +19,7 @@ struct FixturesAddCommand: ParsableCommand {
     @Argument(help: ArgumentHelp("Capture files of one recording, one for each network.", valueName: "capture"), completion: .file())
     var captures: [String]
 
-    @Option(help: "Name of the fixture, below the dialect's folder.")
+    @Option(help: "Name of the fixture, below the dialect's directory.")
     var name: String?
 
     @Option(help: "What the capture shows, in one line.")
@@ -31,13 +31,13 @@ struct FixturesAddCommand: ParsableCommand {
     @Option(help: "When it was recorded.")
     var when: String?
 
-    @Option(help: "What ran, with versions.")
+    @Option(help: "The software that was running, with versions.")
     var versions: String?
 
-    @Option(help: ArgumentHelp("A page below the library's folder that tells more.", valueName: "file"), completion: .file())
+    @Option(help: ArgumentHelp("A document in the library with more details.", valueName: "file"), completion: .file())
     var page: String?
 
-    @Flag(help: "The bytes were put together by hand from a description, and are no evidence.")
+    @Flag(help: "The packets were constructed by hand from a description, so they do not count as evidence.")
     var constructed = false
 
     @Option(help: ArgumentHelp("A report of the daemons (.status.txt, .truth.txt).", valueName: "file"), completion: .file())
@@ -46,10 +46,12 @@ struct FixturesAddCommand: ParsableCommand {
     @Option(help: ArgumentHelp("A key file.", valueName: "file"), completion: .file())
     var key: [String] = []
 
-    @Option(help: ArgumentHelp("The name of a cluster whose default key opens it.", valueName: "name"))
+    @Option(help: ArgumentHelp("The name of a cluster whose default key decrypts the capture.", valueName: "name"))
     var cluster: [String] = []
 
-    @Option(help: ArgumentHelp("What reports call a node: co1=10.77.2.1, or with its id 1:oanode1=10.77.4.1.", valueName: "name=address"))
+    @Option(
+        help: ArgumentHelp("A node's name in the reports: co1=10.77.2.1, or with its id 1:oanode1=10.77.4.1.", valueName: "name=address")
+    )
     var node: [String] = []
 
     @Flag(help: "Expect only what holds for any recording of the scenario: no packet counts and no times.")
@@ -83,12 +85,12 @@ struct FixturesAddCommand: ParsableCommand {
         if let given { return given }
         guard isatty(STDIN_FILENO) == 1 else {
             if let suggestion { return suggestion }
-            throw ValidationError("--\(option) is missing; without a terminal it cannot be asked for")
+            throw ValidationError("--\(option) is missing, and there is no terminal to prompt for it")
         }
         while true {
             print("\(question)\(suggestion.map { " [\($0)]" } ?? ""): ", terminator: "")
             fflush(nil)
-            guard let line = readLine() else { throw ValidationError("the input ended before --\(option) was told") }
+            guard let line = readLine() else { throw ValidationError("the input ended before --\(option) was answered") }
             if !line.isEmpty { return line }
             if let suggestion { return suggestion }
         }

@@ -5,9 +5,9 @@ import Fixtures
 struct FixturesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fixtures",
-        abstract: "Captures with all that they must mean: list, show, verify, add.",
+        abstract: "Manage test fixtures: captures together with their expected results.",
         discussion: """
-            A library is two folders side by side: captures/ with recorded packets, fixtures/ with what they mean. See docs/fixtures.md.
+            A library has two directories: captures/ with the packets, and fixtures/ with the expected results. See docs/fixtures.md.
             """,
         subcommands: [
             FixturesListCommand.self, FixturesShowCommand.self, FixturesVerifyCommand.self, FixturesAddCommand.self,
@@ -18,7 +18,7 @@ struct FixturesCommand: ParsableCommand {
 
 /// Where the library is.
 struct LibraryOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("The folder that holds captures/ and fixtures/.", valueName: "folder"), completion: .directory)
+    @Option(help: ArgumentHelp("The directory with captures/ and fixtures/.", valueName: "directory"), completion: .directory)
     var library = "."
 
     var catalogue: FixtureCatalogue { FixtureCatalogue(folder: library) }

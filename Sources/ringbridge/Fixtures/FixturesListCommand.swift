@@ -8,7 +8,7 @@ struct FixturesListCommand: ParsableCommand {
 
     @OptionGroup var options: LibraryOptions
 
-    @Flag(help: "One JSON object a line.")
+    @Flag(help: "Print one JSON object per line.")
     var json = false
 
     func run() throws {

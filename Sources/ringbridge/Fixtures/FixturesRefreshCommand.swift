@@ -5,10 +5,10 @@ import Fixtures
 struct FixturesRefreshCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "refresh",
-        abstract: "Write the files of fixtures anew: after a wanted change of the decoder's text, or of a report.",
+        abstract: "Regenerate the files of fixtures after an intended change to the decoder's output or to a report.",
         discussion: """
             expected.yaml is written from the daemons' reports that fixture.yaml names, summary.txt from the decoder, the list \
-            of requirements from what the capture shows. Read the difference before you commit it.
+            of requirements from what the capture shows. Review the diff before you commit it.
             """
     )
 

@@ -5,19 +5,19 @@ import Fixtures
 struct FixturesVerifyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "verify",
-        abstract: "Check that captures mean what their fixtures say.",
+        abstract: "Check captures against the expected results of their fixtures.",
         discussion: """
-            One line a fixture: PASS, FAIL with the first difference, or SKIP with the reason. Exit status: 0 none failed, 1 a check failed, \
-            2 the library cannot be read.
+            Prints one line per fixture: PASS, FAIL with the first difference, or SKIP with the reason. Exit status: 0 none failed, \
+            1 a check failed, 2 the library cannot be read.
             """
     )
 
     @OptionGroup var options: LibraryOptions
 
-    @Argument(help: ArgumentHelp("Fixtures, by name or by a part of it; * stands for anything. All without a name.", valueName: "name"))
+    @Argument(help: ArgumentHelp("Fixtures, by name or by a part of it; * is a wildcard. By default all.", valueName: "name"))
     var names: [String] = []
 
-    @Option(help: ArgumentHelp("Only fixtures with this in their name; as an argument, for scripts.", valueName: "pattern"))
+    @Option(help: ArgumentHelp("Check only fixtures whose name contains this, like the argument.", valueName: "pattern"))
     var only: [String] = []
 
     @Option(help: ArgumentHelp("Write the results as JUnit XML.", valueName: "file"), completion: .file())
@@ -32,7 +32,7 @@ struct FixturesVerifyCommand: ParsableCommand {
     )
     var replay: Bool?
 
-    @Flag(help: "Name the requirements that no fixture exercises.")
+    @Flag(help: "List the requirements that no fixture exercises.")
     var coverage = false
 
     @Option(
@@ -54,7 +54,7 @@ struct FixturesVerifyCommand: ParsableCommand {
         let catalogue = options.catalogue
         let requirements = try catalogue.requirements()
         var fixtures = try catalogue.fixtures(matching: names + only)
-        guard !fixtures.isEmpty else { throw ValidationError("\(catalogue.fixturesFolder) holds no fixture, so nothing was checked") }
+        guard !fixtures.isEmpty else { throw ValidationError("\(catalogue.fixturesFolder) has no fixtures, so nothing was checked") }
         if !capture.isEmpty {
             // A name can also be a part of other names.
             let exact = fixtures.filter { names.contains($0.name) }

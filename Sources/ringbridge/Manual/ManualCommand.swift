@@ -9,13 +9,13 @@ struct ManualCommand: ParsableCommand {
         commandName: "manual",
         abstract: "Write the manual pages, and completions for bash, zsh and fish.",
         discussion: """
-            The packages have them. Where the program was copied by hand, `ringbridge manual /usr/local/share` puts them where man and the \
+            The packages include them. After a manual installation, `ringbridge manual /usr/local/share` puts them where man and the \
             shells look. See docs/installing.md.
             """
     )
 
     @Argument(
-        help: ArgumentHelp("Below which folder to write, which is made if it is not there.", valueName: "folder"),
+        help: ArgumentHelp("The directory to write to; it is created if necessary.", valueName: "directory"),
         completion: .directory
     )
     var folder: String
