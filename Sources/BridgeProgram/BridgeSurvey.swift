@@ -20,7 +20,7 @@ public struct BridgeSurvey {
             let survey = BridgeSurvey(settings: settings, interfaces: try settings.interfaces())
             return try survey.members() + survey.freeAddresses() + survey.hosts()
         } catch {
-            return [.warn("could not be asked: \(error)", remedy: "run the check as root on the bridge's host", about: "network")]
+            return [.warn("could not be probed: \(error)", remedy: "run the check as root on the bridge's host", about: "network")]
         }
     }
 
@@ -34,19 +34,24 @@ public struct BridgeSurvey {
         }
         var results: [Finding] = settings.nodes.compactMap { node in
             if let fault = sightings.fault(of: node.id, on: .legacy, at: now) {
-                return .fail(UpgradeCircumstances.describe(fault, of: node, on: .legacy, settings), remedy: "check again", about: subject)
+                return .fail(
+                    UpgradeCircumstances.describe(fault, of: node, on: .legacy, settings),
+                    remedy: "fix this, then repeat the check",
+                    about: subject
+                )
             }
             guard sightings.silence(of: node.id, at: now) == nil else { return nil }
             return .fail(
-                "no legacy cman is heard from \(node.name) (\(node.legacyAddress))",
-                remedy: "start it there, or let UDP \(settings.clusterConf.port) in here",
+                "no legacy cman traffic from \(node.name) (\(node.legacyAddress))",
+                remedy: "start cman on that node, or open UDP port \(settings.clusterConf.port) on this host",
                 about: subject
             )
         }
         if sightings.isLegacyQuorate(at: now) == false {
-            results.append(.fail("they say that they have no quorum", remedy: "look at `cman_tool status`", about: subject))
+            results.append(.fail("the nodes report no quorum", remedy: "check `cman_tool status`", about: subject))
         }
-        return results.isEmpty ? [.ok("all \(settings.nodes.count) speak legacy cman with their ids, quorate", about: subject)] : results
+        return results.isEmpty
+            ? [.ok("all \(settings.nodes.count) run legacy cman with the configured ids, quorate", about: subject)] : results
     }
 
     /// Whether proxies can have the addresses of the ring.
@@ -57,7 +62,7 @@ public struct BridgeSurvey {
             networks.append((settings.nodes.compactMap { settings.secondAddresses[$0.id] }, second))
         }
         let local = try NetworkInterface.localAddresses()
-        let taken = "there must be one bridge, and a node takes this address only when it moves"
+        let taken = "run only one bridge, and assign this address to its node only when you upgrade the node"
         var results: [Finding] = []
         for (addresses, interface) in networks {
             let holders = try AddressSurvey.holders(of: addresses, on: interface) ?? [:]
@@ -67,11 +72,11 @@ public struct BridgeSurvey {
                 } else if PortWatch(Endpoint(address, settings.corosyncConf.port)).isTaken {
                     results.append(.fail("a process of this host uses \(address)", remedy: taken, about: subject))
                 } else if !settings.manageAddresses, settings.addressHook == nil, !address.isLoopback, !local.contains(address) {
-                    results.append(.fail("nobody gives \(address) to this host", remedy: "write manageAddresses: true", about: subject))
+                    results.append(.fail("\(address) is not assigned to this host", remedy: "set manageAddresses: true", about: subject))
                 }
             }
         }
-        return results.isEmpty ? [.ok("nobody was found to use them", about: subject)] : results
+        return results.isEmpty ? [.ok("no host was found to use them", about: subject)] : results
     }
 
     /// What the nodes' hosts answer at their legacy addresses.

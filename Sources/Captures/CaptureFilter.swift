@@ -58,7 +58,7 @@ public struct CaptureFilter: Hashable, Sendable {
         var code = pcap_compile(handle, &program, expression, 1, PCAP_NETMASK_UNKNOWN)
         if code != 0, let fallback { code = pcap_compile(handle, &program, fallback, 1, PCAP_NETMASK_UNKNOWN) }
         guard code == 0 else {
-            throw CaptureError(path: interface, reason: "the capture filter is wrong: \(String(cString: pcap_geterr(handle)))")
+            throw CaptureError(path: interface, reason: "invalid capture filter: \(String(cString: pcap_geterr(handle)))")
         }
         defer { pcap_freecode(&program) }
         guard pcap_setfilter(handle, &program) == 0 else {

@@ -28,7 +28,7 @@ public final class CaptureWriter {
                 Int32(PacketReader.frameLimit),
                 UInt32(PCAP_TSTAMP_PRECISION_NANO)
             )
-        else { throw CaptureError(path: path, reason: "no memory to write it") }
+        else { throw CaptureError(path: path, reason: "not enough memory to write it") }
         guard let dumper = pcap_dump_open(handle, path) else {
             let reason = String(cString: pcap_geterr(handle))
             pcap_close(handle)
@@ -58,7 +58,10 @@ public final class CaptureWriter {
     /// Writes a frame that was captured elsewhere on the same link layer.
     public func write(_ packet: CapturedPacket) throws(CaptureError) {
         guard packet.linkType == linkType else {
-            throw CaptureError(path: path, reason: "a frame of link type \(packet.linkType) does not go into a file of \(linkType)")
+            throw CaptureError(
+                path: path,
+                reason: "a frame of link type \(packet.linkType) cannot be written to a file of link type \(linkType)"
+            )
         }
         frame.bytes.removeAll(keepingCapacity: true)
         frame.bytes.append(contentsOf: packet.bytes)

@@ -70,7 +70,7 @@ final class FrameInflater<Frames: CompressedFrames & ~Copyable>: FileInflater {
                 rest = 0..<(try read(input))
                 guard !rest.isEmpty else {
                     if isBetweenFrames { return 0 }
-                    throw CaptureError(path: name, reason: "the compressed data end too early")
+                    throw CaptureError(path: name, reason: "the compressed data is truncated")
                 }
             }
             let step = try frames.decode(UnsafeRawBufferPointer(rebasing: input[rest]), into: room)
@@ -88,7 +88,7 @@ struct ZstdFrames: CompressedFrames, ~Copyable {
     private let context: OpaquePointer
 
     init(_ name: String) throws(CaptureError) {
-        guard let context = ZSTD_createDStream() else { throw CaptureError(path: name, reason: "no memory to inflate it") }
+        guard let context = ZSTD_createDStream() else { throw CaptureError(path: name, reason: "not enough memory to decompress it") }
         self.name = name
         self.context = context
     }
@@ -106,9 +106,9 @@ struct ZstdFrames: CompressedFrames, ~Copyable {
             let reason = String(cString: ZSTD_getErrorName(code))
             guard !reason.contains("too much memory") else {
                 let remedy = "zstd -dc --long=31 \(name) | ringbridge decode -"
-                throw CaptureError(path: name, reason: "it needs more memory than is given to it: \(remedy)")
+                throw CaptureError(path: name, reason: "decompressing it exceeds the memory limit; run: \(remedy)")
             }
-            throw CaptureError(path: name, reason: "the compressed data are damaged: \(reason)")
+            throw CaptureError(path: name, reason: "the compressed data is damaged: \(reason)")
         }
         return (source.pos, target.pos, code == 0)
     }
@@ -122,7 +122,7 @@ struct LZ4Frames: CompressedFrames, ~Copyable {
     init(_ name: String) throws(CaptureError) {
         var context: OpaquePointer?
         guard LZ4F_isError(LZ4F_createDecompressionContext(&context, UInt32(LZ4F_VERSION))) == 0, let context else {
-            throw CaptureError(path: name, reason: "no memory to inflate it")
+            throw CaptureError(path: name, reason: "not enough memory to decompress it")
         }
         self.name = name
         self.context = context
@@ -137,7 +137,7 @@ struct LZ4Frames: CompressedFrames, ~Copyable {
         var (read, written) = (input.count, output.count)
         let code = LZ4F_decompress(context, output.baseAddress, &written, input.baseAddress, &read, nil)
         guard LZ4F_isError(code) == 0 else {
-            throw CaptureError(path: name, reason: "the compressed data are damaged: \(String(cString: LZ4F_getErrorName(code)))")
+            throw CaptureError(path: name, reason: "the compressed data is damaged: \(String(cString: LZ4F_getErrorName(code)))")
         }
         return (read, written, code == 0)
     }

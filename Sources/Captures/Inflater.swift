@@ -22,7 +22,7 @@ final class Inflater: FileInflater {
         stream.initialize(to: z_stream())
         input = .allocate(byteCount: max(Self.inputSize, beginning.count), alignment: 16)
         guard inflateInit2_(stream, Self.gzipWindowBits, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size)) == Z_OK else {
-            throw CaptureError(path: name, reason: "no memory to inflate it")
+            throw CaptureError(path: name, reason: "not enough memory to decompress it")
         }
         input.copyMemory(from: beginning)
         give(beginning.count)
@@ -49,7 +49,7 @@ final class Inflater: FileInflater {
                 guard count > 0 else {
                     hasEnded = true
                     if isBetweenMembers { break }
-                    throw CaptureError(path: name, reason: "the compressed data end too early")
+                    throw CaptureError(path: name, reason: "the compressed data is truncated")
                 }
                 give(count)
             }
@@ -73,7 +73,7 @@ final class Inflater: FileInflater {
             default:
                 hasEnded = true
                 let reason = stream.pointee.msg.map { String(cString: $0) } ?? "no memory"
-                throw CaptureError(path: name, reason: "the compressed data are damaged: \(reason)")
+                throw CaptureError(path: name, reason: "the compressed data is damaged: \(reason)")
             }
             if count > 0 { return count }
         }

@@ -68,7 +68,7 @@ public final class MergedPackets: PacketSource {
             next = try sources[source].next()
         } catch {
             var failure = error
-            if sources.count > 1 { failure.reason += "; the other files go on" }
+            if sources.count > 1 { failure.reason += "; continuing with the other files" }
             failures.append(failure)
         }
         guard let packet = next else { return }

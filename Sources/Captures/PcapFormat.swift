@@ -75,7 +75,10 @@ struct PcapFormat {
         let header = PcapFileHeader(stream.bytes(PcapFileHeader.size), byteOrder)
         stream.advance(PcapFileHeader.size)
         guard header.majorVersion == 2, header.minorVersion == 4 else {
-            throw CaptureError(path: stream.name, reason: "pcap version \(header.majorVersion).\(header.minorVersion) is not read, 2.4 is")
+            throw CaptureError(
+                path: stream.name,
+                reason: "pcap version \(header.majorVersion).\(header.minorVersion) is not supported, only 2.4"
+            )
         }
         self.byteOrder = byteOrder
         nanosecondsPerUnit = header.magic == PcapFileHeader.nanosecondMagic ? 1 : 1000
@@ -131,7 +134,7 @@ struct PcapFormat {
         let header = PcapPacketHeader(stream.bytes(PcapPacketHeader.size), byteOrder)
         let length = Int(header.capturedLength)
         guard length <= PacketReader.frameLimit else {
-            throw CaptureError(path: stream.name, reason: "a packet of \(length) bytes; none has more than \(PacketReader.frameLimit)")
+            throw CaptureError(path: stream.name, reason: "a packet of \(length) bytes exceeds the limit of \(PacketReader.frameLimit)")
         }
         guard try stream.hold(PcapPacketHeader.size + length) else {
             throw CaptureError(path: stream.name, reason: "the file ends inside a packet")

@@ -181,7 +181,7 @@ final class PcapngFormat {
         try beginBlock(PcapngBlockHeader(stream.bytes(PcapngBlockHeader.size), order))
         let header = try takeBody(PcapngSectionHeader.self, size: PcapngSectionHeader.size)
         guard header.majorVersion == 1 else {
-            throw error("pcapng version \(header.majorVersion).\(header.minorVersion) is not read, 1 is")
+            throw error("pcapng version \(header.majorVersion).\(header.minorVersion) is not supported, only 1")
         }
         try endBlock()
         section.removeAll(keepingCapacity: true)
@@ -231,7 +231,7 @@ final class PcapngFormat {
         case PcapngInterfaceOption.name: interface.name = String(decoding: value, as: UTF8.self)
         case PcapngInterfaceOption.description: interface.description = String(decoding: value, as: UTF8.self)
         case PcapngInterfaceOption.timeResolution:
-            guard value.count == 1, time.setResolution(value[0]) else { throw error("an interface whose time resolution has no meaning") }
+            guard value.count == 1, time.setResolution(value[0]) else { throw error("an interface with an invalid time resolution") }
         case PcapngInterfaceOption.timeOffset:
             guard value.count == 8 else { throw error("an interface whose time offset has \(value.count) bytes") }
             let raw = value.loadUnaligned(as: Int64.self)
@@ -257,7 +257,7 @@ final class PcapngFormat {
     ) throws(CaptureError) -> CapturedPacket {
         let length = Int(captured)
         guard length <= PacketReader.frameLimit else {
-            throw error("a packet of \(length) bytes; none has more than \(PacketReader.frameLimit)")
+            throw error("a packet of \(length) bytes exceeds the limit of \(PacketReader.frameLimit)")
         }
         guard length <= rest else { throw error("a packet of \(length) bytes in a block that has \(rest) left") }
         guard try hold(length) else { throw error("the file ends inside a packet") }

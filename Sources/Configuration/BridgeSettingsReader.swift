@@ -39,7 +39,7 @@ struct BridgeSettingsReader {
         guard !corosyncConf.networks.contains(where: { $0.group == TotemNetwork.broadcast }) else {
             throw ConfigurationError(
                 corosyncConf.place,
-                "broadcast: yes is not spoken by Ringbridge",
+                "broadcast: yes is not supported by Ringbridge",
                 remedy: "use mcastaddr or transport: udpu"
             )
         }
@@ -48,7 +48,7 @@ struct BridgeSettingsReader {
             throw ConfigurationError(
                 root.place(of: "cluster"),
                 "cluster is \(cluster), but \(clusterConf.place) names it \(clusterConf.name)",
-                remedy: "make them equal"
+                remedy: "use the same name in both files"
             )
         }
         try refuseSplits(clusterConf, corosyncConf)
@@ -116,7 +116,7 @@ struct BridgeSettingsReader {
             throw ConfigurationError(
                 corosyncConf.place,
                 "auto_tie_breaker without wait_for_all gives quorum to a half of the ring that never had it",
-                remedy: "write wait_for_all: 1, or remove auto_tie_breaker, until the last node has moved and the bridge is stopped"
+                remedy: "set wait_for_all: 1, or remove auto_tie_breaker, until the last node is upgraded and the bridge is stopped"
             )
         }
         if let node = corosyncConf.nodes.first(where: { !$0.hasOwnID }) {
@@ -132,7 +132,11 @@ struct BridgeSettingsReader {
         if let group = try legacy.address("group") { return group }
         guard let text = clusterConf.multicast else { return nil }
         guard let address = IPAddress(text), address.isMulticast else {
-            throw ConfigurationError(clusterConf.place, "multicast addr=\"\(text)\" is no multicast address", remedy: "mend it")
+            throw ConfigurationError(
+                clusterConf.place,
+                "multicast addr=\"\(text)\" is not a multicast address",
+                remedy: "use one such as 239.192.1.1"
+            )
         }
         return address
     }
@@ -155,7 +159,7 @@ struct BridgeSettingsReader {
                 throw ConfigurationError(
                     member.place,
                     "\(member.name)\(id.map { " (id \($0))" } ?? "") has no counterpart in the nodelist of \(corosyncConf.place.file)",
-                    remedy: "list every node there with the id and name it has here"
+                    remedy: "list every node in that nodelist with the same id and name"
                 )
             }
             if let id, let other = corosyncConf.nodes.first(where: { $0.name == member.name }), other.id != id {
@@ -169,7 +173,10 @@ struct BridgeSettingsReader {
                 warnings.append(
                     ConfigurationWarning(
                         counterpart.place,
-                        "\(member.name) has \(counterpart.votes) votes here and \(member.votes) in \(member.place): its votes change when it moves"
+                        """
+                        \(member.name) has \(counterpart.votes) votes here and \(member.votes) in \(member.place): its votes change \
+                        when it is upgraded
+                        """
                     )
                 )
             }
@@ -218,7 +225,7 @@ struct BridgeSettingsReader {
                 throw ConfigurationError(
                     node.place,
                     "the ring has two networks, and \(node.name) has no address of its own on the second one",
-                    remedy: "give every node a ring1_addr, or an altname, that stands nowhere else"
+                    remedy: "give every node a ring1_addr, or an altname, that is not used anywhere else"
                 )
             }
             result[node.id] = address
@@ -232,7 +239,7 @@ struct BridgeSettingsReader {
             throw ConfigurationError(
                 member.place,
                 "the address of \(member.name) is unknown: the resolver does not know the name",
-                remedy: "write it under legacy.addresses"
+                remedy: "add the address to legacy.addresses"
             )
         }
         return address
@@ -260,7 +267,11 @@ struct BridgeSettingsReader {
         for key in section.keys {
             // 0 and 1 are the protocol's own, 2 the service manager's, which is answered and not translated.
             guard let number = UInt8(key), number > 2, key == "\(number)" else {
-                throw ConfigurationError(section.place(of: key), "ports.\(key) is no port from 3 to 255", remedy: "mend it")
+                throw ConfigurationError(
+                    section.place(of: key),
+                    "ports.\(key) is not a port from 3 to 255",
+                    remedy: "use a number in that range"
+                )
             }
             let port = try section.requiredSection(key)
             try port.allowOnly(["group", "mapping"])
@@ -270,12 +281,12 @@ struct BridgeSettingsReader {
             }
             let group = try port.text("group") ?? "cman.\(number)"
             guard (1...127).contains(group.utf8.count) else {
-                throw ConfigurationError(port.place(of: "group"), "a group's name has 1 to 127 bytes", remedy: "shorten it")
+                throw ConfigurationError(port.place(of: "group"), "a group name must be 1 to 127 bytes long", remedy: "shorten it")
             }
             if let other = ports.first(where: { $0.group == group }) {
                 throw ConfigurationError(
                     port.place(of: "group"),
-                    "group \(group) stands for port \(other.number) already",
+                    "group \(group) is already mapped to port \(other.number)",
                     remedy: "give every port a group of its own"
                 )
             }

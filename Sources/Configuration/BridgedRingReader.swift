@@ -34,7 +34,10 @@ struct BridgedRingReader {
                 ring.corosyncConf.warnings.append(
                     ConfigurationWarning(
                         clusterConf.place,
-                        "the bridge does not see the quorum disk: on the totem side it counts its \(clusterConf.quorumDiskVotes) votes while a native member is there"
+                        """
+                        the bridge does not see the quorum disk: on the totem side it counts its \(clusterConf.quorumDiskVotes) votes \
+                        while a native member is present
+                        """
                     )
                 )
             }
@@ -53,14 +56,14 @@ struct BridgedRingReader {
         guard let name = try section.text("dialect") ?? (hasCman ? nil : TotemGeneration.corosync3.name.description) else {
             throw ConfigurationError(
                 section.place(of: "clusterConf"),
-                "cluster.conf does not say on which Totem its cman runs",
+                "cluster.conf does not specify which Totem version its cman uses",
                 remedy: "add dialect: openais-0.80 (RHEL 5), corosync-1 (RHEL 6) or totem-2005"
             )
         }
         guard names.contains(name), let dialect = RingDialect(name: name) else {
             throw ConfigurationError(
                 section.place(of: "dialect"),
-                "totem.dialect: \(name) does not go with \(hasCman ? "clusterConf" : "corosyncConf")",
+                "totem.dialect: \(name) cannot be used with \(hasCman ? "clusterConf" : "corosyncConf")",
                 remedy: "write one of \(names.joined(separator: ", ")), or name a \(hasCman ? "corosyncConf" : "clusterConf")"
             )
         }

@@ -62,7 +62,7 @@ final class ClusterConfParser: XMLElementHandler {
             throw ConfigurationError(
                 ConfigurationPlace(file: file, line: error.line),
                 error.reason,
-                remedy: "mend it; xmllint shows what is wrong"
+                remedy: "fix the XML; xmllint shows the error"
             )
         }
         if let error = ConfigurationError(failures) { throw error }
@@ -70,11 +70,11 @@ final class ClusterConfParser: XMLElementHandler {
             throw ConfigurationError(
                 ConfigurationPlace(file: file),
                 "has no <cluster> element",
-                remedy: "name the cluster.conf of the cluster"
+                remedy: "pass the cluster's cluster.conf"
             )
         }
         guard !result.nodes.isEmpty else {
-            throw ConfigurationError(result.place, "has no <clusternode>", remedy: "name the nodes under <clusternodes>")
+            throw ConfigurationError(result.place, "has no <clusternode>", remedy: "list the nodes under <clusternodes>")
         }
         // Only the cman_tool of RHEL 4 looks at expected_votes (docs/protocol/cman-membership.md#quorum).
         let hasTwoNodes = result.nodes.count == 2 && result.nodes.allSatisfy { $0.votes == 1 }
@@ -82,7 +82,7 @@ final class ClusterConfParser: XMLElementHandler {
             throw ConfigurationError(
                 result.place,
                 "two_node needs \(isOnTotem ? "" : "expected_votes=\"1\" and ")exactly two nodes of one vote",
-                remedy: "mend the file; cman itself refuses it too"
+                remedy: "fix the file; cman itself refuses it too"
             )
         }
         return result
@@ -129,8 +129,8 @@ final class ClusterConfParser: XMLElementHandler {
         if !isOnTotem, Self.knownOnTotem[name] != nil, Self.known[name] == nil { result?.signsOfTotem.append("<\(element)>") }
         guard let known = knownAttributes(of: name) else {
             path.append("")
-            if parent == nil { return fail("the outermost element is <\(element)>", remedy: "name the cluster.conf of the cluster") }
-            if name == "cluster/gulm" { return fail("the cluster is managed by gulm", remedy: "Ringbridge bridges clusters of cman only") }
+            if parent == nil { return fail("the outermost element is <\(element)>", remedy: "pass the cluster's cluster.conf") }
+            if name == "cluster/gulm" { return fail("the cluster is managed by gulm", remedy: "Ringbridge supports only cman clusters") }
             if let parent, Self.strict.contains(parent), !Self.foreign.contains(name), Self.knownOnTotem[name] == nil {
                 result?.warnings.append(ConfigurationWarning(here, "<\(element)> is unknown and has no effect"))
             }
@@ -180,7 +180,7 @@ final class ClusterConfParser: XMLElementHandler {
     private func beginCman(_ attributes: [String: String]) {
         if let text = attributes["expected_votes"] {
             guard let votes = number(text, 1...65_535) else {
-                return fail("expected_votes=\"\(text)\" is no number of votes", remedy: "write 1 or more")
+                return fail("expected_votes=\"\(text)\" is not a valid number of votes", remedy: "write 1 or more")
             }
             result?.configuredExpectedVotes = votes
         }
@@ -190,7 +190,7 @@ final class ClusterConfParser: XMLElementHandler {
             result?.twoNode = flag == 1
         }
         if let text = attributes["port"] {
-            guard let port = number(text, 1...65_535) else { return fail("port=\"\(text)\" is no UDP port", remedy: "write 1 to 65535") }
+            guard let port = number(text, 1...65_535) else { return fail("port=\"\(text)\" is not a UDP port", remedy: "write 1 to 65535") }
             result?.configuredPort = UInt16(port)
         }
     }
@@ -199,7 +199,9 @@ final class ClusterConfParser: XMLElementHandler {
         result?.ring.keyFile = attributes["keyfile"]
         readTransport(attributes)
         guard let text = attributes["cluster_id"] else { return }
-        guard let id = number(text, 1...65_535) else { return fail("cluster_id=\"\(text)\" is no 16-bit number", remedy: "mend it") }
+        guard let id = number(text, 1...65_535) else {
+            return fail("cluster_id=\"\(text)\" is not a 16-bit number", remedy: "write 1 to 65535")
+        }
         result?.ring.clusterID = UInt16(id)
     }
 
@@ -210,10 +212,10 @@ final class ClusterConfParser: XMLElementHandler {
             return
         }
         guard ["udp", "udpb", "udpu"].contains(transport) else {
-            return fail("transport=\"\(transport)\" of <cman> is not spoken by Ringbridge", remedy: "use udp, udpb or udpu")
+            return fail("transport=\"\(transport)\" of <cman> is not supported by Ringbridge", remedy: "use udp, udpb or udpu")
         }
         guard !isBroadcast || transport != "udpu" else {
-            return fail("broadcast=\"yes\" and transport=\"udpu\" exclude each other", remedy: "remove one; cman itself refuses it too")
+            return fail("broadcast=\"yes\" and transport=\"udpu\" are mutually exclusive", remedy: "remove one; cman itself refuses it too")
         }
         result?.ring.transport = isBroadcast ? "udpb" : transport
     }
@@ -222,17 +224,19 @@ final class ClusterConfParser: XMLElementHandler {
         var result = ClusterConf.Multicast(address: attributes[address])
         if let text = attributes["port"] {
             result.port = number(text, 1...65_535).map { UInt16($0) }
-            if result.port == nil { fail("port=\"\(text)\" is no UDP port", remedy: "write 1 to 65535") }
+            if result.port == nil { fail("port=\"\(text)\" is not a UDP port", remedy: "write 1 to 65535") }
         }
         if let text = attributes["ttl"] {
             result.hops = number(text, 0...255).map { UInt8($0) }
-            if result.hops == nil { fail("ttl=\"\(text)\" is no hop limit", remedy: "write 0 to 255") }
+            if result.hops == nil { fail("ttl=\"\(text)\" is not a valid hop limit", remedy: "write 0 to 255") }
         }
         return result
     }
 
     private func beginAlternateName(_ attributes: [String: String]) {
-        guard let name = attributes["name"], !name.isEmpty else { return fail("an <altname> has no name", remedy: "name it") }
+        guard let name = attributes["name"], !name.isEmpty else {
+            return fail("an <altname> has no name", remedy: "set its name attribute")
+        }
         guard node?.alternate == nil else {
             return fail("a node has a second <altname>", remedy: "remove one: Totem has two networks at most")
         }
@@ -248,22 +252,22 @@ final class ClusterConfParser: XMLElementHandler {
 
     private func beginNode(_ attributes: [String: String]) {
         guard let name = attributes["name"], (1...254).contains(name.utf8.count) else {
-            return fail("a <clusternode> has no name of 1 to 254 bytes", remedy: "name it")
+            return fail("a <clusternode> has no name of 1 to 254 bytes", remedy: "set its name attribute")
         }
         guard result?.nodes.contains(where: { $0.name == name }) != true else {
-            return fail("node \(name) is there twice", remedy: "remove one")
+            return fail("node \(name) is listed twice", remedy: "remove one")
         }
         let votesText = attributes["votes"] ?? "1"
         guard let votes = number(votesText, 0...255) else {
-            return fail("votes=\"\(votesText)\" of \(name) is not within 0 to 255", remedy: "mend it")
+            return fail("votes=\"\(votesText)\" of \(name) is not within 0 to 255", remedy: "use a number in that range")
         }
         var id: UInt32?
         if let text = attributes["nodeid"] {
             guard let number = number(text, 1...4096) else {
-                return fail("nodeid=\"\(text)\" of \(name) is not within 1 to 4096", remedy: "mend it")
+                return fail("nodeid=\"\(text)\" of \(name) is not within 1 to 4096", remedy: "use a number in that range")
             }
             guard result?.nodes.contains(where: { $0.id == number }) != true else {
-                return fail("nodeid \(number) is there twice", remedy: "give \(name) the id it has in the running cluster")
+                return fail("nodeid \(number) is used twice", remedy: "give \(name) the id it has in the running cluster")
             }
             id = number
         }

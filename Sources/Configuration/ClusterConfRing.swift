@@ -14,8 +14,8 @@ extension ClusterConf {
         guard generation < .corosync2 else {
             throw ConfigurationError(
                 ConfigurationPlace(file: place.file),
-                "describes a cluster of cman, which \(generation.name) does not have",
-                remedy: "give --dialect openais-0.80 (RHEL 5), corosync-1 (RHEL 6), totem-2005, or none for the legacy protocol"
+                "describes a cman cluster, but \(generation.name) has no cman",
+                remedy: "pass --dialect openais-0.80 (RHEL 5), corosync-1 (RHEL 6), totem-2005, or none for the legacy protocol"
             )
         }
         var conf = try CorosyncConfReader.read(try ringSections(of: generation), generation)
@@ -48,7 +48,11 @@ extension ClusterConf {
         var list = section("nodelist", [:])
         for node in nodes {
             guard let id = node.id else {
-                throw ConfigurationError(node.place, "\(node.name) has no nodeid", remedy: "add it: cman on Totem wants one for every node")
+                throw ConfigurationError(
+                    node.place,
+                    "\(node.name) has no nodeid",
+                    remedy: "add it: cman on Totem requires one for every node"
+                )
             }
             var section = section("node", ["nodeid": "\(id)", "name": node.name, "ring0_addr": node.name, "quorum_votes": "\(node.votes)"])
             if let alternate = node.alternate { section.entries += entries(["ring1_addr": alternate.name]) }
@@ -96,8 +100,8 @@ extension ClusterConf {
         if let other = nodes.lazy.compactMap(\.alternate).first(where: { $0.multicast != alternate.multicast }) {
             throw ConfigurationError(
                 other.place,
-                "\(other.name) has another mcast, port or ttl than \(alternate.name)",
-                remedy: "make them equal: nodes with different ones do not hear each other"
+                "\(other.name) has a different mcast, port or ttl than \(alternate.name)",
+                remedy: "make them equal: nodes with different values cannot communicate"
             )
         }
         var second = alternate.multicast
@@ -112,7 +116,7 @@ extension ClusterConf {
             guard second.address != first.address || abs(Int(second.port ?? 0) - Int(first.port ?? 0)) > 1 else {
                 throw ConfigurationError(
                     alternate.place,
-                    "both networks have one multicast address, and ports that are not two apart",
+                    "both networks have the same multicast address, and their ports differ by less than 2",
                     remedy: "give <altmulticast> another addr or port; cman itself refuses it too"
                 )
             }

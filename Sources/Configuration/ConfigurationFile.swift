@@ -46,7 +46,7 @@ package enum ConfigurationFile {
             throw ConfigurationError(
                 place,
                 String(cString: strerror(errno)),
-                remedy: "check the name and who may read it"
+                remedy: "check the path and its permissions"
             )
         }
         defer { fclose(file) }

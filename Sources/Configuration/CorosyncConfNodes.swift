@@ -70,7 +70,7 @@ extension CorosyncConfReader {
                 warn(entry.place, "nodelist.node.\(entry.key) is unknown to Ringbridge and has no effect")
             } else if !isOverKnet {
                 let limit = generation == .corosync3 ? "only one with udp and udpu" : "two at most"
-                unread(entry.place, "\(entry.key) is a further ring, but \(generation.name) has \(limit)", "remove it from every node")
+                unread(entry.place, "\(entry.key) is an additional ring, but \(generation.name) has \(limit)", "remove it from every node")
             }
         }
         let addresses = keys.compactMap { section.value($0) }

@@ -32,7 +32,7 @@ extension CorosyncConf {
             + "together, with Pacemaker in maintenance-mode"
         return ConfigurationError(
             entry.place,
-            "holds a secret key, and Ringbridge takes keys only from key files",
+            "holds a secret key, and Ringbridge reads keys only from key files",
             remedy: usesInlineKey ? replacement : "remove the line; corosync does not use it"
         )
     }

@@ -107,7 +107,7 @@ enum LoopbackNames {
         else { return }
         throw ConfigurationError(
             node.place,
-            "\(node.name) is \(node.address) to the resolver, a loopback address, which no other node reaches",
+            "\(node.name) resolves to \(node.address), a loopback address, which no other node can reach",
             remedy: "fix /etc/hosts, or replace the name with the IP address"
         )
     }

@@ -69,12 +69,12 @@ public struct NodeConfiguration: Sendable {
             for peer in peers where peer.addresses.count != networks.count {
                 throw ConfigurationError(
                     place,
-                    "node \(peer.id) has \(peer.addresses.count) addresses, and there are \(networks.count) networks",
+                    "node \(peer.id) has \(peer.addresses.count) addresses, but there are \(networks.count) networks",
                     remedy: "give every node one address on each network"
                 )
             }
             guard let own = peers.first(where: { $0.id == id }) else {
-                throw ConfigurationError(place, "id \(id) is not among nodes", remedy: "list this node too")
+                throw ConfigurationError(place, "id \(id) is not listed under nodes", remedy: "list this node too")
             }
             return own
         }
@@ -209,7 +209,11 @@ public struct NodeConfiguration: Sendable {
         var group: IPAddress?
         if let text = conf.multicast {
             guard let parsed = IPAddress(text), parsed.isMulticast else {
-                throw ConfigurationError(conf.place, "multicast addr=\"\(text)\" is no multicast address", remedy: "mend it")
+                throw ConfigurationError(
+                    conf.place,
+                    "multicast addr=\"\(text)\" is not a multicast address",
+                    remedy: "use one such as 239.192.1.1"
+                )
             }
             group = parsed
         }
@@ -228,7 +232,10 @@ public struct NodeConfiguration: Sendable {
             result.warnings.append(
                 ConfigurationWarning(
                     conf.place,
-                    "\(conf.signsOfTotem.joined(separator: ", ")) is for cman of RHEL 5 and 6, which speaks Totem: to meet it, give --dialect openais-0.80 or corosync-1"
+                    """
+                    \(conf.signsOfTotem.joined(separator: ", ")) is for cman of RHEL 5 and 6, which speaks Totem: to join such a \
+                    cluster, pass --dialect openais-0.80 or corosync-1
+                    """
                 )
             )
         }
@@ -252,7 +259,7 @@ public struct NodeConfiguration: Sendable {
             guard addresses.count == conf.networks.count else {
                 throw ConfigurationError(
                     each.place,
-                    "node \(each.id) has \(addresses.count) addresses, and there are \(conf.networks.count) interface sections",
+                    "node \(each.id) has \(addresses.count) addresses, but there are \(conf.networks.count) interface sections",
                     remedy: addresses.count < conf.networks.count ? "write ring1_addr for every node" : "write a second interface section"
                 )
             }
@@ -317,8 +324,8 @@ public struct NodeConfiguration: Sendable {
     private static func noSuchNode(_ name: String?, _ place: ConfigurationPlace, _ names: [String]) -> ConfigurationError {
         ConfigurationError(
             ConfigurationPlace(file: place.file),
-            name.map { "has no node \($0)" } ?? "does not say which node this is",
-            remedy: "give --name with one of \(names.joined(separator: ", "))"
+            name.map { "has no node \($0)" } ?? "does not specify which node this is",
+            remedy: "pass --name with one of \(names.joined(separator: ", "))"
         )
     }
 }

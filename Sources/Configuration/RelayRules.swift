@@ -152,7 +152,7 @@ extension CorosyncConf {
             return ConfigurationError(
                 file,
                 "has no nodelist, and the relay needs the id and the \(networks.count > 1 ? "addresses" : "address") of every node",
-                remedy: "take them from the running cluster with `ringbridge convert --members FILE --old-copy FILE`"
+                remedy: "read them from the running cluster with `ringbridge convert --members FILE --old-copy FILE`"
             )
         }
         guard let node = nodes.first(where: { $0.addresses.count < networks.count }) else { return nil }

@@ -32,7 +32,7 @@ struct TotemMemberReader {
         let generation = dialect.generation
         let peers = try readPeers(generation)
         guard let id: UInt32 = try root.number("id", 1...UInt32.max), let own = peers.first(where: { $0.id == id }) else {
-            throw ConfigurationError(root.place(of: "id"), "id is not among nodes", remedy: "list this node too")
+            throw ConfigurationError(root.place(of: "id"), "id is not listed under nodes", remedy: "list this node too")
         }
         var conf: CorosyncConf
         if let path = try fileOfRing("corosyncConf") {
@@ -71,7 +71,7 @@ struct TotemMemberReader {
             ]
             + Self.quorumKeys.sorted()
         for key in keys where key != name && root.has(key) {
-            throw ConfigurationError(root.place(of: key), "\(key) stands in \(file) already", remedy: "remove it here")
+            throw ConfigurationError(root.place(of: key), "\(key) is already set in \(file)", remedy: "remove it here")
         }
         return FilePaths.resolve(file, from: folder)
     }
@@ -87,7 +87,7 @@ struct TotemMemberReader {
                 throw ConfigurationError(section.place, "a node has no id", remedy: "add it")
             }
             guard !peers.contains(where: { $0.id == id }) else {
-                throw ConfigurationError(section.place(of: "id"), "id \(id) is there twice", remedy: "every node needs its own")
+                throw ConfigurationError(section.place(of: "id"), "id \(id) is used twice", remedy: "give each node its own")
             }
             let addresses = try readAddresses(section)
             peers.append(
@@ -106,13 +106,17 @@ struct TotemMemberReader {
     private func readAddresses(_ section: YAMLSection) throws(ConfigurationError) -> [IPAddress] {
         if let texts = try section.texts("addresses") {
             for key in ["address", "secondAddress"] where section.has(key) {
-                throw ConfigurationError(section.place(of: key), "\(key) stands beside addresses", remedy: "list all of them in addresses")
+                throw ConfigurationError(
+                    section.place(of: key),
+                    "\(key) cannot be combined with addresses",
+                    remedy: "list all of them in addresses"
+                )
             }
             let addresses = texts.compactMap { IPAddress($0) }
             guard addresses.count == texts.count, !addresses.isEmpty else {
                 throw ConfigurationError(
                     section.place(of: "addresses"),
-                    "\(section.qualified("addresses")) is no list of IP addresses",
+                    "\(section.qualified("addresses")) is not a list of IP addresses",
                     remedy: "write e.g. [10.0.1.1, 10.0.2.1]"
                 )
             }
@@ -161,8 +165,8 @@ struct TotemMemberReader {
         }
         if let name = try root.text("linkMode") {
             guard let mode = KnetLinkMode(rawValue: name), transport == .knet else {
-                let remedy = transport == .knet ? "write passive, active or rr" : "only transport: knet has it"
-                throw ConfigurationError(root.place(of: "linkMode"), "linkMode: \(name) is not possible", remedy: remedy)
+                let remedy = transport == .knet ? "write passive, active or rr" : "remove it, or use transport: knet"
+                throw ConfigurationError(root.place(of: "linkMode"), "linkMode: \(name) is not supported", remedy: remedy)
             }
             conf.knet?.linkMode = mode
         }
@@ -170,14 +174,14 @@ struct TotemMemberReader {
         guard let mode = RedundantRingMode(rawValue: modeName), mode == .none || generation != .corosync3 else {
             throw ConfigurationError(
                 root.place(of: "rrpMode"),
-                "rrpMode: \(modeName) is not possible",
+                "rrpMode: \(modeName) is not supported",
                 remedy: "write none, passive or active"
             )
         }
         guard (mode == .none) == (conf.networks.count == 1) || transport == .knet else {
             throw ConfigurationError(
                 root.place(of: "rrpMode"),
-                "rrpMode is \(mode.rawValue) and there are \(conf.networks.count) networks",
+                "rrpMode is \(mode.rawValue), but there are \(conf.networks.count) networks",
                 remedy: "give every node a secondAddress, and write rrpMode: passive or active"
             )
         }

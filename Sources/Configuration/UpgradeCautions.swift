@@ -45,7 +45,7 @@ package enum UpgradeCautions {
             add(
                 "generation",
                 "\(clusterConf.signsOfTotem.joined(separator: ", ")) is for cman of RHEL 5 and 6, which speaks Totem",
-                "the bridge bridges kernel cman (RHEL 4) only, and does not hear such a cluster"
+                "the legacy side must run kernel cman (RHEL 4); the bridge cannot join such a cluster"
             )
         }
         if clusterConf.twoNode || corosyncConf.quorumOptions.twoNode {
@@ -53,7 +53,7 @@ package enum UpgradeCautions {
                 "two nodes",
                 isGrave: true,
                 at: clusterConf.twoNode ? clusterConf.place : corosyncConf.place,
-                "with two_node each node goes on alone, with all services, when the bridge stops",
+                "with two_node, stopping the bridge causes a split brain: each node runs all services",
                 "add a third node first, or stop both nodes and start both with corosync (docs/operating.md#two-nodes)"
             )
         }
@@ -63,7 +63,7 @@ package enum UpgradeCautions {
             add(
                 "fencing",
                 isGrave: true,
-                "fenced switches off every node that is no member \(delay) s after it starts, upgraded ones too",
+                "fenced fences every non-member \(delay) s after it starts, including upgraded nodes",
                 "write <fence_daemon post_join_delay=\"-1\"/> until the upgrade is done; a starting fenced then waits for as long as any node is down"
             )
         }
@@ -71,14 +71,17 @@ package enum UpgradeCautions {
             add(
                 "ids",
                 "not every node has a nodeid",
-                "ids then go by the order of joining; compare those of \(corosyncConf.place.file) with `cman_tool nodes`, and write them here before the first node moves"
+                """
+                ids are then assigned in join order; compare those of \(corosyncConf.place.file) with `cman_tool nodes`, and add them \
+                to this file before you upgrade the first node
+                """
             )
         }
         if let place = clusterConf.clusterFileSystem {
             add(
                 "file systems",
                 at: place,
-                "the cluster has GFS, whose locks do not cross the bridge, and which two sides at once destroy",
+                "the cluster has GFS, whose locks do not cross the bridge, so mounting it on both sides corrupts it",
                 "mount it on one side only"
             )
         }

@@ -35,7 +35,7 @@ package enum XMLElements {
             }
         }
         if let line = context.depthExceeded {
-            throw XMLProblem(line: line, reason: "has more than \(depthLimit) elements inside each other")
+            throw XMLProblem(line: line, reason: "has more than \(depthLimit) levels of nested elements")
         }
         guard !isRead, !context.isEnded else { return }
         let reason = XML_ErrorString(XML_GetErrorCode(parser)).map { ": \(String(cString: $0))" } ?? ""

@@ -62,7 +62,7 @@ package struct YAMLSection {
                 throw ConfigurationError(
                     at(key),
                     "unknown key \(qualified(key.text ?? "?"))",
-                    remedy: "known here: \(known.sorted().joined(separator: ", "))"
+                    remedy: "valid keys: \(known.sorted().joined(separator: ", "))"
                 )
             }
         }
@@ -78,7 +78,7 @@ package struct YAMLSection {
     package func text(_ key: String) throws(ConfigurationError) -> String? {
         guard let value = node[key] else { return nil }
         guard let text = value.text, !text.isEmpty else {
-            throw ConfigurationError(at(value), "\(qualified(key)) is no text", remedy: "write `\(key): value`")
+            throw ConfigurationError(at(value), "\(qualified(key)) is not a string", remedy: "write `\(key): value`")
         }
         return text
     }
@@ -122,7 +122,7 @@ package struct YAMLSection {
     func address(_ key: String) throws(ConfigurationError) -> IPAddress? {
         guard let text = try text(key) else { return nil }
         guard let address = IPAddress(text) else {
-            throw ConfigurationError(place(of: key), "\(qualified(key)): \(text) is no IP address", remedy: "write the address in numbers")
+            throw ConfigurationError(place(of: key), "\(qualified(key)): \(text) is not an IP address", remedy: "use a numeric address")
         }
         return address
     }
@@ -135,7 +135,7 @@ package struct YAMLSection {
         guard let number = Int64(digits), number <= 86_400_000, number > 0, ["", "ms", "s"].contains(unit) else {
             throw ConfigurationError(
                 place(of: key),
-                "\(qualified(key)): \(text) is no length of time",
+                "\(qualified(key)): \(text) is not a duration",
                 remedy: "write milliseconds, or a unit: 500, 500 ms, 5 s"
             )
         }
@@ -146,7 +146,7 @@ package struct YAMLSection {
     package func section(_ key: String) throws(ConfigurationError) -> YAMLSection? {
         guard let value = node[key] else { return nil }
         guard value.mapping != nil else {
-            throw ConfigurationError(at(value), "\(qualified(key)) is no mapping", remedy: "write its keys below it, indented")
+            throw ConfigurationError(at(value), "\(qualified(key)) is not a mapping", remedy: "write its keys below it, indented")
         }
         return YAMLSection(node: value, file: file, path: qualified(key), place: at(value))
     }
@@ -163,12 +163,12 @@ package struct YAMLSection {
     package func sections(_ key: String) throws(ConfigurationError) -> [YAMLSection]? {
         guard let value = node[key] else { return nil }
         guard let sequence = value.sequence else {
-            throw ConfigurationError(at(value), "\(qualified(key)) is no list", remedy: "write its elements with leading dashes")
+            throw ConfigurationError(at(value), "\(qualified(key)) is not a list", remedy: "write its elements with leading dashes")
         }
         var result: [YAMLSection] = []
         for (index, element) in sequence.enumerated() {
             guard element.mapping != nil else {
-                throw ConfigurationError(at(element), "\(qualified(key))[\(index)] is no mapping", remedy: "write its keys and values")
+                throw ConfigurationError(at(element), "\(qualified(key))[\(index)] is not a mapping", remedy: "write its keys and values")
             }
             result.append(YAMLSection(node: element, file: file, path: "\(qualified(key))[\(index)]", place: at(element)))
         }
@@ -179,7 +179,7 @@ package struct YAMLSection {
     package func texts(_ key: String) throws(ConfigurationError) -> [String]? {
         guard let value = node[key] else { return nil }
         guard let sequence = value.sequence else {
-            throw ConfigurationError(at(value), "\(qualified(key)) is no list", remedy: "write e.g. [1, 2]")
+            throw ConfigurationError(at(value), "\(qualified(key)) is not a list", remedy: "write e.g. [1, 2]")
         }
         return sequence.compactMap { $0.text }
     }

@@ -22,7 +22,7 @@ public enum MonitorProcess {
         let watch = StatusWatch(client)
         let server = try MonitorServer(Site(watch: watch), at: address)
         try watch.begin(logger: logger)
-        logger.info("answers at \(server.address)")
+        logger.info("listening on \(server.address)")
         ServiceReadiness.announce()
         var signal: Int32 = 0
         sigwait(&signals, &signal)

@@ -30,13 +30,13 @@ public struct StatusScreen {
             room -= rows.count
             events = rows + events
         }
-        if !events.isEmpty { rows += [Self.plain(""), Self.plain("last events:")] + events }
+        if !events.isEmpty { rows += [Self.plain(""), Self.plain("recent events:")] + events }
         return Self.draw(rows, height)
     }
 
     /// The same while the program does not answer, for `reason`: what was known last stays.
     public func frame(without reason: String, width: Int, height: Int) -> String {
-        let notice: Line = "\(reason.visible). Asking again. This was the last answer:".map { ($0, true) }
+        let notice: Line = "\(reason.visible). Retrying. Last known status:".map { ($0, true) }
         let rows = Self.wrapped(notice, width) + [Self.plain("")] + (previous ?? []).flatMap { Self.wrapped(Self.plain($0), width) }
         return Self.draw(rows, height)
     }

@@ -15,7 +15,7 @@ final class StatusWatch: Sendable {
         /// The last answer; nil when the last question had none.
         var status: ProgramStatus?
         /// Why there is no answer.
-        var failure = "it has not been asked yet"
+        var failure = "no status has been requested yet"
         /// Counts the questions.
         var number: UInt64 = 0
     }
@@ -49,7 +49,7 @@ final class StatusWatch: Sendable {
                 let picture = look()
                 if let status = picture.status, isTold != true {
                     logger.info(
-                        "\(status.summary.process.map { "process \($0.id) answers at \(self.client.path)" } ?? "asks the daemons only")"
+                        "\(status.summary.process.map { "process \($0.id) answers at \(self.client.path)" } ?? "querying daemons only")"
                     )
                 } else if picture.status == nil, isTold != false {
                     logger.warning("\(picture.failure)")

@@ -45,7 +45,7 @@ final class LegacyMember: ClusterMember {
             throw ConfigurationError(
                 configuration.place,
                 "\(interface.name) has no broadcast address",
-                remedy: "write a multicast address as group"
+                remedy: "set group to a multicast address"
             )
         }
         sockets = try CmanSockets(local: configuration.local, interface: interface, group: group, recorder: recorder)
@@ -245,7 +245,7 @@ final class LegacyMember: ClusterMember {
         // Clusters share subnet and port: that is no fault, and goes on for ever.
         if case .foreignCluster(let number, _) = refusal, !foreignClusters.insert(number).inserted { return }
         guard let others = refusals.admit(at: MonotonicClock.now()) else { return }
-        logger.warning("refused \(refusal)\(others > 0 ? " (\(others) others since the last line)" : "")")
+        logger.warning("refused \(refusal)\(others > 0 ? " (\(others) more suppressed)" : "")")
     }
 
     private func fail(_ text: String) {

@@ -70,12 +70,12 @@ public struct NodeProcess: LoopParticipant {
         func refusal(_ problem: String, _ remedy: String) -> ConfigurationError {
             ConfigurationError(configuration.place, "--filter \(rule): \(problem)", remedy: remedy)
         }
-        guard case .totem(let totem) = configuration.side else { throw refusal("a legacy member has no ring", "leave it out") }
+        guard case .totem(let totem) = configuration.side else { throw refusal("a legacy member has no ring", "omit the option") }
         switch rule {
         case .quorum where totem.cman == nil && ProcessorConfiguration(configuration, totem).quorum == nil:
-            throw refusal("nobody counts votes in this ring", "give every member a quorum provider, or cman")
+            throw refusal("this ring has no quorum provider", "give every member a quorum provider, or cman")
         case .ykd where !totem.usesYKD:
-            throw refusal("the members of this ring do not decide so", "it takes openais-0.80 with vsftype: ykd on every member")
+            throw refusal("the members of this ring do not use YKD", "use openais-0.80 with vsftype: ykd on every member")
         case .quorum, .ykd: break
         }
     }

@@ -367,15 +367,15 @@ final class TotemMember: ClusterMember {
             output.report(NodeReport("killed").with("by", node))
             expulsion = "killed"
         case .outdatedConfiguration(let own, let newest):
-            logger.error("config_version is \(own), another node has \(newest): update the configuration, and start again")
+            logger.error("config_version is \(own), another node has \(newest): update the configuration, and restart this node")
             output.report(NodeReport("outdated-configuration").with("own", own).with("newest", newest))
             expulsion = "outdated configuration"
         case .seesDisallowed(let node):
-            logger.error("node \(node) sees disallowed nodes: this one must not stay")
+            logger.error("node \(node) sees disallowed nodes: this node must leave the cluster")
             output.report(NodeReport("sees-disallowed").with("node", node))
             expulsion = "sees disallowed nodes"
         case .configuration(let order, let node):
-            logger.notice("node \(node) orders: \(order)")
+            logger.notice("node \(node) sent the command: \(order)")
             switch order {
             case .reenableRings: mustReenable = true
             case .reload: mustReread = true
@@ -388,7 +388,7 @@ final class TotemMember: ClusterMember {
         case .storeRingSequence, .storeExpectedVotes: break  // Done before anything was sent.
         case .refused(let refusal):
             guard let others = refusals.admit(at: MonotonicClock.now()) else { return }
-            logger.warning("refused \(refusal)\(others > 0 ? " (\(others) others since the last line)" : "")")
+            logger.warning("refused \(refusal)\(others > 0 ? " (\(others) more suppressed)" : "")")
         }
     }
 

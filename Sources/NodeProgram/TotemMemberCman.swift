@@ -71,7 +71,7 @@ extension TotemMember {
             askedListeners.removeAll { $0.node == id }
         case .leaving(let id, let reason): logger.info("node \(id) leaves: \(Self.word(for: reason))")
         case .disallowed(let id):
-            logger.error("node \(id) came back with the state that it had: it is no member until it starts again")
+            logger.error("node \(id) rejoined with its old state: it is not a member until it is restarted")
             output.report(NodeReport("disallowed").with("id", id))
         case .quorum(let quorum): report(quorum)
         case .portOpened: break
@@ -107,7 +107,7 @@ extension TotemMember {
                 takeChangedConfiguration(at: now)
                 let strangers = conf.nodes.compactMap(\.id).filter { id in !totem.peers.contains { $0.id == id } }
                 if !strangers.isEmpty {
-                    logger.error("\(file) has nodes \(strangers), and this node's own configuration does not: add them there")
+                    logger.error("\(file) has nodes \(strangers), but this node's own configuration does not: add them to it")
                 }
             }
         } catch {
@@ -116,7 +116,7 @@ extension TotemMember {
         if let newest = engine.cmanWantedVersion {
             nextReading = now + .seconds(1)
             guard isNews else { return isNewer }
-            logger.error("others have config_version \(newest): update \(file)")
+            logger.error("other nodes have config_version \(newest): update \(file)")
             output.report(NodeReport("outdated-configuration").with("newest", newest))
         }
         return isNewer

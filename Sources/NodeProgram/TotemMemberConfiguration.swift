@@ -17,7 +17,7 @@ extension TotemMember {
         do throws(ConfigurationError) {
             new = try configuration.reread()
         } catch {
-            logger.error("the configuration stays as it was: \(error)")
+            logger.error("reload failed, keeping the current configuration: \(error)")
             fail("the configuration cannot be read")
             return false
         }

@@ -95,7 +95,9 @@ struct RelayProcess: LoopParticipant {
         logger.info(
             "relay of node \(setup.node.id) (\(setup.node.name)): old nodes at port \(list(settings.oldNetworks.map(\.port))), corosync 3 at port \(list(settings.newPorts)), relays at port \(settings.relayPort)"
         )
-        if settings.isTrial { logger.notice("all nodes are on the loopback interface: no rules are set, and one node can be upgraded") }
+        if settings.isTrial {
+            logger.notice("all nodes are on the loopback interface: no routing rules are set, and only one node can be upgraded")
+        }
         let now = MonotonicClock.now()
         lastBeat = now
         if heartbeat.timeouts != nil { sockets.resume(at: now) }
@@ -204,7 +206,10 @@ struct RelayProcess: LoopParticipant {
             return logger.warning("shutdown deferred while corosync runs; \(action.notice)")
         }
         logger.warning(
-            "corosync still runs, and can say goodbye to the others only through this relay: stop it first; the relay ends then. At a second signal it ends at once, and the guard starts a stand-in"
+            """
+            shutdown deferred: corosync needs the relay to leave the cluster cleanly; stop corosync first, and the relay will exit. A \
+            second signal stops the relay immediately, and the guard then starts a stand-in
+            """
         )
     }
 
@@ -229,7 +234,7 @@ struct RelayProcess: LoopParticipant {
                 do {
                     try effects.withBytes(range) { try sockets.send($0, to: destination, at: now) }
                 } catch {
-                    logger.error("a packet was not sent: \(error)")
+                    logger.error("cannot send a packet: \(error)")
                 }
             case .event(let event): handle(event, at: now)
             }

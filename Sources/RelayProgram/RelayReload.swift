@@ -60,7 +60,7 @@ struct RelayReload: Equatable {
             ("the address of a node", hasMoved), ("the entry of this node", removed.contains(setup.node)),
         ]
         if let (what, _) = differences.first(where: \.1) {
-            return "\(what) has changed in the configuration, which the relay follows only while corosync is stopped: undo the change"
+            return "\(what) has changed in the configuration, which the relay applies only while corosync is stopped: undo the change"
         }
         guard ring != .withoutToken, let member = removed.first(where: { ring.members?.contains($0.id) ?? true }) else { return nil }
         return ring.members == nil

@@ -41,7 +41,10 @@ struct RelayRouting {
         let escaping = interceptions.map(\.escaping)
         if current == nil, let link = escaping.firstIndex(where: { !$0.isEmpty }) {
             current =
-                "a routing rule of priority 0 takes corosync's packets for \(escaping[link][0]) away from the relay: give that rule a later priority (see `ip rule`)"
+                """
+                a routing rule of priority 0 diverts corosync's packets for \(escaping[link][0]) from the relay: give that rule a \
+                higher priority number (see `ip rule`)
+                """
         }
         if let current, current != failure { logger.error("\(current)") }
         failure = current
@@ -56,7 +59,7 @@ struct RelayRouting {
     private mutating func establish(_ link: Int, isRepair: Bool) throws(SystemCallError) -> Bool {
         let (missing, before) = (try interceptions[link].begin(), interceptions[link].priority)
         if isRepair, !missing.isEmpty {
-            logger.warning("the rules for \(missing.map(\.description).joined(separator: ", ")) were gone, and are there again")
+            logger.warning("restored the missing routing rules for \(missing.map(\.description).joined(separator: ", "))")
         }
         try interceptions[link].overtake()
         let priority = interceptions[link].priority
@@ -71,7 +74,7 @@ struct RelayRouting {
             do throws(SystemCallError) {
                 try interception.end(except: kept.filter { $0.port == interception.port }.flatMap(\.hosts))
             } catch {
-                logger.error("\(error): upgraded nodes do not reach this one until it is removed")
+                logger.error("\(error): upgraded nodes cannot reach this node until it is removed")
             }
         }
     }

@@ -55,7 +55,7 @@ final class BlockCipher: Sendable {
                 encryption.withLock { $0.restart(salt: salt) ? $0.update(UnsafeRawBufferPointer(text), output: text) : nil }
             }
         }
-        guard count == plaintext.count + padding else { throw .cryptography("the library did not encrypt") }
+        guard count == plaintext.count + padding else { throw .cryptography("libcrypto failed to encrypt") }
     }
 }
 

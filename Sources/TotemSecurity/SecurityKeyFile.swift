@@ -57,7 +57,7 @@ public enum SecurityKeyFile {
             let file = path.hasSuffix("/") ? path + name : "\(path)/\(name)"
             guard isRegularFile(file) else { continue }
             guard keys.count < folderLimit else {
-                warnings.append("\(path): has more than \(folderLimit) key files; \(name) and what comes after it are left out")
+                warnings.append("\(path): has more than \(folderLimit) key files; \(name) and the files after it are skipped")
                 break
             }
             do throws(Failure) {
@@ -72,7 +72,7 @@ public enum SecurityKeyFile {
     }
 
     private static func names(in path: String) throws(Failure) -> [String] {
-        guard let folder = opendir(path) else { throw Failure(path: path, reason: "cannot be read as a folder") }
+        guard let folder = opendir(path) else { throw Failure(path: path, reason: "cannot be read as a directory") }
         defer { closedir(folder) }
         var names: [String] = []
         while let entry = readdir(folder) {
@@ -89,7 +89,7 @@ public enum SecurityKeyFile {
         case 0: ["is empty: the key of the first cman on Totem, which is tried anyway"]
         case KeyMaterial.daemonKeySize: []
         case ..<KeyMaterial.daemonKeySize:
-            ["has \(key.bytes.count) bytes; openais and corosync 1 and 2 want \(KeyMaterial.daemonKeySize), knet at least as many"]
+            ["has \(key.bytes.count) bytes; openais and corosync 1 and 2 require \(KeyMaterial.daemonKeySize), knet at least as many"]
         // corosync 2 and 1 read the first 128 bytes and are content.
         default: []
         }
@@ -107,7 +107,7 @@ public enum SecurityKeyFile {
         defer { close(descriptor) }
         var information = stat()
         guard fstat(descriptor, &information) == 0, information.st_mode & S_IFMT == S_IFREG else {
-            throw Failure(path: path, reason: "is no regular file")
+            throw Failure(path: path, reason: "is not a regular file")
         }
         // One byte more than the limit shows that there is more.
         var buffer = [UInt8](repeating: 0, count: sizeLimit + 1)
@@ -118,7 +118,7 @@ public enum SecurityKeyFile {
             if result == 0 { break }
             count += result
         }
-        guard count <= sizeLimit else { throw Failure(path: path, reason: "is longer than \(sizeLimit) bytes and no key file") }
+        guard count <= sizeLimit else { throw Failure(path: path, reason: "is longer than \(sizeLimit) bytes, so it is not a key file") }
         return (Array(buffer[..<count]), information.st_mode)
     }
 }

@@ -89,19 +89,25 @@ import WireFormat
 
     @Test mutating func anAddressThatIsNotTheNodesIsTold() throws {
         try take(Self.hello(from: 2), from: "10.0.0.203", on: .legacy)
-        #expect(fault(2, .legacy)?.contains("speaks from 10.0.0.203 instead of 10.0.0.2") == true)
+        #expect(fault(2, .legacy)?.contains("sends from 10.0.0.203 instead of 10.0.0.2") == true)
         // Back on the legacy side, with the address of the ring.
         try take(Self.hello(from: 2), from: "10.0.1.2", on: .legacy)
-        #expect(fault(2, .legacy) == "node2 runs cman with the address 10.0.1.2 of the other side: remove that there, and add 10.0.0.2")
+        #expect(
+            fault(2, .legacy)
+                == "node2 runs cman with the address 10.0.1.2 of the other side: remove that address from the node, and add 10.0.0.2"
+        )
         try take(Self.join(from: 3), from: "10.0.0.3", on: .totem)
-        #expect(fault(3, .totem) == "node3 runs corosync with the address 10.0.0.3 of the other side: remove that there, and add 10.0.1.3")
+        #expect(
+            fault(3, .totem)
+                == "node3 runs corosync with the address 10.0.0.3 of the other side: remove that address from the node, and add 10.0.1.3"
+        )
     }
 
     @Test mutating func otherClustersInTheSubnetAreNoFault() throws {
         try take(Self.hello(from: 1, cluster: "beta"), from: "10.0.0.77", on: .legacy)
         #expect((1...3).allSatisfy { fault($0, .legacy) == nil })
         try take(Self.hello(from: 1, cluster: "beta"), from: "10.0.0.1", on: .legacy)
-        #expect(fault(1, .legacy)?.contains("another cluster than alpha") == true)
+        #expect(fault(1, .legacy)?.contains("a cluster other than alpha") == true)
     }
 
     @Test mutating func whatTheBridgeSendsItselfIsNothingHeard() throws {
@@ -114,7 +120,10 @@ import WireFormat
         try take(ping, from: "10.0.1.3", on: .totem)
         #expect(
             fault(3, .totem)
-                == "10.0.1.3 (node3) speaks corosync 3 over knet, which the bridge does not: give it the corosync.conf of the bridge (transport: udpu, no encryption), and start corosync again"
+                == """
+                10.0.1.3 (node3) speaks corosync 3 over knet, which the bridge does not: give it the corosync.conf of the bridge \
+                (transport: udpu, no encryption), and restart corosync
+                """
         )
         now = now + .seconds(30)
         #expect(fault(3, .totem) == nil)
@@ -123,7 +132,7 @@ import WireFormat
     @Test mutating func aNodeWithTheIDOfAnotherIsTold() throws {
         try take(Self.join(from: 2), from: "10.0.1.3", on: .totem)
         #expect(
-            fault(3, .totem) == "10.0.1.3 (node3) calls itself node 2: write nodeid: 3 into its corosync.conf, and start corosync again"
+            fault(3, .totem) == "10.0.1.3 (node3) claims to be node 2: set nodeid: 3 in its corosync.conf, and restart corosync"
         )
         #expect(fault(2, .totem) == nil)
     }
@@ -133,10 +142,10 @@ import WireFormat
         let alarm = BridgeAlarm.doubleIdentity(node: 2, holder: "10.0.1.3:43858 on the totem side")
         #expect(
             BridgeWords.describe(alarm, nodes: settings.nodes)
-                == "10.0.1.3 (node3) calls itself node 2: mend the nodeid in its corosync.conf"
+                == "10.0.1.3 (node3) claims to be node 2: fix the nodeid in its corosync.conf"
         )
         let both = BridgeWords.describe(.doubleIdentity(node: 2, holder: nil), nodes: settings.nodes)
-        #expect(both == "node2 (2) is a native member of both sides: stop cman or corosync there")
+        #expect(both == "node2 (2) is a native member of both sides: stop cman or corosync on that node")
     }
 
     /// Its firewall lets out what it asks, and nothing in.
@@ -148,7 +157,7 @@ import WireFormat
         }
         now = now + .seconds(4)
         try take(Self.join(from: 3), from: "10.0.1.3", on: .totem)
-        #expect(fault(3, .totem) == "10.0.1.3 (node3) asks to join and does not answer: does its firewall let UDP 5405 in?")
+        #expect(fault(3, .totem) == "10.0.1.3 (node3) asks to join but does not answer: does its firewall allow UDP port 5405?")
         var token = CommitToken<Corosync3>()
         token.header.nodeID = 3
         token.header.type = TotemMessageKind.commitToken.rawValue

@@ -135,9 +135,9 @@ import Testing
         let advice = Self.advice(status)
         let problems = advice.problems
         #expect(problems.count == 3)
-        #expect(problems.first == "node2 is a native member of both sides: stop cman or corosync there")
+        #expect(problems.first == "node2 is a native member of both sides: stop cman or corosync on that node")
         #expect(problems.contains { $0.contains("02:00:00:00:00:09") })
-        #expect(advice.nextStep.hasPrefix("wait, or mend this first: node2"))
+        #expect(advice.nextStep.hasPrefix("wait, or fix this first: node2"))
     }
 
     @Test func aSideThatNobodyNeedsYetIsNoProblem() {

@@ -19,7 +19,7 @@ import Testing
         circumstances.age = 35
         let late = StatusTests.advice(status, circumstances)
         #expect(late.problems == ["no node has been heard since the bridge started, 35 s ago"])
-        #expect(late.nextStep.contains("UDP 6809"))
+        #expect(late.nextStep.contains("UDP port 6809"))
     }
 
     /// A bridge that starts amid an upgrade hears the legacy members first.
@@ -48,7 +48,9 @@ import Testing
         // Nobody took it down: it is dead, or the bridge is cut off.
         circumstances.farewells[1]?.departure = .died
         let lost = StatusTests.advice(StatusTests.document(legacy: [], totem: []), circumstances)
-        #expect(lost.problems.count == 1 && lost.problems[0].hasPrefix("the bridge hears nobody any more: node1 fell silent, "))
+        #expect(
+            lost.problems.count == 1 && lost.problems[0].hasPrefix("the bridge has lost contact with all nodes: node1 stopped responding, ")
+        )
         #expect(
             lost.nextStep.hasPrefix("check the network of the bridge's host first") && lost.nextStep.contains("`cman_tool join` on node1")
         )
@@ -59,16 +61,16 @@ import Testing
         circumstances.faults = [3: "10.0.1.3 (node3) speaks corosync 3 over knet"]
         let advice = StatusTests.advice(StatusTests.document(legacy: [1, 2], totem: []), circumstances)
         #expect(advice.problems == ["10.0.1.3 (node3) speaks corosync 3 over knet"])
-        #expect(advice.nextStep == "wait, or mend this first: 10.0.1.3 (node3) speaks corosync 3 over knet")
+        #expect(advice.nextStep == "wait, or fix this first: 10.0.1.3 (node3) speaks corosync 3 over knet")
     }
 
     /// The address of node 2 is free: node 3 uses its id.
     @Test func nobodyIsSentToTheHealthyNode() {
         var circumstances = UpgradeCircumstances()
-        circumstances.faults = [3: "10.0.1.3 (node3) calls itself node 2"]
+        circumstances.faults = [3: "10.0.1.3 (node3) claims to be node 2"]
         var status = StatusTests.document(legacy: [1, 2], totem: [])
         status.totem.proxies[1].addressHolder = "10.0.1.3:43858"
-        #expect(StatusTests.advice(status, circumstances).problems == ["10.0.1.3 (node3) calls itself node 2"])
+        #expect(StatusTests.advice(status, circumstances).problems == ["10.0.1.3 (node3) claims to be node 2"])
     }
 
     /// Two nodes and a quorum disk, whose vote the bridge does not see.
@@ -88,7 +90,7 @@ import Testing
         circumstances.quorumDiskVotes = 2
         #expect(
             StatusTests.advice(status, circumstances).nextStep.hasPrefix(
-                "if `cman_tool status` says that there are 5 votes, those of the quorum disk among them: stop cman on node3, "
+                "if `cman_tool status` shows 5 votes, including those of the quorum disk: stop cman on node3, "
             )
         )
         circumstances.quorumDiskVotes = 0
@@ -105,7 +107,9 @@ import Testing
         var status = StatusTests.document(legacy: [1, 2, 3], totem: [])
         status.legacy.quorum = nil
         #expect(
-            StatusTests.advice(status, circumstances).problems == ["the legacy side is not quorate, as its members say: start more of them"]
+            StatusTests.advice(status, circumstances).problems == [
+                "the legacy side is not quorate, according to its members: start more legacy nodes"
+            ]
         )
     }
 
@@ -117,11 +121,11 @@ import Testing
         func problem() -> String? { StatusTests.advice(status, circumstances).problems.first }
         #expect(problem() == nil)
         circumstances.legacyViews[2]?.members = 2
-        #expect(problem()?.hasPrefix("node2 counts 2 members of the legacy side, and there are 3") == true)
+        #expect(problem()?.hasPrefix("node2 counts 2 members of the legacy side, but there are 3") == true)
         circumstances.legacyViews[2] = .init(members: 3, isQuorate: false)
-        #expect(problem()?.hasPrefix("node2 says that it is not quorate") == true)
+        #expect(problem()?.hasPrefix("node2 reports that it is not quorate") == true)
         circumstances.legacySilence = 8
-        #expect(problem()?.hasPrefix("nothing has come from the legacy side for 8 s") == true)
+        #expect(problem()?.hasPrefix("no traffic from the legacy side for 8 s") == true)
     }
 
     @Test func noStepOfTwoNodesIsSafe() {
@@ -130,7 +134,7 @@ import Testing
         let whole = StatusTests.advice(StatusTests.document(legacy: [1, 2, 3], totem: []), circumstances)
         #expect(whole.problems.isEmpty && whole.nextStep.hasPrefix("none is safe"))
         let mixed = StatusTests.advice(StatusTests.document(legacy: [1, 2], totem: [3]), circumstances)
-        #expect(mixed.problems.count == 1 && mixed.problems[0].hasPrefix("with two_node each side goes on alone"))
+        #expect(mixed.problems.count == 1 && mixed.problems[0].hasPrefix("with two_node, stopping the bridge causes a split brain"))
     }
 
     @Test(arguments: [(1, "firewall"), (101, "address of its own"), (22, "still on the interface"), (5, "interface")])

@@ -68,10 +68,10 @@ import WireFormat
         let whole = compressor.frame(Self.capture.bytes)
         let (packets, error) = try read(Array(whole.dropLast(whole.count / 4)))
         #expect(packets.count > 10 && packets == Array(Self.capture.packets[..<packets.count]))
-        #expect(error?.reason == "the compressed data end too early")
+        #expect(error?.reason == "the compressed data is truncated")
         #expect(error?.place?.framesBefore == packets.count)
         // The end of a frame is all that is missing.
-        #expect(try read(Array(whole.dropLast())).error?.reason == "the compressed data end too early")
+        #expect(try read(Array(whole.dropLast())).error?.reason == "the compressed data is truncated")
     }
 
     @Test(arguments: Compressor.allCases) func damagedFiles(_ compressor: Compressor) throws {
@@ -89,6 +89,6 @@ import WireFormat
     @Test func windowsThatAreTooLarge() throws {
         folder.write([0x28, 0xB5, 0x2F, 0xFD, 0, 0xF8] + [UInt8](repeating: 0, count: 20), to: "x")
         let error = #expect(throws: CaptureError.self) { try PacketReader(path: folder.file("x")) }
-        #expect(error?.reason.contains("more memory") == true, "\(error?.reason ?? "")")
+        #expect(error?.reason.contains("memory limit") == true, "\(error?.reason ?? "")")
     }
 }

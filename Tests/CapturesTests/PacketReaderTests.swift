@@ -31,10 +31,10 @@ import WireFormat
         #expect(
             reason([0x0A, 0x0D, 0x0D, 0x0A, 28, 0, 0, 0, 1, 2, 3, 4]) == "a section header without the magic number of either byte order"
         )
-        #expect(reason([0x1F, 0x8B, 9, 9, 9])?.hasPrefix("the compressed data are damaged") == true)
+        #expect(reason([0x1F, 0x8B, 9, 9, 9])?.hasPrefix("the compressed data is damaged") == true)
         var old = CaptureFileBuilder()
         old.pcapHeader(magic: 0xA1B2_C3D4, linkType: 1, minor: 2)
-        #expect(reason(old.bytes) == "pcap version 2.2 is not read, 2.4 is")
+        #expect(reason(old.bytes) == "pcap version 2.2 is not supported, only 2.4")
     }
 
     /// Either byte order, with micro- and nanoseconds, plain and gzip'd.
@@ -82,7 +82,7 @@ import WireFormat
         #expect(packets == expected)
         #expect(
             error?.description.hasSuffix(
-                "after frame 8, at byte \(file.bytes.count - 262_145 - 16): a packet of 262145 bytes; none has more than 262144"
+                "after frame 8, at byte \(file.bytes.count - 262_145 - 16): a packet of 262145 bytes exceeds the limit of 262144"
             ) == true
         )
     }
@@ -133,7 +133,7 @@ import WireFormat
         let whole = TemporaryFolder.contents(of: source)
         let (packets, error) = try read(Array(whole.dropLast(whole.count / 3)))
         #expect(packets.count > 10 && packets.count < 119)
-        #expect(error?.reason == "the compressed data end too early")
+        #expect(error?.reason == "the compressed data is truncated")
         #expect(error?.place?.framesBefore == packets.count)
     }
 

@@ -128,7 +128,7 @@ import WireFormat
                 }
             } == "an option of 500 bytes in a block that has 0 left"
         )
-        #expect(try reason { $0.interface(linkType: 1, resolution: 100) } == "an interface whose time resolution has no meaning")
+        #expect(try reason { $0.interface(linkType: 1, resolution: 100) } == "an interface with an invalid time resolution")
         #expect(
             try reason {
                 $0.interface(linkType: 1)
@@ -151,7 +151,7 @@ import WireFormat
                     $0.append(UInt32(300_000))
                     $0.append(UInt32(300_000))
                 }
-            } == "a packet of 300000 bytes; none has more than 262144"
+            } == "a packet of 300000 bytes exceeds the limit of 262144"
         )
     }
 

@@ -89,12 +89,12 @@ import WireFormat
         ("cluster: alpha", "cluster: beta", "bridge.yaml", 1, "names it alpha"),
         ("interface: eth1", "interfaces: eth1", "bridge.yaml", 4, "unknown key legacy.interfaces"),
         ("node2: 10.0.0.2", "node9: 10.0.0.2", "bridge.yaml", 5, "unknown key legacy.addresses.node9"),
-        ("node2: 10.0.0.2", "node2: ten", "bridge.yaml", 5, "no IP address"),
+        ("node2: 10.0.0.2", "node2: ten", "bridge.yaml", 5, "not an IP address"),
         ("node2: 10.0.0.2", "node2: 10.0.1.2", "bridge.yaml", 3, "on both sides"),
-        ("hello: 2 s", "hello: 2 h", "bridge.yaml", 6, "length of time"),
+        ("hello: 2 s", "hello: 2 h", "bridge.yaml", 6, "not a duration"),
         ("11: {", "2: {", "bridge.yaml", 9, "ports.2"),
         ("11: {", "011: {", "bridge.yaml", 9, "ports.011"),
-        ("20: {}", "20: { group: clvmd }", "bridge.yaml", 10, "stands for port 11 already"),
+        ("20: {}", "20: { group: clvmd }", "bridge.yaml", 10, "is already mapped to port 11"),
         ("mapping: raw", "mapping: cooked", "bridge.yaml", 9, "cooked"),
         ("manageAddresses: true", "manageAddresses: perhaps", "bridge.yaml", 11, "neither true nor false"),
         ("manageAddresses: true", "manageAddresses: [", "bridge.yaml", 11, "is not YAML"),
@@ -136,13 +136,13 @@ import WireFormat
         #expect(settings.corosyncConf.generation == .openais080)
         // cman encrypts with the cluster's name.
         #expect(settings.totemSecurity?.scheme.needsKey == true)
-        #expect(settings.warnings.allSatisfy { !"\($0)".contains("does not hear such a cluster") })
+        #expect(settings.warnings.allSatisfy { !"\($0)".contains("cannot join such a cluster") })
     }
 
     @Test(arguments: [
-        ("{ clusterConf: cluster.conf }", "does not say on which Totem"),
-        ("{ clusterConf: cluster.conf, dialect: corosync-2 }", "does not go with clusterConf"),
-        ("{ corosyncConf: corosync.conf, dialect: corosync-1 }", "does not go with corosyncConf"),
+        ("{ clusterConf: cluster.conf }", "does not specify which Totem"),
+        ("{ clusterConf: cluster.conf, dialect: corosync-2 }", "cannot be used with clusterConf"),
+        ("{ corosyncConf: corosync.conf, dialect: corosync-1 }", "cannot be used with corosyncConf"),
         ("{ corosyncConf: corosync.conf, clusterConf: cluster.conf }", "has both"),
     ]) func theFileMustBeThatOfTheRing(_ totem: String, part: String) throws {
         let yaml = Self.yaml.replacing("{ corosyncConf: corosync.conf, interface: eth2 }", with: totem)

@@ -171,9 +171,9 @@ import WireFormat
         ("name=\"alpha\"", "name=\"a_name_that_is_too_long\"", 2, "1 to 15 bytes"),
         ("config_version=\"12\"", "config_version=\"twelve\"", 2, "config_version"),
         ("votes=\"3\"/>", "votes=\"256\"/>", 12, "votes=\"256\""),
-        ("nodeid=\"3\"", "nodeid=\"1\"", 13, "nodeid 1 is there twice"),
+        ("nodeid=\"3\"", "nodeid=\"1\"", 13, "nodeid 1 is used twice"),
         ("nodeid=\"3\"", "nodeid=\"5000\"", 13, "1 to 4096"),
-        ("node2.example.com", "node1.example.com", 12, "is there twice"),
+        ("node2.example.com", "node1.example.com", 12, "is listed twice"),
         ("port=\"7000\"", "port=\"70000\"", 17, "UDP port"),
         ("expected_votes=\"4\"", "expected_votes=\"0\"", 17, "expected_votes"),
         ("<cman port", "<gulm/><cman port", 17, "gulm"),
@@ -196,6 +196,6 @@ import WireFormat
         #expect(throws: ConfigurationError.self) { try ClusterConf(text: "totem {", file: "c") }
         #expect(throws: ConfigurationError.self) { try ClusterConf(text: "<html/>", file: "c") }
         let missing = #expect(throws: ConfigurationError.self) { try ClusterConf(contentsOf: "/nonexistent/cluster.conf") }
-        #expect(missing?.description == "/nonexistent/cluster.conf: No such file or directory; check the name and who may read it")
+        #expect(missing?.description == "/nonexistent/cluster.conf: No such file or directory; check the path and its permissions")
     }
 }

@@ -71,14 +71,14 @@ import WireFormat
         #expect(throws: ConfigurationError.self) { try read(utf16, name: "node1") }
     }
 
-    /// 200,000 elements inside each other took minutes.
+    /// 200,000 levels of nested elements took minutes.
     @Test(.timeLimit(.minutes(1))) func elementsInsideEachOtherWithoutEndAreRefused() throws {
         let count = 200_000
         let text =
             "<cluster name=\"a\" config_version=\"1\">\n" + String(repeating: "<x>", count: count) + String(repeating: "</x>", count: count)
             + "</cluster>"
         let error = #expect(throws: ConfigurationError.self) { try ClusterConf(text: text, file: "c") }
-        #expect(error?.place.line == 2 && error?.problem.contains("256 elements inside each other") == true)
+        #expect(error?.place.line == 2 && error?.problem.contains("256 levels of nested elements") == true)
     }
 
     // MARK: cluster.conf
@@ -237,7 +237,7 @@ import WireFormat
         let own = ("node1", try #require(IPAddress("127.0.1.1")), place)
         let other = ("node2", try #require(IPAddress("10.0.0.2")), place)
         let error = #expect(throws: ConfigurationError.self) { try LoopbackNames.check([own, other]) }
-        #expect(error?.problem.hasPrefix("node1 is 127.0.1.1 to the resolver") == true)
+        #expect(error?.problem.hasPrefix("node1 resolves to 127.0.1.1") == true)
         // A demonstration is on loopback as a whole, and who writes the number means it.
         try LoopbackNames.check([own, ("node2", try #require(IPAddress("127.0.1.2")), place)])
         try LoopbackNames.check([("127.0.0.1", try #require(IPAddress("127.0.0.1")), place), other])

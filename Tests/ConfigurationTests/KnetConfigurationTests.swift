@@ -148,11 +148,14 @@ import WireFormat
         #expect(totem.networks.map(\.port) == [6000, 6001, 6002])
         #expect(totem.knet?.links.count == 3 && totem.knet?.linkMode == .active)
         let both = text.replacing("addresses: [127.9.1.1, 127.9.2.1, 127.9.3.1]", with: "addresses: [127.9.1.1], address: 127.9.1.1")
-        #expect(#expect(throws: ConfigurationError.self) { try Self.totem(both, name: nil) }?.problem == "address stands beside addresses")
+        #expect(
+            #expect(throws: ConfigurationError.self) { try Self.totem(both, name: nil) }?.problem
+                == "address cannot be combined with addresses"
+        )
         let fewer = text.replacing(", 127.9.3.2", with: "")
         #expect(#expect(throws: ConfigurationError.self) { try Self.totem(fewer, name: nil) }?.problem.contains("2 addresses") == true)
         let udpu = text.replacing("transport: knet", with: "transport: udpu")
-        #expect(#expect(throws: ConfigurationError.self) { try Self.totem(udpu, name: nil) }?.remedy == "only transport: knet has it")
+        #expect(#expect(throws: ConfigurationError.self) { try Self.totem(udpu, name: nil) }?.remedy == "remove it, or use transport: knet")
     }
 
     static let faults: [(old: String, new: String, part: String)] = [
@@ -160,7 +163,7 @@ import WireFormat
         ("token: 1000", "interface {\nknet_transport: sctp\n}", "sctp"),
         ("token: 1000", "interface {\nlinknumber: 8\n}", "linknumber: 8"),
         ("token: 1000", "link_mode: fastest", "fastest"),
-        ("ring0_addr: 10.77.2.1", "ring0_addr: 10.77.2.1\nring1_addr: 10.78.2.1", "addresses, and there are 2 "),
+        ("ring0_addr: 10.77.2.1", "ring0_addr: 10.77.2.1\nring1_addr: 10.78.2.1", "addresses, but there are 2 "),
         ("nodeid: 1", "nodeid: 70000", "70000"),
         ("crypto_hash: none", "crypto_hash: crc", "crc"),
     ]

@@ -72,7 +72,7 @@ import WireFormat
         #expect(node.id == 2)
         #expect(node.local == Endpoint("10.0.1.2:5405"))
         let nameless = #expect(throws: ConfigurationError.self) { try NodeConfiguration(contentsOf: corosync, name: nil) }
-        #expect(nameless?.remedy == "give --name with one of node2, node1")
+        #expect(nameless?.remedy == "pass --name with one of node2, node1")
         let cluster = try folder.write("cluster.conf", BridgeSettingsTests.clusterConf.replacing("node2", with: "127.0.0.7"))
         let legacy = try NodeConfiguration(contentsOf: cluster, name: "127.0.0.7")
         #expect(legacy.id == 2)
@@ -152,7 +152,7 @@ import WireFormat
 
     @Test(arguments: [
         ("dialect: corosync-4", "corosync-4 is unknown"), ("dialect: openais-0.80\ntransport: udpu", "has no udpu"),
-        ("dialect: corosync-2\nrrpMode: passive", "1 networks"), ("rrpMode: active", "not possible"),
+        ("dialect: corosync-2\nrrpMode: passive", "1 networks"), ("rrpMode: active", "not supported"),
         ("dialect: corosync-2\nsecurity: { keyFile: k, cipher: des }", "des is unknown"),
         ("dialect: corosync-2.0\nsecurity: { keyFile: k, cipher: aes128 }", "have no aes128"),
     ])

@@ -46,7 +46,7 @@ import Testing
     @Test func whatHurtsWithoutAFaultIsToldBeforeTheStart() throws {
         #expect(try Self.cautions() == [])
         let twoNode = try Self.cautions("<cman two_node=\"1\" expected_votes=\"1\"/>")
-        #expect(twoNode.count == 1 && twoNode[0].hasPrefix("with two_node each node goes on alone"))
+        #expect(twoNode.count == 1 && twoNode[0].hasPrefix("with two_node, stopping the bridge causes a split brain"))
         #expect(try Self.cautions(corosync: "\n" + Self.quorum.replacing("OPTION", with: "two_node: 1")).count == 1)
         let totem = try Self.cautions("<cman transport=\"udpu\"/>")
         #expect(totem.count == 1 && totem[0].hasPrefix("transport=\"udpu\" of <cman> is for cman of RHEL 5 and 6"))
@@ -64,7 +64,10 @@ import Testing
                 with:
                     "<clusternode name=\"node1\" votes=\"1\"><fence><method name=\"1\"><device name=\"apc\"/></method></fence></clusternode>"
             )
-        #expect(try BridgeSettingsTests.read(clusterConf: conf).warnings.contains { $0.message.hasPrefix("fenced switches off") } == isTold)
+        #expect(
+            try BridgeSettingsTests.read(clusterConf: conf).warnings.contains { $0.message.hasPrefix("fenced fences every non-member") }
+                == isTold
+        )
     }
 
     /// A node without an id would get one that is made from its address, and no legacy cluster has it.

@@ -58,7 +58,7 @@ struct BridgeFailureInteropTests {
         try disk.freeze(for: 12)
         cluster.expectHealth(of: Self.everybody, within: 5, "its disk was frozen")
         #expect(two.messages.count { $0.text.hasPrefix("frozen") } == 100)
-        let losses = cluster.bridge?.log.filter { $0.contains("is gone from") || $0.contains("was lost") }
+        let losses = cluster.bridge?.log.filter { $0.contains("is down on the") || $0.contains("was lost") }
         #expect(losses?.isEmpty == true, "\(losses ?? [])")
         cluster.expectNoComplaints()
     }

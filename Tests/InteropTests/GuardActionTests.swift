@@ -51,7 +51,7 @@ import Testing
             defer { try? FileManager.default.moveItem(atPath: files[1] + ".away", toPath: files[1]) }
             try host.run(["rm", "/run/ringbridge/relay-settings.json"])
             relay.killAndWait()
-            _ = try line(of: guardProcess, with: "the relay has been silent")
+            _ = try line(of: guardProcess, with: "no heartbeat from the relay")
         }
 
         func restartRelay() throws {
@@ -101,7 +101,7 @@ import Testing
         try node.loseRelay()
 
         let advice = "\(name) active: \(Self.fencing)"
-        let logged = try Self.line(of: node.guardProcess, with: "the relay has been silent")
+        let logged = try Self.line(of: node.guardProcess, with: "no heartbeat from the relay")
         #expect(logged.contains(advice) && logged.contains("never run `reboot`"))
         #expect(waitUntil(within: 40) { !corosync.isRunning })
         #expect(bystander.isRunning && pacemaker.isRunning)
@@ -130,7 +130,7 @@ import Testing
         #expect(try !node.statusOfRunningRelay().contains(Self.notice))
         let corosync = try node.startDaemon("corosync", port: 5406)
         try node.loseRelay()
-        #expect(try Self.line(of: node.guardProcess, with: "the relay has been silent").contains("then start corosync and Pacemaker"))
+        #expect(try Self.line(of: node.guardProcess, with: "no heartbeat from the relay").contains("then start corosync and Pacemaker"))
         #expect(waitUntil(within: 40) { !corosync.isRunning })
         try node.restartRelay()
         let status = try node.statusOfRunningRelay()

@@ -128,6 +128,6 @@ struct NetworkSurveyTests {
         bridge.stop()
         expect("Nothing stops the upgrade")
         try cluster.endLegacy(3) { try $0.leave() }
-        expect("no legacy cman is heard from node3")
+        expect("no legacy cman traffic from node3")
     }
 }

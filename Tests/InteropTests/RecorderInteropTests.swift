@@ -51,7 +51,10 @@ struct RecorderInteropTests {
         // Something to find from before the outage.
         try hosts[1].run(["bash", "-c", "echo before > /dev/udp/10.77.2.1/7404; echo other > /dev/udp/10.77.2.1/9"])
         daemons[1].kill()
-        try #require(hasLogged("not quorate") && hasLogged("the last packets are in \(directory)/node1-ring-"), "\(recorder.errorLines)")
+        try #require(
+            hasLogged("not quorate") && hasLogged("saved the recent packets to \(directory)/node1-ring-"),
+            "\(recorder.errorLines)"
+        )
         #expect(waitUntil(within: 120) { (try? messages("udp.dstport == 7404")) == ["unknown"] })
 
         // The file is still open, and takes the peer's return too.

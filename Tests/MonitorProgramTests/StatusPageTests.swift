@@ -12,8 +12,8 @@ import Testing
 
     @Test func tellsWhatIsSafeNext() {
         let bridge = Self.page(.bridge(SampleStatus.bridge()))
-        #expect(bridge.contains("<title>All is well: cluster alpha</title>") && bridge.contains("stop cman on node2"))
-        #expect(bridge.contains("1 of 3 nodes have moved") && bridge.contains("quorate: 3 of 3 votes, 2 needed"))
+        #expect(bridge.contains("<title>Healthy: cluster alpha</title>") && bridge.contains("stop cman on node2"))
+        #expect(bridge.contains("1 of 3 nodes are upgraded") && bridge.contains("quorate: 3 of 3 votes, 2 needed"))
         #expect(
             bridge.contains("<th scope=\"row\">node3</th><td><span class=\"stand-in\">proxy</span></td><td><span class=\"home\">member")
         )

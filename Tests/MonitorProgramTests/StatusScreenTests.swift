@@ -30,7 +30,7 @@ import Testing
         let status = ProgramStatus.bridge(SampleStatus.bridge())
         let rows = Self.rows(screen.frame(of: status, width: 300, height: 100))
         #expect(rows.joined(separator: "\n").hasPrefix(status.text()))
-        #expect(rows.contains("last events:") && rows.contains { $0.hasSuffix("  node3 (3) is up on the totem side") })
+        #expect(rows.contains("recent events:") && rows.contains { $0.hasSuffix("  node3 (3) is up on the totem side") })
         // The newest event is the last.
         #expect(rows.dropLast().last?.hasSuffix("  totem side quorate: 3 votes of 3, 2 needed") == true)
     }
@@ -50,6 +50,6 @@ import Testing
         var screen = StatusScreen()
         _ = screen.frame(of: .bridge(SampleStatus.bridge()), width: 80, height: 50)
         let rows = Self.rows(screen.frame(without: "no bridge answers\u{7}", width: 80, height: 50))
-        #expect(rows[0].hasPrefix("no bridge answers\\x07. Asking again.") && rows.contains("cluster alpha: healthy"))
+        #expect(rows[0].hasPrefix("no bridge answers\\x07. Retrying.") && rows.contains("cluster alpha: healthy"))
     }
 }

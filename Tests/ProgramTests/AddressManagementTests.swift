@@ -123,7 +123,9 @@ import Testing
             (try? StatusClient.ask(socket))?.problems.contains { $0.contains(totem(101)) } == false
         }
         bridge.send(signal: 1)
-        try Self.wait("the configuration is read again") { try String(contentsOfFile: log, encoding: .utf8).contains("is read again") }
+        try Self.wait("the configuration is read again") {
+            try String(contentsOfFile: log, encoding: .utf8).contains("reloading the configuration")
+        }
         #expect(try StatusClient.ask(socket).totem.proxies.first { $0.id == 1 }?.phase == .member)
         bridge.closeInput()
         try Self.wait("the bridge has stopped") { bridge.exitStatus() != nil }

@@ -73,7 +73,7 @@ import Testing
     @Test func mergeWithACutFile() throws {
         let result = try Self.run(["decode", "merge-a.pcap", "merge-b-cut.pcap", "merge-c.pcap"])
         #expect(result.status == 2 && result.output.split(separator: "\n").count == 7)
-        let complaint = "merge-b-cut.pcap: after frame 1, at byte 139: the file ends inside a packet; the other files go on"
+        let complaint = "merge-b-cut.pcap: after frame 1, at byte 139: the file ends inside a packet; continuing with the other files"
         #expect(result.errors == "ringbridge: \(complaint)\n")
     }
 

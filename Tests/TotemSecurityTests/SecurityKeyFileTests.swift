@@ -43,7 +43,7 @@ import Testing
             try write(4096, to: path)
             #expect(try SecurityKeyFile.load(path: path).warnings.isEmpty)
             try write(4097, to: path)
-            #expect(failure(path) == "\(path): is longer than 4096 bytes and no key file")
+            #expect(failure(path) == "\(path): is longer than 4096 bytes, so it is not a key file")
         }
     }
 
@@ -71,11 +71,11 @@ import Testing
     @Test func whatIsNoFileIsToldInOneLine() throws {
         try withFolder { folder in
             #expect(failure("\(folder)/none") == "\(folder)/none: No such file or directory")
-            #expect(failure(folder) == "\(folder): is no regular file")
+            #expect(failure(folder) == "\(folder): is not a regular file")
             // A pipe would be waited for.
             let pipe = "\(folder)/pipe"
             #expect(mkfifo(pipe, 0o600) == 0)
-            #expect(failure(pipe) == "\(pipe): is no regular file")
+            #expect(failure(pipe) == "\(pipe): is not a regular file")
         }
     }
 
@@ -89,7 +89,7 @@ import Testing
             let loaded = try SecurityKeyFile.loadFolder(path: folder)
             #expect(loaded.keys.map(\.name) == ["\(folder)/a", "\(folder)/b"])
             #expect(loaded.warnings.count == 2)
-            #expect(throws: SecurityKeyFile.Failure(path: "\(folder)/none", reason: "cannot be read as a folder")) {
+            #expect(throws: SecurityKeyFile.Failure(path: "\(folder)/none", reason: "cannot be read as a directory")) {
                 try SecurityKeyFile.loadFolder(path: "\(folder)/none")
             }
         }

@@ -29,6 +29,6 @@ extension BridgeSettings {
         for address in addresses {
             if let interface = try? NetworkInterface.holding(address).interface { return interface }
         }
-        throw ConfigurationError(place, "no interface of this host holds any of its addresses", remedy: "write \(key)")
+        throw ConfigurationError(place, "no interface of this host holds any of its addresses", remedy: "set \(key)")
     }
 }

@@ -105,7 +105,7 @@ public struct BridgeProcess: LoopParticipant {
             ? nil : try PacketRecorder(path: settings.capture, direction: settings.captureDirection, flight: flight, logger: logger)
         sockets = try BridgeSockets(settings, interfaces: interfaces, registry: registry, recorder: recorder, logger: logger)
         if let hook = settings.addressHook, !FilePaths.isExecutable(hook) {
-            throw ConfigurationError(settings.place, "addressHook: \(hook) cannot be run", remedy: "name a program by its path")
+            throw ConfigurationError(settings.place, "addressHook: \(hook) cannot be run", remedy: "give the path of an executable")
         }
         let policy: AddressManager.Policy =
             if let hook = settings.addressHook { .hook(hook) } else if settings.manageAddresses { .managed } else { .present }
@@ -120,7 +120,7 @@ public struct BridgeProcess: LoopParticipant {
     private mutating func begin() throws(SystemCallError) {
         let now = MonotonicClock.now()
         if settings.corosyncConf.knet?.links.count ?? 1 > 1 {
-            logger.info("proxies have the first link only; native members go on using all of theirs among each other")
+            logger.info("proxies use only the first link; native members keep using all links between themselves")
         }
         let inUse = try addressesInUse()
         logger.info(
@@ -131,9 +131,13 @@ public struct BridgeProcess: LoopParticipant {
             for node in settings.nodes {
                 for (address, interface) in sockets.addresses(of: node.id, on: side) where !inUse.contains(address) {
                     if engine.heirs[side].contains(node.id), addresses.keepLeftover(address, on: interface, at: now) {
-                        logger.warning("the process before was killed while a \(side) proxy joined: answering for that of \(node.name)")
+                        logger.warning(
+                            "the previous bridge was killed while a \(side) proxy was joining: resuming the proxy of \(node.name)"
+                        )
                     } else if addresses.removeLeftover(address, from: interface) {
-                        logger.warning("removed \(address) of \(node.name) from \(interface.name): an earlier process had left it there")
+                        logger.warning(
+                            "removed \(address) of \(node.name) from \(interface.name): left over from an earlier bridge process"
+                        )
                     }
                 }
             }
@@ -170,7 +174,7 @@ public struct BridgeProcess: LoopParticipant {
     }
 
     private func tellStuck(_ address: IPAddress, _ reason: String) {
-        logger.error("\(address) is still on this host: \(reason); remove it by hand, or its node cannot use it")
+        logger.error("\(address) is still on this host: \(reason); remove it manually, or its node cannot use it")
     }
 
     // MARK: The loop
@@ -221,12 +225,16 @@ public struct BridgeProcess: LoopParticipant {
         // With two networks a node's own host has two of the addresses.
         if let rival = addresses.rival, !isInterrupted, Set(rival.addresses.map { sockets.owner(of: $0)?.node }).count > 1 {
             logger.error(
-                "the host with the Ethernet address \(rival.hardware) has or takes \(rival.addresses.map { "\($0)" }.joined(separator: ", ")): another bridge serves this cluster from there, or was killed and has left them. There must be only one: this one ends"
+                """
+                the host with the Ethernet address \(rival.hardware) holds or is claiming \
+                \(rival.addresses.map { "\($0)" }.joined(separator: ", ")): another bridge serves this cluster from that host, or was \
+                killed and left the addresses behind. Only one bridge may run: exiting
+                """
             )
             isInterrupted = true
         }
         if let deadlineOfStop, deadlineOfStop <= now, !isFinished {
-            logger.error("not everything could be withdrawn within \(stopLimit)")
+            logger.error("could not withdraw all proxies and addresses within \(stopLimit)")
             isInterrupted = true
         }
     }
@@ -236,7 +244,7 @@ public struct BridgeProcess: LoopParticipant {
             isInterrupted = true
             return
         }
-        logger.info("stopping: proxies are withdrawn in order")
+        logger.info("stopping: withdrawing the proxies cleanly")
         deadlineOfStop = now + stopLimit
         engine.stop(at: now, into: &effects)
         settle(at: now)
@@ -244,7 +252,7 @@ public struct BridgeProcess: LoopParticipant {
 
     public mutating func reloadRequested(at now: Instant) {
         guard deadlineOfStop == nil else { return }
-        logger.notice("the configuration is read again")
+        logger.notice("reloading the configuration")
         beginReload(at: now)
     }
 
@@ -323,7 +331,7 @@ public struct BridgeProcess: LoopParticipant {
             logger.error("\(reason)")
             missingAddresses[address] = reason
         case .restored:
-            logger.info("address \(address) of node \(node) is there again")
+            logger.info("address \(address) of node \(node) is restored")
             missingAddresses[address] = nil
         }
     }
@@ -366,7 +374,7 @@ public struct BridgeProcess: LoopParticipant {
             reload = try SettingsReload(of: settings.place.file)
             nextLook = now + Self.reloadPoll
         } catch {
-            logger.error("the configuration stays as it was: \(error)")
+            logger.error("reload failed, keeping the current configuration: \(error)")
         }
     }
 
@@ -389,7 +397,7 @@ public struct BridgeProcess: LoopParticipant {
             settings.corosyncConf = new.corosyncConf
             settings.totemClusterConf = new.totemClusterConf
             if new.nodes != settings.nodes {
-                logger.error("\(new.place.file): nodes that are bridged have changed; that takes effect when the bridge starts again")
+                logger.error("\(new.place.file): the bridged nodes have changed; restart the bridge to apply the change")
             }
             // Until then those that were bridged at the start still are, whatever the files say, and no others.
             let inRing = new.furtherNodes.merging(new.nodes.map { ($0.id, $0.totemAddress) }) { _, address in address }
@@ -399,7 +407,7 @@ public struct BridgeProcess: LoopParticipant {
             settings.secondAddresses = sockets.second?.addresses ?? [:]
             engine.reconfigure(settings.totemSettings, at: now, into: &effects)
         } catch {
-            logger.error("the configuration stays as it was: \(error)")
+            logger.error("reload failed, keeping the current configuration: \(error)")
         }
     }
 
@@ -424,7 +432,7 @@ public struct BridgeProcess: LoopParticipant {
         case .releaseAddress(let node, let side):
             sockets.close(node, on: side)
             releaseAddresses(of: node, on: side, at: now)
-            logAddresses(of: node, on: side, are: "given back")
+            logAddresses(of: node, on: side, are: "released")
         case .storeRingSequence(let proxy, let sequence): state.store(sequence, .ringSequence, of: proxy)
         case .storeReliableSequence(let sender, let sequence): state.store(UInt64(sequence), .reliableSequence, of: sender)
         case .storeJoin(let join): state.store(join)
@@ -441,12 +449,15 @@ public struct BridgeProcess: LoopParticipant {
             events.add(note, clm: change, text, at: WallClock.now())
             snapshots.hasNews = true
         case .reloadOrdered(let node):
-            logger.notice("node \(node) has all members of the ring read corosync.conf again")
+            logger.notice("node \(node) asked all members of the ring to reload corosync.conf")
             beginReload(at: now)
         case .refusedPacket(let side, let proxy, let reason):
             guard let others = refusals[side].admit(at: now) else { return }
             let text =
-                "the \(side.name) proxy of node \(proxy) refused \(reason)\(others > 0 ? "; \(others) others since the last such line" : "")"
+                """
+                the \(side.name) proxy of node \(proxy) refused \
+                \(reason)\(others > 0 ? "; \(others) more since the last such message" : "")
+                """
             logger.warning("\(text)", metadata: BridgeWords.fields(node: proxy, side: side))
             events.add(.refused, side: side.name, text, at: WallClock.now())
         case .stopped: hasStopped = true

@@ -21,16 +21,22 @@ enum BridgeWords {
     static func describe(_ alarm: BridgeAlarm, nodes: [BridgeSettings.Node]) -> String {
         switch alarm {
         case .doubleIdentity(let node, let holder?) where impostor(holder, of: node, nodes) != nil:
-            "\(impostor(holder, of: node, nodes) ?? "") calls itself node \(node): mend the nodeid in its corosync.conf"
+            "\(impostor(holder, of: node, nodes) ?? "") claims to be node \(node): fix the nodeid in its corosync.conf"
         case .doubleIdentity(let node, let holder):
-            "\(name(of: node, nodes)) is a native member of both sides: stop cman or corosync there\(holder.map { " (\($0))" } ?? "")"
+            """
+            \(name(of: node, nodes)) is a native member of both sides: stop cman or corosync on that \
+            node\(holder.map { " (\($0))" } ?? "")
+            """
         case .addressRefused(let node, let side, let holder):
-            "the \(side.name) address of \(name(of: node, nodes)) cannot be taken: \(holder)"
+            "the \(side.name) address of \(name(of: node, nodes)) cannot be acquired: \(holder)"
         case .unknownNode(let node, let side): "node \(node) of the \(side.name) side is not in the configuration: it is not bridged"
         case .proxyLost(let node, let side, let loss):
             "the \(side.name) proxy of \(name(of: node, nodes)) was lost: \(describe(loss))"
         case .refused(let refusal, let side, let node, let count):
-            "refused something of \(name(of: node, nodes)) from the \(side.name) side: \(refusal.rawValue), \(count) so far\(explain(refusal))"
+            """
+            refused a message or request of \(name(of: node, nodes)) from the \(side.name) side: \(refusal.rawValue), \(count) so \
+            far\(explain(refusal))
+            """
         case .acknowledgedEarly(let side, let count):
             "messages of the \(side.name) side are acknowledged before the ring has ordered them, \(count) so far"
         }
@@ -39,14 +45,14 @@ enum BridgeWords {
     /// What a refusal means and what to do about it, where an operator can do something (docs/bridge.md#what-is-refused).
     private static func explain(_ refusal: Refusal) -> String {
         switch refusal {
-        case .tooLarge: "; cman carries 1480 bytes at most: let the program send it in parts"
-        case .unicastOnRawPort: "; give its port the mapping cman, so that a message can be for one node"
+        case .tooLarge: "; cman carries 1480 bytes at most: make the application split the message"
+        case .unicastOnRawPort: "; give its port the mapping cman, so that a message can be addressed to one node"
         case .unmappedPort: "; ports below 3 belong to cman itself"
-        case .queueFull: "; more is sent than the other side takes: let the program send less"
+        case .queueFull: "; the other side cannot keep up: reduce the application's send rate"
         case .unsafeSize:
             "; a message of 731 to 1460 bytes can crash kernel cman: send 730 bytes or less, or set legacy.allowUnsafeSizes if no legacy node has that bug"
         case .barrier: "; stop the program that uses the barrier before you upgrade its node, or run it on one side only"
-        case .unknownNode: "; add it to cluster.conf, corosync.conf and bridge.yaml, and start the bridge again"
+        case .unknownNode: "; add it to cluster.conf, corosync.conf and bridge.yaml, and restart the bridge"
         case .reconfiguration: "; change the votes on the other side, too"
         case .noSuchTarget, .sourceNotMember, .sourceMismatch, .portMismatch, .malformed, .proxyLost, .senderGone: ""
         }
@@ -56,7 +62,7 @@ enum BridgeWords {
         switch note {
         case .memberUp(let member, let side): "\(name(of: member.id, nodes)) is up on the \(side.name) side"
         case .memberDown(let node, let departure, let side):
-            "\(name(of: node, nodes)) is gone from the \(side.name) side: \(departure.rawValue)"
+            "\(name(of: node, nodes)) is down on the \(side.name) side: \(departure.rawValue)"
         case .proxy(let node, let phase, let side): "\(side.name) proxy of \(name(of: node, nodes)): \(phase.rawValue)"
         case .operational(let isOperational, let side):
             "the \(side.name) side is \(isOperational ? "operational" : "not operational: it cannot order messages now")"
@@ -73,7 +79,7 @@ enum BridgeWords {
         case .joinFailed(let reason): "could not join: \(reason)"
         case .expelled(let reason): "expelled: \(reason)"
         case .killed: "killed"
-        case .doubleIdentity: "the node itself is there"
+        case .doubleIdentity: "the real node has joined this side"
         }
     }
 }

@@ -69,7 +69,7 @@ final class KnetProxies {
             do throws(KnetConfiguration.Failure) {
                 try host.setPeers(natives)
             } catch {
-                logger.error("the knet hosts that the proxy of node \(node) knows stay as they were: \(error)")
+                logger.error("cannot update the knet hosts of the proxy of node \(node): \(error)")
             }
         }
     }
@@ -113,14 +113,14 @@ final class KnetProxies {
     ) {
         switch event {
         case .received(_, let sender): if let source = endpoints[UInt32(sender)] { body(packet, source) }
-        case .linkUp(let peer, _): logger.info("knet: node \(peer) hears the proxy of node \(node)")
-        case .linkDown(let peer, _): logger.info("knet: node \(peer) does not answer the proxy of node \(node) any more")
+        case .linkUp(let peer, _): logger.info("knet: link from the proxy of node \(node) to node \(peer) is up")
+        case .linkDown(let peer, _): logger.info("knet: link from the proxy of node \(node) to node \(peer) is down")
         case .packetSize(let size, let peer, _):
             logger.debug("knet: packets from the proxy of node \(node) to node \(peer) carry \(size) bytes")
         case .compressed: break
         case .refused(let refusal, let source):
             guard let others = refusals.admit(at: now) else { return }
-            logger.warning("knet: the proxy of node \(node) refused a datagram of \(source): \(refusal) (\(others) more since)")
+            logger.warning("knet: the proxy of node \(node) refused a datagram from \(source): \(refusal) (\(others) more suppressed)")
         }
     }
 

@@ -31,7 +31,7 @@ final class RingEnvelopes {
         do throws(EnvelopeSealer.Failure) {
             try sealer.seal(packet, salt: EnvelopeSalt(using: &salts), into: &sealed)
         } catch {
-            return logger.error("a packet was not sent: \(error)")
+            return logger.error("cannot send a packet: \(error)")
         }
         sealed.withUnsafeBytes(body)
     }
@@ -41,7 +41,7 @@ final class RingEnvelopes {
         if let packet = opener.open(datagram) { return packet }
         unconfirmed += 1
         if let others = refusals.admit(at: now) {
-            logger.warning("refused a datagram of \(source) that the ring's key does not confirm (\(others) more since the last line)")
+            logger.warning("refused a datagram from \(source) that failed authentication (\(others) more suppressed)")
         }
         return nil
     }

@@ -34,21 +34,21 @@ struct UpgradeAdvice {
     private func mishaps() -> [String] {
         var problems: [String] = []
         for id in status.doubleIdentities {
-            problems.append("\(name(id)) is a native member of both sides: stop cman or corosync there")
+            problems.append("\(name(id)) is a native member of both sides: stop cman or corosync on that node")
         }
         problems += status.nodes.compactMap { circumstances.faults[$0.id] }
         problems += circumstances.troubles
         for (side, other) in [(status.legacy, status.totem), (status.totem, status.legacy)] { problems += mishaps(of: side, other) }
         if !legacy.isEmpty, circumstances.isLegacyQuorate == false, status.legacy.quorum == nil {
-            problems.append("the legacy side is not quorate, as its members say: start more of them")
+            problems.append("the legacy side is not quorate, according to its members: start more legacy nodes")
         }
         if circumstances.isTwoNode, !legacy.isEmpty, !totem.isEmpty {
             problems.append(
-                "with two_node each side goes on alone, with all services, when the bridge stops: do not stop it, and move \(names(legacy)) soon"
+                "with two_node, stopping the bridge causes a split brain: keep it running, and upgrade \(names(legacy)) soon"
             )
         }
         if !legacy.isEmpty, let silence = circumstances.legacySilence {
-            problems.append("nothing has come from the legacy side for \(silence) s: look at the network of the bridge's host")
+            problems.append("no traffic from the legacy side for \(silence) s: check the network of the bridge's host")
         }
         if !status.isConverged { problems.append("the two sides have not converged: they do not list the same members yet") }
         return problems.isEmpty ? dissent : problems
@@ -61,9 +61,12 @@ struct UpgradeAdvice {
             guard let view = circumstances.legacyViews[native.id] else { return nil }
             if view.members != members.count {
                 return
-                    "\(native.name) counts \(view.members) members of the legacy side, and there are \(members.count): if that stays for more than some seconds, look at `cman_tool nodes` there"
+                    """
+                    \(native.name) counts \(view.members) members of the legacy side, but there are \(members.count): if this lasts \
+                    more than a few seconds, check `cman_tool nodes` on that node
+                    """
             }
-            return view.isQuorate ? nil : "\(native.name) says that it is not quorate: look at `cman_tool status` there"
+            return view.isQuorate ? nil : "\(native.name) reports that it is not quorate: check `cman_tool status` on that node"
         }
     }
 
@@ -73,7 +76,7 @@ struct UpgradeAdvice {
             if let holder = proxy.addressHolder {
                 // Who has the id of another node is told by name.
                 guard !isExplained(holder) else { continue }
-                problems.append("the \(side.name) address of \(proxy.name) is taken: \(holder)")
+                problems.append("the \(side.name) address of \(proxy.name) is in use: \(holder)")
             } else if proxy.failures > 0 {
                 let reason = proxy.lastLoss.map { ": \($0)" } ?? ""
                 problems.append("the \(side.name) proxy of \(proxy.name) failed \(proxy.failures) times in a row\(reason)")
@@ -115,17 +118,20 @@ struct UpgradeAdvice {
         if !circumstances.faults.isEmpty { return [] }
         let age = circumstances.age
         guard age > 12 else {
-            return [Absence(problem: "no node has been heard yet: the bridge started \(age) s ago", remedy: "wait some seconds")]
+            return [Absence(problem: "no node has been heard yet: the bridge started \(age) s ago", remedy: "wait a few seconds")]
         }
         let cause =
             circumstances.farewells.isEmpty
             ? "no node has been heard since the bridge started, \(age) s ago"
-            : "no node is heard any more: \(names(away)) went"
+            : "no node is heard any more: lost \(names(away))"
         return [
             Absence(
                 problem: cause,
                 remedy:
-                    "if cman runs, look whether firewalls let UDP \(circumstances.legacyPort) in, and compare cluster name, port and group address; if every node runs corosync, the upgrade is done: stop the bridge"
+                    """
+                    if cman is running, check that firewalls allow UDP port \(circumstances.legacyPort), and compare cluster name, \
+                    port and group address; if every node runs corosync, the upgrade is done: stop the bridge
+                    """
             )
         ]
     }
@@ -136,7 +142,10 @@ struct UpgradeAdvice {
         guard silent.isEmpty else {
             return Absence(
                 problem:
-                    "the bridge hears nobody any more: \(names(silent)) fell silent, and without a legacy member it does not see the ring, whose members were \(names(ring))",
+                    """
+                    the bridge has lost contact with all nodes: \(names(silent)) stopped responding, and without a legacy member it \
+                    does not see the ring, whose members were \(names(ring))
+                    """,
                 remedy:
                     "check the network of the bridge's host first. If it works, run `cman_tool join` on \(names(silent)), or start corosync with the Totem address. A node that was restarted too soon gives up joining after 16 s, so join again; reboot it only if `cman_tool status` still shows Joining after a minute"
             )
@@ -146,7 +155,10 @@ struct UpgradeAdvice {
             problem:
                 "no node is left on the legacy side, as at the end of an upgrade: without one the bridge does not see the ring, whose last known members were \(names(ring))",
             remedy:
-                "start \(circumstances.totemDaemon) on \(last) if it does not run there yet; when `\(circumstances.totemTool)` lists all \(status.nodes.count) nodes, the upgrade is done: stop the bridge, which cannot see that"
+                """
+                start \(circumstances.totemDaemon) on \(last) if it is not running yet; when `\(circumstances.totemTool)` lists all \
+                \(status.nodes.count) nodes, the upgrade is done: stop the bridge, which cannot detect this itself
+                """
         )
     }
 
@@ -160,7 +172,7 @@ struct UpgradeAdvice {
         let cause =
             switch circumstances.farewells[node.id]?.departure {
             case .left?, .removed?: "it has left the \(circumstances.farewells[node.id]?.side.name ?? "") side"
-            case .died?: "it fell silent"
+            case .died?: "it stopped responding"
             case .killed?: "it was killed"
             case .unobserved?, nil: "it is heard on neither side"
             }
@@ -170,7 +182,11 @@ struct UpgradeAdvice {
         return Absence(
             problem: "\(node.name) is down: \(cause)",
             remedy:
-                "\(node.name) is down: give its host the address \(circumstances.totemAddresses(of: node)) and start \(circumstances.totemDaemon) there, or start cman again with \(node.legacyAddress); if one of them runs, look at its log and firewall (UDP \(circumstances.totemPort), \(circumstances.legacyPort))"
+                """
+                \(node.name) is down: give its host the address \(circumstances.totemAddresses(of: node)) and start \
+                \(circumstances.totemDaemon) there, or start cman again with \(node.legacyAddress); if either is already running, \
+                check its log and firewall (UDP \(circumstances.totemPort), \(circumstances.legacyPort))
+                """
         )
     }
 
@@ -178,12 +194,15 @@ struct UpgradeAdvice {
 
     private func step(_ missing: [Absence]) -> String {
         if status.isStopping { return "none: the bridge is stopping" }
-        if let problem = problems.first { return "wait, or mend this first: \(problem)" }
+        if let problem = problems.first { return "wait, or fix this first: \(problem)" }
         if let first = missing.first { return first.remedy }
         if legacy.isEmpty { return "every node is a native member of the totem side: stop the bridge" }
         if circumstances.isTwoNode {
             return
-                "none is safe node by node: with two_node each node goes on alone, with all services, when the bridge stops; add a third node first, or stop both nodes and start both with corosync"
+                """
+                none is safe: with two_node, stopping the bridge causes a split brain; add a third node first, or stop \
+                both nodes and start both with corosync
+                """
         }
         let candidates = status.nodes.filter { legacy.contains($0.id) }
         if let node = UpgradeOrder.next(of: candidates, canSpare: { shortage(without: $0) == nil }) { return move(node) }
@@ -193,7 +212,7 @@ struct UpgradeAdvice {
         {
             let votes = legacyVotes + UInt64(disk)
             return
-                "if `cman_tool status` says that there are \(votes) votes, those of the quorum disk among them: \(move(node)); otherwise none is safe"
+                "if `cman_tool status` shows \(votes) votes, including those of the quorum disk: \(move(node)); otherwise no step is safe"
         }
         guard let node = candidates.last, let shortage = shortage(without: node) else { return "none" }
         return

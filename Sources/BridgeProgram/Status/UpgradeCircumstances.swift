@@ -93,15 +93,19 @@ extension UpgradeCircumstances {
         func name(_ id: UInt32) -> String { settings.nodes.first { $0.id == id }?.name ?? "node \(id)" }
         if let (nodes, time) = history.unadmitted(at: now), settings.nodes.contains(where: { isMember($0.id, .legacy) }) {
             troubles.append(
-                "the legacy members have not let in the proxies of \(nodes.map(name).joined(separator: ", ")) for \(time.milliseconds / 1000) s: if `cman_tool status` there shows a transition that does not end, reboot the node whose state is Transition-Master; a kernel cannot leave during a transition"
+                """
+                the legacy members have not admitted the proxies of \(nodes.map(name).joined(separator: ", ")) for \
+                \(time.milliseconds / 1000) s: if `cman_tool status` there shows a transition that does not end, reboot the node \
+                whose state is Transition-Master; a kernel cannot leave during a transition
+                """
             )
         }
         for id in history.restlessNodes(at: now) {
-            troubles.append("\(name(id)) is lost again and again: look at its network, its load and its log")
+            troubles.append("\(name(id)) keeps dropping out: check its network, its load and its log")
         }
         if history.isRingRestless(at: now) {
             troubles.append(
-                "the ring forms anew again and again: a node hears some members and not others; look at firewalls (UDP \(totemPort)) and cables"
+                "the ring keeps re-forming: a node can reach some members but not others; check firewalls (UDP \(totemPort)) and cables"
             )
         }
     }
@@ -112,32 +116,45 @@ extension UpgradeCircumstances {
         switch (fault, side) {
         case (.id(let id), .legacy):
             return
-                "\(address) (\(node.name)) is node \(id) in the running cluster, and node \(node.id) in \(settings.corosyncConf.place.file): give every node there the id that `cman_tool nodes` tells"
+                """
+                \(address) (\(node.name)) is node \(id) in the running cluster, and node \(node.id) in \
+                \(settings.corosyncConf.place.file): give every node in that file the id that `cman_tool nodes` shows
+                """
         case (.id(let id), .totem):
             return
-                "\(address) (\(node.name)) calls itself node \(id): write nodeid: \(node.id) into its corosync.conf, and start corosync again"
+                "\(address) (\(node.name)) claims to be node \(id): set nodeid: \(node.id) in its corosync.conf, and restart corosync"
         case (.address(let other), _):
             let daemon = side == .legacy ? "cman" : "corosync"
             if other == (side == .legacy ? node.totemAddress : node.legacyAddress) {
-                return "\(node.name) runs \(daemon) with the address \(other) of the other side: remove that there, and add \(address)"
+                return
+                    """
+                    \(node.name) runs \(daemon) with the address \(other) of the other side: remove that address from the node, and \
+                    add \(address)
+                    """
             }
             return
-                "\(node.name) runs \(daemon), and speaks from \(other) instead of \(address): make \(address) the first address of its subnet there"
+                """
+                \(node.name) runs \(daemon), but sends from \(other) instead of \(address): make \(address) the node's first address \
+                in that subnet
+                """
         case (.cluster(let number), _):
             return
-                "\(address) (\(node.name)) runs cman in another cluster than \(settings.cluster) (number \(number)): compare its cluster.conf"
+                "\(address) (\(node.name)) runs cman in a cluster other than \(settings.cluster) (number \(number)): check its cluster.conf"
         case (.speech(let speech), _):
             let isOwn = speech == (settings.corosyncConf.generation == .corosync2 ? .corosync2 : .corosync3)
             let key = settings.totemSecurity?.scheme.needsKey ?? false ? "the same key" : "no encryption"
             let remedy =
                 speech == .unknown || isOwn && !(settings.totemSecurity?.scheme.needsKey ?? false)
-                ? "look what uses UDP \(settings.corosyncConf.port) there"
-                : "give it the corosync.conf of the bridge (transport: \(settings.corosyncConf.transport), \(key)), and start corosync again"
+                ? "check what uses UDP port \(settings.corosyncConf.port) on that node"
+                : "give it the corosync.conf of the bridge (transport: \(settings.corosyncConf.transport), \(key)), and restart corosync"
             return "\(address) (\(node.name)) speaks \(speech), which the bridge does not: \(remedy)"
         case (.unanswering, _):
-            let multicasts = settings.corosyncConf.multicast == nil ? "" : ", and does it get multicasts (IGMP snooping)"
+            let multicasts = settings.corosyncConf.multicast == nil ? "" : ", and does it receive multicast (IGMP snooping)"
             return
-                "\(address) (\(node.name)) asks to join and does not answer: does its firewall let UDP \(settings.corosyncConf.port) in\(multicasts)?"
+                """
+                \(address) (\(node.name)) asks to join but does not answer: does its firewall allow UDP port \
+                \(settings.corosyncConf.port)\(multicasts)?
+                """
         }
     }
 }
@@ -165,10 +182,10 @@ struct SendTrouble {
     static func describe(_ error: SystemCallError) -> String {
         let remedy =
             switch error.code {
-            case 1: "let it out through the firewall of this host"
+            case 1: "allow this outgoing traffic in the firewall of this host"
             case 101, 113: "this host needs an address of its own in that subnet"
-            case 22, 99: "look whether the proxies' addresses are still on the interface"
-            default: "look at the interface of this host"
+            case 22, 99: "check that the proxies' addresses are still on the interface"
+            default: "check the network interface of this host"
             }
         return "the bridge \(error): \(remedy)"
     }

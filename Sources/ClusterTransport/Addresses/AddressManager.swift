@@ -162,8 +162,8 @@ package final class AddressManager {
     /// What went wrong, and what the operator can do about it.
     private func advice(_ error: any Error) -> String {
         switch (error as? SystemCallError)?.code {
-        case EPERM: "\(error); run the bridge with CAP_NET_ADMIN and CAP_NET_RAW, or name an addressHook"
-        case EADDRNOTAVAIL: "\(error); add it to this host, or write manageAddresses: true"
+        case EPERM: "\(error); run the bridge with CAP_NET_ADMIN and CAP_NET_RAW, or set addressHook"
+        case EADDRNOTAVAIL: "\(error); add it to this host, or set manageAddresses: true"
         default: "\(error)"
         }
     }
@@ -239,8 +239,8 @@ package final class AddressManager {
 
     private func loss(of address: IPAddress, from interface: String) -> String {
         switch policy {
-        case .managed, .hook: "\(address) has gone from \(interface), and is taken anew"
-        case .present: "\(address) has gone from \(interface): add it to this host again, or write manageAddresses: true"
+        case .managed, .hook: "\(address) has disappeared from \(interface): restoring it"
+        case .present: "\(address) has disappeared from \(interface): add it to this host again, or set manageAddresses: true"
         }
     }
 
@@ -334,7 +334,7 @@ package final class AddressManager {
             outcomes.append((address, .lost("\(other)")))
         } else {
             entries[address] = nil
-            let deed = holder == nil ? "asks for it, too" : "answers for it"
+            let deed = holder == nil ? "is also probing for it" : "answers for it"
             outcomes.append((address, .refused("\(other) on \(entry.interface.name) \(deed)")))
         }
     }
@@ -402,12 +402,12 @@ package final class AddressManager {
                 entry.stage = .there
             } else {
                 entries[address] = nil
-                outcomes.append((address, .refused("the address hook ended with status \(status)")))
+                outcomes.append((address, .refused("the address hook exited with status \(status)")))
             }
         }
         releases.removeAll { address, hook in
             guard let status = hook.exitStatus() else { return false }
-            if status != 0 { outcomes.append((address, .stuck("the address hook ended with status \(status)"))) }
+            if status != 0 { outcomes.append((address, .stuck("the address hook exited with status \(status)"))) }
             return true
         }
         polls = isBusy || !releases.isEmpty ? now + Self.hookPoll : nil

@@ -8,7 +8,7 @@ public final class RoutingWatch: Sendable {
 
     /// Watches from now on.
     public init() throws(SystemCallError) {
-        changes = FileDescriptor(owning: try SystemCallError.check(linuxnet_routing_watch(), "watch the routing"))
+        changes = FileDescriptor(owning: try SystemCallError.check(linuxnet_routing_watch(), "watch for routing changes"))
     }
 
     /// Whether there was a change since this was asked last, this process's own included. One system call when there was none.

@@ -64,7 +64,7 @@ final class KnetTransport: TotemTransport {
             totem = new
             endpoints = Dictionary(hosts.map { ($0.id, $0.links[0]) }, uniquingKeysWith: { first, _ in first })
         } catch {
-            logger.error("the hosts of knet stay as they were: \(error)")
+            logger.error("cannot update the knet hosts: \(error)")
         }
     }
 
@@ -89,7 +89,7 @@ final class KnetTransport: TotemTransport {
         case .refused(let refusal, let source):
             if refusal == .unconfirmed { unconfirmed += 1 }
             guard let others = refusals.admit(at: now) else { break }
-            logger.warning("refused a datagram of \(source): \(refusal) (\(others) more since the last line)")
+            logger.warning("refused a datagram from \(source): \(refusal) (\(others) more suppressed)")
         }
     }
 

@@ -85,11 +85,11 @@ extension NodeConfiguration.Totem {
         guard case .totem(var ring) = new.side, ring.generation == generation, ring.networks.count == networks.count,
             let own = peers.first(where: { $0.id == id }), ring.peers.contains(where: { $0.id == id && $0.addresses == own.addresses })
         else {
-            logger.error("\(new.place.file): this node has another id, address or dialect there, or more networks: start it again")
+            logger.error("\(new.place.file): this node's id, address or dialect has changed, or networks were added: restart it")
             return nil
         }
         if ring.networks != networks || ring.security != security {
-            logger.warning("\(new.place.file): ports, groups and security stay as they were until this node's process starts again")
+            logger.warning("\(new.place.file): changes to ports, groups and security take effect only after this process is restarted")
         }
         (ring.networks, ring.security, ring.redundantRing) = (networks, security, redundantRing)
         return ring

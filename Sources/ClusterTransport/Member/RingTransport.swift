@@ -136,7 +136,7 @@ final class RingTransport: TotemTransport {
             guard let opened = opener.open(datagram) else {
                 unconfirmed += 1
                 guard let others = refusals.admit(at: now) else { return }
-                return logger.warning("refused a datagram of \(source) \(reason(datagram)) (\(others) more since the last line)")
+                return logger.warning("refused a datagram from \(source) \(reason(datagram)) (\(others) more suppressed)")
             }
             plain = opened
         }
@@ -157,7 +157,7 @@ final class RingTransport: TotemTransport {
             case .encrypted, .unknown: false
             }
         return isOther
-            ? "that speaks \(speech), and this ring \(generation.name): they never form one ring" : "that the key does not confirm"
+            ? "that speaks \(speech), but this ring runs \(generation.name): they cannot form one ring" : "that failed authentication"
     }
 
     /// Lets every timer that is due expire.
@@ -191,9 +191,9 @@ final class RingTransport: TotemTransport {
             logger.error("network \(interface) is faulty")
             report(.network(interface, isFaulty: true))
         case .recovered(let interface):
-            logger.notice("network \(interface) is used again")
+            logger.notice("network \(interface) has recovered")
             report(.network(interface, isFaulty: false))
-        case .refused(let error, let source): logger.warning("refused: a ring test of \(source): \(error)")
+        case .refused(let error, let source): logger.warning("refused: a ring test from \(source): \(error)")
         }
     }
 
@@ -222,7 +222,7 @@ final class RingTransport: TotemTransport {
         do throws(EnvelopeSealer.Failure) {
             try sealer.seal(datagram, salt: EnvelopeSalt(using: &salts), into: &sealed)
         } catch {
-            return logger.error("a packet was not sent: \(error)")
+            return logger.error("cannot send a packet: \(error)")
         }
         for number in networks.indices where interfaces.contains(number: number) {
             sealed.withUnsafeBytes { networks[number].send($0, to: destination, members: members) }

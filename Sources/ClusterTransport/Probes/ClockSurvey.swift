@@ -11,7 +11,7 @@ package enum ClockSurvey {
         to hosts: [IPAddress],
         patience: Interval = .milliseconds(600)
     ) throws(SystemCallError) -> [IPAddress: Int] {
-        let socket = FileDescriptor(owning: try SystemCallError.check(linuxnet_clock_open(), "ask other hosts for the time"))
+        let socket = FileDescriptor(owning: try SystemCallError.check(linuxnet_clock_open(), "query the clocks of other hosts"))
         let identifier = UInt16(truncatingIfNeeded: getpid())
         let begin = MonotonicClock.now()
         var asked: [IPAddress: Instant] = [:]

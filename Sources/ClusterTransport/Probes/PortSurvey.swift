@@ -30,7 +30,7 @@ package enum PortSurvey {
     ) throws(SystemCallError) -> [Endpoint: Answer] {
         let socket = try DatagramSocket(bindingTo: Endpoint(local, 0), role: .node)
         let descriptor = socket.descriptor.number
-        try SystemCallError.check(linuxnet_probe_prepare(descriptor, Int32(local.family.rawValue)), "hear what becomes of datagrams")
+        try SystemCallError.check(linuxnet_probe_prepare(descriptor, Int32(local.family.rawValue)), "enable ICMP error reports on a socket")
         var answers: [Endpoint: Answer] = [:]
         let end = MonotonicClock.now() + patience
         var isOver = false

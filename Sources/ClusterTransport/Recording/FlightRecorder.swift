@@ -128,7 +128,7 @@ package final class FlightRecorder {
             let (file, path) = (keepingOpen ? OpenFile(writer: writer) : nil, writer.path)
             outcome.open.withLock { $0 = file }
             outcome.latest.withLock { $0 = path }
-            logger.notice("the last packets are in \(path)")
+            logger.notice("flight recorder: saved the recent packets to \(path)")
         }
     }
 
@@ -146,7 +146,7 @@ package final class FlightRecorder {
         write(failing: "the recording ends early") { [outcome, logger] in
             guard let file = outcome.open.withLock({ $0.take() }) else { return }
             if surplus < 0 {
-                logger.warning("\(-surplus) packets are missing in \(file.writer.path): they came faster than they were written")
+                logger.warning("\(-surplus) packets are missing in \(file.writer.path): they arrived faster than they could be written")
             }
             for (index, batch) in newest.enumerated() { try batch.write(to: file.writer, skipping: index == 0 ? surplus : 0) }
             try file.writer.synchronise()
@@ -178,7 +178,7 @@ private struct Recording: Sendable {
 
     /// Writes the packets of `batches` into a new file, removes older files of the same kind, and returns the new one.
     func write(_ batches: [PacketBatch]) throws -> PcapngWriter {
-        if mkdir(folder, 0o700) != 0, errno != EEXIST { throw SystemCallError("make folder \(folder)", code: errno) }
+        if mkdir(folder, 0o700) != 0, errno != EEXIST { throw SystemCallError("create the directory \(folder)", code: errno) }
         // Names of one kind are in the order of time.
         let kind = "\(name)-\(event)-"
         let file = "\(kind)\(Self.stamp()).pcapng"

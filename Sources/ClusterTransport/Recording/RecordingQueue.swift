@@ -85,10 +85,10 @@ final class RecordingQueue: Sendable {
                 try batch.write(to: writer)
             } catch {
                 // A full disk must not end a member of a cluster.
-                logger.error("recording ends: \(error)")
+                logger.error("recording stopped: \(error)")
                 return state.withLock { $0 = State(isOver: true) }
             }
-            if lost > 0 { logger.warning("\(lost) datagrams are missing in \(writer.path): its file system stood still") }
+            if lost > 0 { logger.warning("\(lost) datagrams are missing in \(writer.path): its file system stalled") }
             batch.removeAll()
             if isLast { return }
             work.wait()

@@ -59,7 +59,7 @@ public final class DatagramSocket: Sendable {
             "bind a UDP socket to \(local)"
         )
         descriptor = FileDescriptor(owning: number)
-        let port = try SystemCallError.check(linuxnet_udp_port(number), "ask for the port of a socket")
+        let port = try SystemCallError.check(linuxnet_udp_port(number), "get the port of a socket")
         self.local = Endpoint(local.address, UInt16(truncatingIfNeeded: port))
     }
 
@@ -83,7 +83,7 @@ public final class DatagramSocket: Sendable {
             &mode,
             socklen_t(MemoryLayout<Int32>.size)
         )
-        guard result == 0 else { throw SystemCallError("keep packets of \(local) in one piece", code: errno) }
+        guard result == 0 else { throw SystemCallError("disable fragmentation on \(local)", code: errno) }
     }
 
     /// Lets the kernel hand over datagrams together that one sender sent one after the other: `ReceiveBatch.eachPart` takes them apart. An old

@@ -17,7 +17,7 @@ package final class LoopbackSite {
 
     /// The site has no free ports.
     struct Exhausted: Error, CustomStringConvertible {
-        var description: String { "no free ports on the loopback interface; end other demonstrations and try again" }
+        var description: String { "no free ports on the loopback interface; stop other demos and try again" }
     }
 
     /// Reserves a site.

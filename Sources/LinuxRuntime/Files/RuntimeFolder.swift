@@ -24,6 +24,6 @@ package enum RuntimeFolder {
     /// Makes the folder that the file `path` is to be in, with mode 0700, when it is not there; its parent must exist.
     package static func make(containing path: String) throws(SystemCallError) {
         let folder = FilePaths.folder(of: path)
-        if mkdir(folder, 0o700) != 0, errno != EEXIST { throw SystemCallError("make folder \(folder)", code: errno) }
+        if mkdir(folder, 0o700) != 0, errno != EEXIST { throw SystemCallError("create the directory \(folder)", code: errno) }
     }
 }

@@ -35,22 +35,25 @@ final class StateCopy: Sendable {
         guard number >= 0 else { throw SystemCallError("open state file \(path)", code: errno) }
         file = FileDescriptor(owning: number)
         guard flock(number, LOCK_EX | LOCK_NB) == 0 else {
-            throw SystemCallError("lock state file \(path): another process runs with it", code: errno)
+            throw SystemCallError("lock state file \(path): another process is using it", code: errno)
         }
         guard try Self.isOurs(number, path) else {
             throw SystemCallError(
-                "use state file \(path): it holds something else; name another, or remove it if an older version has left it",
+                """
+                use state file \(path): it has unexpected content; choose another path, or remove the file if an older version left \
+                it behind
+                """,
                 code: EINVAL
             )
         }
         // With room on the disk for all of it.
         let result = posix_fallocate(number, 0, off_t(StateFile.size + MemoryLayout<UInt64>.size))
-        guard result == 0 else { throw SystemCallError("size state file \(path)", code: result) }
+        guard result == 0 else { throw SystemCallError("resize state file \(path)", code: result) }
         work = try WakeUp()
         done = try WakeUp()
         let label = try Self.label(of: number, path)
         var found = stat()
-        guard fstat(number, &found) == 0 else { throw SystemCallError("look at state file \(path)", code: errno) }
+        guard fstat(number, &found) == 0 else { throw SystemCallError("examine state file \(path)", code: errno) }
         let shared = Self.sharedMemory(named: "/dev/shm/ringbridge-\(found.st_ino)-\(String(label, radix: 16))")
         name = shared?.name
         if let shared { memory = Memory(start: shared.start) } else { memory = Memory(start: try Self.privateMemory()) }
@@ -112,7 +115,7 @@ final class StateCopy: Sendable {
 
     private static func privateMemory() throws(SystemCallError) -> UnsafeMutableRawPointer {
         guard let start = mmap(nil, StateFile.size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), start != MAP_FAILED else {
-            throw SystemCallError("get memory for the state", code: errno)
+            throw SystemCallError("allocate memory for the state", code: errno)
         }
         return start
     }

@@ -11,7 +11,7 @@ package final class WakeUp: Sendable {
     /// Takes two descriptors.
     package init() throws(SystemCallError) {
         var ends: (reading: Int32, writing: Int32) = (0, 0)
-        try SystemCallError.check(linuxnet_pipe(&ends.reading, &ends.writing), "make a pipe")
+        try SystemCallError.check(linuxnet_pipe(&ends.reading, &ends.writing), "create a pipe")
         for end in [ends.reading, ends.writing] { _ = fcntl(end, F_SETFL, O_NONBLOCK) }
         reading = FileDescriptor(owning: ends.reading)
         writing = FileDescriptor(owning: ends.writing)

@@ -52,7 +52,7 @@ public final class Heartbeat {
         defer { close(number) }
         let size = MemoryLayout<Content>.size
         let result = posix_fallocate(number, 0, off_t(size))
-        guard result == 0 else { throw SystemCallError("size \(path)", code: result) }
+        guard result == 0 else { throw SystemCallError("resize \(path)", code: result) }
         guard let start = mmap(nil, size, PROT_READ | PROT_WRITE, MAP_SHARED, number, 0), start != MAP_FAILED else {
             throw SystemCallError("map \(path)", code: errno)
         }

@@ -37,6 +37,6 @@ public struct Privileges: OptionSet, Sendable {
     @discardableResult
     public func keep(bindsChildren: Bool = true) -> String? {
         let result = linuxnet_capabilities_keep(rawValue, bindsChildren ? 1 : 0)
-        return result < 0 ? "privileges are not given up: \(String(cString: strerror(-result)))" : nil
+        return result < 0 ? "cannot drop privileges: \(String(cString: strerror(-result)))" : nil
     }
 }

@@ -88,7 +88,7 @@ public final class BackgroundOutput: Sendable {
             return (state.waiting, state.lost)
         }
         write(bytes[...])
-        if lost > 0 { write(Array("\(lost) lines are missing here: whoever reads them stood still\n".utf8)[...]) }
+        if lost > 0 { write(Array("\(lost) lines are missing here: the reader of this output stalled\n".utf8)[...]) }
         state.withLock { $0.underWay = 0 }
     }
 

@@ -28,7 +28,7 @@ extension ProgramMetrics {
         metrics.add(
             "ringbridge_bridge_proxies",
             .gauge,
-            "What the proxy of a node does on a side: 1 for its status, 0 for the others.",
+            "The phase of a node's proxy on a side: 1 for its status, 0 for the others.",
             sides.flatMap { side in
                 side.proxies.flatMap { proxy in
                     ProxyPhase.allCases.filter { $0 != .absent }.map { phase -> (MetricsText.Labels, Int) in
@@ -59,7 +59,7 @@ extension ProgramMetrics {
         metrics.add(
             "ringbridge_bridge_datagrams_unsent_total",
             .counter,
-            "Datagrams that the system would not send.",
+            "Datagrams that the kernel refused to send.",
             value: sockets.sendFailures
         )
     }
@@ -68,8 +68,8 @@ extension ProgramMetrics {
         let counters: [(String, String, (StatusDocument.Counters) -> UInt64)] = [
             ("carried", "Messages of a side's nodes that were ordered on the other side.", { $0.carried }),
             ("acknowledged_early", "Messages of a side's nodes that were acknowledged before they were ordered.", { $0.acknowledgedEarly }),
-            ("without_recipient", "Messages of a side's nodes for nobody on the other side.", { $0.withoutRecipient }),
-            ("without_listener", "Messages of a side's nodes to ports on which nobody on the other side listens.", { $0.withoutListener }),
+            ("without_recipient", "Messages of a side's nodes without a recipient on the other side.", { $0.withoutRecipient }),
+            ("without_listener", "Messages of a side's nodes to ports without a listener on the other side.", { $0.withoutListener }),
         ]
         for (name, help, count) in counters {
             let samples = sides.map { side -> (MetricsText.Labels, UInt64) in (["side": side.name], count(side.counters)) }
@@ -78,7 +78,7 @@ extension ProgramMetrics {
         metrics.add(
             "ringbridge_bridge_messages_refused_total",
             .counter,
-            "What a side's nodes asked for and the bridge refused, by reason.",
+            "Messages and requests of a side's nodes that the bridge refused, by reason.",
             sides.flatMap { side in
                 // Those that a later version has are there, too; those that have not happened are 0, so that the first one is an increase.
                 // Nothing is refused as `serviceGroup`, but released monitors have that series.
@@ -91,13 +91,13 @@ extension ProgramMetrics {
         metrics.add(
             "ringbridge_bridge_messages_waiting",
             .gauge,
-            "Messages that wait for a side to take them.",
+            "Messages queued for a side.",
             sides.map { side -> (MetricsText.Labels, Int) in (["side": side.name], side.queues.reduce(0) { $0 + $1.messages }) }
         )
         metrics.add(
             "ringbridge_bridge_message_wait_seconds",
             .gauge,
-            "For how long the oldest of them has waited.",
+            "Age of the oldest message queued for a side.",
             sides.map { side -> (MetricsText.Labels, Double) in
                 (["side": side.name], Double(side.queues.map(\.oldestMilliseconds).max() ?? 0) / 1000)
             }

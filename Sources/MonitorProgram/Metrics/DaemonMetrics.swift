@@ -27,7 +27,7 @@ extension ProgramMetrics {
         }
         add(tokenTimeout: corosync.token.map { Int64($0) }, to: &metrics)
         guard let wait = corosync.tokenWait else { return }
-        metrics.add("ringbridge_token_wait_seconds", .gauge, "How long corosync has not had the token.", value: Double(wait) / 1000)
+        metrics.add("ringbridge_token_wait_seconds", .gauge, "Time since corosync last had the token.", value: Double(wait) / 1000)
     }
 
     private static func add(_ pacemaker: PacemakerState, to metrics: inout MetricsText) {

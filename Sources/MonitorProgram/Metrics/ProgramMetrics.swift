@@ -7,7 +7,7 @@ enum ProgramMetrics {
     /// All that `picture` tells.
     static func text(of picture: StatusWatch.Picture) -> String {
         var metrics = MetricsText()
-        metrics.add("ringbridge_up", "Whether the bridge or relay answers, and still works.", picture.status?.age.isFresh ?? false)
+        metrics.add("ringbridge_up", "Whether the bridge or relay responds and is not hung.", picture.status?.age.isFresh ?? false)
         guard let status = picture.status else { return metrics.text }
         addCommon(status, to: &metrics)
         switch status {
@@ -22,15 +22,25 @@ enum ProgramMetrics {
     private static func addCommon(_ status: ProgramStatus, to metrics: inout MetricsText) {
         let summary = status.summary
         let info: [(MetricsText.Labels, Int)] = [(["program": summary.program, "cluster": summary.cluster], 1)]
-        metrics.add("ringbridge_info", .gauge, "Which program answers, and of which cluster.", info)
+        metrics.add("ringbridge_info", .gauge, "The monitored program and its cluster.", info)
         if let started = summary.process?.started {
-            metrics.add("ringbridge_start_time_seconds", .gauge, "When the program began, in seconds since 1970.", value: started)
+            metrics.add(
+                "ringbridge_start_time_seconds",
+                .gauge,
+                "Start time of the program, in seconds since the Unix epoch.",
+                value: started
+            )
         }
-        metrics.add("ringbridge_status_age_seconds", .gauge, "How old the numbers are that follow.", value: max(0, status.age.seconds))
+        metrics.add(
+            "ringbridge_status_age_seconds",
+            .gauge,
+            "Age of the status that the other metrics are taken from.",
+            value: max(0, status.age.seconds)
+        )
         metrics.add(
             "ringbridge_problems",
             .gauge,
-            "What needs attention; ringbridge status tells it in words.",
+            "Problems that need attention; ringbridge status lists them.",
             value: status.problems.count
         )
     }
@@ -40,7 +50,7 @@ enum ProgramMetrics {
         guard let rotation else { return }
         metrics.add(
             "ringbridge_token_rotation_seconds",
-            "How long the token took to come round; an idle ring holds it for a while.",
+            "Token rotation time, including the time for which an idle ring holds the token.",
             limits: rotation.limits,
             counts: rotation.counts,
             sum: rotation.sum

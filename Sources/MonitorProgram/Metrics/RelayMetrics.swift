@@ -11,12 +11,12 @@ extension ProgramMetrics {
         metrics.add(
             "ringbridge_relay_progress",
             .gauge,
-            "How far the upgrade is: 1 for its status, 0 for the others.",
+            "Progress of the upgrade: 1 for its status, 0 for the others.",
             RelayState.Progress.allCases.map { progress -> (MetricsText.Labels, Int) in
                 (["status": progress.rawValue], progress == status.progress ? 1 : 0)
             }
         )
-        metrics.add("ringbridge_relay_daemon_up", "Whether corosync runs beside the relay.", status.hasDaemon)
+        metrics.add("ringbridge_relay_daemon_up", "Whether corosync is running on the relay's node.", status.hasDaemon)
         metrics.add("ringbridge_relay_guard_up", "Whether the guard watches the relay.", status.hasGuard)
         metrics.add(
             "ringbridge_relay_ring_members",
@@ -31,14 +31,14 @@ extension ProgramMetrics {
             (["way": "from_old"], packets.upgraded), (["way": "to_old"], packets.downgraded),
             (["way": "between_upgraded"], packets.passedOn),
         ]
-        metrics.add("ringbridge_relay_packets_total", .counter, "Packets that went through the relay, by their way.", ways)
+        metrics.add("ringbridge_relay_packets_total", .counter, "Packets that went through the relay, by direction.", ways)
         metrics.add(
             "ringbridge_relay_packets_refused_total",
             .counter,
             "Packets that the relay refused, by reason.",
             packets.refused.sorted { $0.key < $1.key }.map { reason, count -> (MetricsText.Labels, UInt64) in (["reason": reason], count) }
         )
-        metrics.add("ringbridge_relay_packets_unsent_total", .counter, "Packets that the system would not send.", value: packets.unsent)
+        metrics.add("ringbridge_relay_packets_unsent_total", .counter, "Packets that the kernel refused to send.", value: packets.unsent)
         guard let latency = status.addedLatency else { return }
         let lengths: [(MetricsText.Labels, Double)] = [
             (["type": "mean"], Double(latency.meanMicroseconds) / 1e6), (["type": "longest"], Double(latency.longestMicroseconds) / 1e6),

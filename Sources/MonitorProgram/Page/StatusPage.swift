@@ -24,7 +24,7 @@ struct StatusPage {
             <header>
             <h1 id="name">\(cluster.isEmpty ? subject : "\(subject) of cluster \(PageText.html(cluster))")</h1>
             <p><span id="source">\(PageText.html(source(upgrade)))</span><span id="live" role="status"></span></p>
-            <noscript><p>Load the page again to see what is new.</p></noscript>
+            <noscript><p>Reload the page to update it.</p></noscript>
             </header>
             <main>
             <section class="findings" id="next" aria-live="polite">\(findings)</section>
@@ -47,7 +47,7 @@ struct StatusPage {
 
     private var verdict: (title: String, kind: String, sign: String) {
         guard let status = picture.status else { return ("No answer", "critical", "■") }
-        return status.problems.isEmpty ? ("All is well", "notice", "●") : ("Needs attention", "warning", "▲")
+        return status.problems.isEmpty ? ("Healthy", "notice", "●") : ("Needs attention", "warning", "▲")
     }
 
     private var findings: String {
@@ -63,7 +63,7 @@ struct StatusPage {
         let rows = items.map {
             "<li class=\"\($0.kind)\"><h3><span class=\"severity\">\($0.heading)</span> \(PageText.html($0.text))</h3></li>"
         }
-        return "<h2>What is safe next</h2><ol>\(rows.joined())</ol>"
+        return "<h2>Next safe step</h2><ol>\(rows.joined())</ol>"
     }
 
     // MARK: Nodes
@@ -101,7 +101,7 @@ struct StatusPage {
             return "<tr><td>\(Self.clock(event.time))</td>\(begin)\(PageText.html(event.text))</td></tr>"
         }
         return """
-            <h2>Last events</h2><table><thead><tr><th scope="col">UTC</th><th scope="col">What happened</th></tr></thead>\
+            <h2>Recent events</h2><table><thead><tr><th scope="col">UTC</th><th scope="col">Event</th></tr></thead>\
             <tbody>\(rows.joined())</tbody></table>
             """
     }

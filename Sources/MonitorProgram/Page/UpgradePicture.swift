@@ -46,10 +46,10 @@ struct UpgradePicture {
         program = "bridge, process \(status.processID)"
         let sides = [status.legacy, status.totem]
         let moved = status.nodes.count { node in status.totem.natives.contains { $0.id == node.id } }
-        progress = "\(moved) of \(status.nodes.count) nodes have moved"
+        progress = "\(moved) of \(status.nodes.count) nodes are upgraded"
         self.sides = sides.map { side in
             let isSeen = !side.natives.isEmpty || side.proxies.contains { $0.phase == .member }
-            guard isSeen else { return Side(name: side.name, votes: ("nobody is seen there", true)) }
+            guard isSeen else { return Side(name: side.name, votes: ("no members visible", true)) }
             guard let quorum = side.quorum else { return Side(name: side.name, votes: ("quorum unknown", true)) }
             let text =
                 "\(quorum.isQuorate ? "quorate" : "not quorate"): \(quorum.votes) of \(quorum.expected) votes, \(quorum.needed) needed"

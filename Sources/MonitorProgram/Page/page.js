@@ -26,7 +26,7 @@
   }
 
   function lose() {
-    const text = "the monitor does not answer: what follows is old";
+    const text = "the monitor does not respond: this page is out of date";
     if (live.textContent !== text) live.textContent = text;
   }
 

@@ -23,12 +23,15 @@ public enum ListenAddress: Sendable, Hashable, CustomStringConvertible {
         }
         let text = text.hasPrefix("localhost:") ? "127.0.0.1" + text.dropFirst(9) : text
         guard let endpoint = Endpoint(text) else {
-            throw Refusal(description: "--listen \(text.visible): write 127.0.0.1:PORT, or the path of a Unix socket, which begins with /")
+            throw Refusal(description: "--listen \(text.visible): use 127.0.0.1:PORT, or the absolute path of a Unix socket")
         }
         guard endpoint.address.isLoopback else {
             throw Refusal(
                 description:
-                    "--listen \(endpoint): a monitor asks for no password, and answers on this host only; write 127.0.0.1:\(endpoint.port), and reach it from elsewhere through a reverse proxy or `ssh -L`"
+                    """
+                    --listen \(endpoint): the monitor has no authentication, so it listens on this host only; use \
+                    127.0.0.1:\(endpoint.port), and reach it from other hosts through a reverse proxy or `ssh -L`
+                    """
             )
         }
         self = .loopback(endpoint)

@@ -19,13 +19,13 @@ struct Site: Sendable {
             return .response(
                 Response(
                     status: .misdirectedRequest,
-                    body: "This monitor is called localhost or by a loopback address. Have a reverse proxy send `Host: localhost`.\n"
+                    body: "The Host header must be localhost or a loopback address. Make your reverse proxy send `Host: localhost`.\n"
                 )
             )
         }
         guard request.method == .GET || request.method == .HEAD else {
             return .response(
-                Response(status: .methodNotAllowed, body: "Nothing can be changed here.\n", headers: [("Allow", "GET, HEAD")])
+                Response(status: .methodNotAllowed, body: "The monitor is read-only.\n", headers: [("Allow", "GET, HEAD")])
             )
         }
         let picture = watch.picture
@@ -45,7 +45,7 @@ struct Site: Sendable {
             }
             return .response(Response(type: "application/json", body: json))
         default:
-            return .response(Response(status: .notFound, body: "There are /, /events, /healthz, /metrics and /status.\n"))
+            return .response(Response(status: .notFound, body: "Not found. The paths are /, /events, /healthz, /metrics and /status.\n"))
         }
     }
 

@@ -61,7 +61,7 @@ public struct GuardProcess: LoopParticipant {
         let task = settings.map { GuardTimeouts(token: $0.token, consensus: $0.consensus) }.map {
             "replaces a relay that is silent for \($0.hang), and kills corosync if none is back after \($0.limit)"
         }
-        logger.info("guard of this node: \(task ?? "the files do not fit a relay, so it goes by the heartbeat alone")")
+        logger.info("guard of this node: \(task ?? "the files are not a valid relay configuration, so only the heartbeat is used")")
         try loop.run(&process)
     }
 
@@ -99,7 +99,7 @@ public struct GuardProcess: LoopParticipant {
         case .killRelay(let relay):
             if HostProcesses.kill(relay, startedAt: details?.started) { logger.warning("killed the relay (process \(relay)), which hung") }
         case .startStandIn: startStandIn()
-        case .failNode(let silence): failure.bringAbout(because: "the relay has been silent for \(silence.milliseconds) ms")
+        case .failNode(let silence): failure.bringAbout(because: "no heartbeat from the relay for \(silence.milliseconds) ms")
         case .cleanUp: removeRules()
         }
         if nextReview <= now {
@@ -117,7 +117,7 @@ public struct GuardProcess: LoopParticipant {
             standIn = child
             logger.warning("no relay is back yet: started a stand-in (process \(child.processID))")
         } catch {
-            logger.error("no relay is back yet, and no stand-in starts: \(error)")
+            logger.error("no relay is back yet, and a stand-in cannot be started: \(error)")
         }
     }
 

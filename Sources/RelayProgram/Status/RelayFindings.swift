@@ -37,7 +37,7 @@ extension RelayFindings {
         problems += peers.blocked.map { Self.describe($0, settings) }
         if !peers.otherConfigurations.isEmpty, completion.phase != .committed {
             problems.append(
-                "the relay of \(names(peers.otherConfigurations)) has another nodelist: give all upgraded nodes the same two files"
+                "the relay of \(names(peers.otherConfigurations)) has a different nodelist: give all upgraded nodes the same two files"
             )
         }
         if !peers.holdouts.isEmpty {
@@ -52,12 +52,15 @@ extension RelayFindings {
         }
         if !peers.earlierRelays.isEmpty {
             notes.append(
-                "the relay of \(names(peers.earlierRelays)) is of release 3a82cd2, which neither proves the direct path nor remembers the bypass, and whose greetings can be replayed"
+                """
+                the relay of \(names(peers.earlierRelays)) is of release 3a82cd2, which neither verifies the direct path nor \
+                remembers the bypass, and whose keepalives can be replayed
+                """
             )
         }
         if let limit = host.shortenedLimit, !completion.isBypassed {
             notes.append(
-                "the timeouts were edited: until corosync is restarted here, the guard keeps to the shorter ones, and acts after \(limit)"
+                "the timeouts were edited: until corosync is restarted here, the guard uses the shorter ones, and acts after \(limit)"
             )
         }
         unrecorded = ((host.isRecorded ? [] : [setup.node.id]) + peers.unrecorded).sorted().map(settings.name)
@@ -69,8 +72,8 @@ extension RelayFindings {
         case .withoutToken:
             "no token reaches this node, so its corosync is alone or hung: "
                 + (isRefusingKeys
-                    ? "packets arrive that its key does not confirm; copy the cluster's authkey here"
-                    : "check that the other nodes run, and that UDP port \(settings.oldNetworks[0].port) is open in both directions")
+                    ? "incoming packets fail authentication; copy the cluster's authkey to this node"
+                    : "check that the other nodes are up, and that UDP port \(settings.oldNetworks[0].port) is open in both directions")
         case .stalled(_, let waiting):
             "the ring is stalled, because a packet does not reach \(settings.name(of: waiting)): if the network drops IP fragments, let them through, or use the netmtu that `ringbridge convert` writes"
         }

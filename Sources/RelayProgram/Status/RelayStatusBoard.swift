@@ -65,17 +65,18 @@ final class RelayStatusBoard {
         case .standing(let node, let standing):
             tell(.notice, standing == .silent ? .down : .up, node: node, "\(name(of: node)) is \(standing)")
         case .progress(.mixed): tell(.notice, .progress, "packets go through the relays")
-        case .progress(.complete): tell(.notice, .progress, "every node is upgraded, and the direct paths of this node are proven")
-        case .progress(.aside): tell(.notice, .progress, "every node is upgraded: the daemons talk to each other")
+        case .progress(.complete): tell(.notice, .progress, "every node is upgraded, and the direct paths of this node are verified")
+        case .progress(.aside):
+            tell(.notice, .progress, "every node is upgraded: the relays are bypassed, and corosync communicates directly")
         case .completion(let completion) where completion.phase == .reopened:
             tell(.notice, .progress, "the upgrade is reopened: the relay listens to old nodes again")
         case .completion, .intercepts: break
         case .otherConfiguration(let node):
-            let text = "the relay of \(name(of: node)) has other nodes, names or addresses; give both nodes the same corosync.conf"
+            let text = "the relay of \(name(of: node)) has different nodes, names or addresses; give both nodes the same corosync.conf"
             tell(.error, .alarm, node: node, text)
         case .startedToken(let sequence):
             let own = setup.node.name
-            tell(.info, .ring, "no member would have begun ring \(sequence): its commit token was started in the name of \(own)")
+            tell(.info, .ring, "no member would have started ring \(sequence): sent its commit token on behalf of \(own)")
         case .refused(let node, let error): noteRefusal(error, of: node, at: now)
         }
     }
@@ -92,7 +93,7 @@ final class RelayStatusBoard {
         refused[refused.count < Self.reasonLimit || refused[reason] != nil ? reason : "for other reasons", default: 0] += 1
         guard let others = refusalLog.admit(at: now) else { return }
         recorder.note("refused-packet", at: now)
-        tell(.warning, .refused, node: node, "refused: a packet\(node.map { " of \(name(of: $0))" } ?? ""): \(error)\(Self.more(others))")
+        tell(.warning, .refused, node: node, "refused: a packet\(node.map { " from \(name(of: $0))" } ?? ""): \(error)\(Self.more(others))")
     }
 
     /// Writes `text` to the log, and has `ringbridge status` tell it.
@@ -105,7 +106,7 @@ final class RelayStatusBoard {
         setup.settings.nodes.first { $0.id == id }.map { "node \(id) (\($0.name))" } ?? "node \(id)"
     }
 
-    private static func more(_ count: UInt64) -> String { count > 0 ? " (\(count) more since the last such line)" : "" }
+    private static func more(_ count: UInt64) -> String { count > 0 ? " (\(count) more suppressed)" : "" }
 
     // MARK: The status
 
@@ -203,14 +204,14 @@ final class RelayStatusBoard {
         lastUnconfirmed = now
         guard let others = unconfirmedLog.admit(at: now) else { return }
         let whose = refusals.old > unconfirmed.old ? "the old nodes" : "the upgraded nodes"
-        logger.warning("refused: datagrams that the key of \(whose) does not confirm\(Self.more(others))")
+        logger.warning("refused: datagrams that failed authentication with the key of \(whose)\(Self.more(others))")
         recorder.note("refused-packet", at: now)
     }
 
     /// Notes what the relay sees and does not report.
     private func noteChanges(_ members: [UInt32]?, _ hasDaemon: Bool, _ rings: Int, _ problems: [String], at now: Instant) {
         if hasDaemon != told.hasDaemon {
-            let text = "corosync \(hasDaemon ? "runs" : "has ended") on this node"
+            let text = "corosync \(hasDaemon ? "is running" : "has stopped") on this node"
             events.add(hasDaemon ? .up : .down, node: setup.node.id, text, at: WallClock.now())
         }
         if let members, members != told.members {

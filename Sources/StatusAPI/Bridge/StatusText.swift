@@ -13,7 +13,7 @@ package enum StatusText {
         for side in [status.legacy, status.totem] { lines += describe(side) }
         let sockets = status.sockets
         if sockets.sendFailures + sockets.truncated > 0 {
-            lines.append("datagrams: \(sockets.sendFailures) that the system would not send, \(sockets.truncated) too long to be read")
+            lines.append("datagrams: \(sockets.sendFailures) that the kernel refused to send, \(sockets.truncated) too long to be read")
         }
         if let recording = status.recording { lines.append("recording: \(recording)") }
         for problem in status.problems { lines.append("problem: \(problem)") }
@@ -47,13 +47,16 @@ package enum StatusText {
         let isSeen = !side.natives.isEmpty || side.proxies.contains { $0.phase == .member }
         let quorum =
             !isSeen
-            ? "nobody is seen there"
+            ? "no members visible"
             : side.quorum.map { "\($0.isQuorate ? "quorate" : "NOT quorate"), \($0.votes) of \($0.expected) votes, \($0.needed) needed" }
                 ?? "quorum unknown"
         lines.append("\(side.name): \(quorum)\(side.isOperational || !isSeen ? "" : ", not operational")")
         let counters = side.counters
         lines.append(
-            "  messages of its nodes: \(counters.carried) carried across, \(counters.withoutRecipient) for nobody there, \(counters.withoutListener) to ports nobody there listens on, \(counters.acknowledgedEarly) acknowledged early"
+            """
+              messages of its nodes: \(counters.carried) carried across, \(counters.withoutRecipient) without a recipient, \
+            \(counters.withoutListener) without a listener, \(counters.acknowledgedEarly) acknowledged early
+            """
         )
         if !counters.refused.isEmpty {
             let reasons = counters.refused.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
@@ -61,7 +64,12 @@ package enum StatusText {
         }
         if counters.refusedPackets > 0 { lines.append("  packets refused: \(counters.refusedPackets)") }
         for queue in side.queues {
-            lines.append("  \(queue.messages) messages of node \(queue.sender) wait for it, the oldest for \(queue.oldestMilliseconds) ms")
+            lines.append(
+                """
+                  \(queue.messages) messages of node \(queue.sender) are queued for this side, the oldest for \
+                \(queue.oldestMilliseconds) ms
+                """
+            )
         }
         if !side.listeners.isEmpty {
             let ports = side.listeners.map { "node \($0.node): \($0.ports.map(String.init).joined(separator: " "))" }

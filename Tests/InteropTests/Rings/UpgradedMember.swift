@@ -125,7 +125,7 @@ final class UpgradedMember: RingMember {
         if !isMended { failures.append("the relay did not put its rules back") }
     }
 
-    private static let mended = "were gone, and are there again"
+    private static let mended = "restored the missing routing rules"
 
     /// Its relay dies, and no stand-in can start: the guard has to kill the daemon before that forms a ring of its own.
     func loseRelay() {
