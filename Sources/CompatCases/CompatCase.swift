@@ -37,7 +37,7 @@ package enum CompatCase: String, Sendable, CaseIterable {
     /// Whether corosync.conf needs a `config_version`.
     package var usesConfigVersion: Bool { self == .staleConfig || self == .reload }
 
-    /// What happens, and the ids in docs/requirements.md that this tests.
+    /// What happens, and the ids in docs/protocol/requirements.md that this tests.
     package var purpose: (summary: String, requirements: [String]) {
         switch self {
         case .form: ("all nodes start at once", ["SRP-3-1", "SRP-4-1", "SRP-5.5-1", "SVC-7.1-3"])

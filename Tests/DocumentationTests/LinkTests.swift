@@ -66,7 +66,8 @@ import Testing
             for place in file.places(of: "@") {
                 let before = file.excerpt(from: place - 24, count: min(place, 24))
                 let isPosition = before.contains(/(\.[ch]|:[0-9][0-9,\-]*)$/)
-                let isNamed = file.path.hasPrefix("docs/protocol/") && before.hasSuffix("`")
+                // In the requirements, such a word names a check of `fixtures verify`.
+                let isNamed = file.path.hasPrefix("docs/protocol/") && !file.path.hasSuffix("/requirements.md") && before.hasSuffix("`")
                 guard isPosition || isNamed, let tag = file.excerpt(from: place + 1, count: 40).prefixMatch(of: /[A-Za-z][\w\-]*/)?.0 else {
                     continue
                 }

@@ -1,7 +1,7 @@
 import Fixtures
 import Testing
 
-/// docs/requirements.md, and what fixtures say of it.
+/// docs/protocol/requirements.md, and what fixtures say of it.
 @Suite struct RequirementTests {
     @Test func thePageIsSubstantial() throws {
         let catalogue = try #require(try LibraryUnderTest.catalogue.requirements())

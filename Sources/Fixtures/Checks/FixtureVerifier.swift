@@ -100,7 +100,7 @@ public struct FixtureVerifier: Sendable {
 
     private func check(_ named: [String], exercised: Set<String>, _ catalogue: RequirementCatalogue) -> CheckOutcome {
         for id in named {
-            guard let requirement = catalogue[id] else { return .failed("\(id) is not in docs/requirements.md") }
+            guard let requirement = catalogue[id] else { return .failed("\(id) is not in docs/protocol/requirements.md") }
             // Whether a replay shows it is known only where replays are run.
             if replay == nil, requirement.evidence.contains(.check("replay")) { continue }
             if !requirement.evidence.isEmpty, !exercised.contains(id) { return .failed("the capture does not show what \(id) asks for") }

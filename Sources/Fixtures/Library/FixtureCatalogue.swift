@@ -95,10 +95,11 @@ public struct FixtureCatalogue: Sendable {
         return Fixture(name: name, folder: folder, settings: settings, capturesFolder: capturesFolder)
     }
 
-    /// What protocols demand: `<folder>/docs/requirements.md`; nil where the library has no such page.
+    /// What protocols demand: `<folder>/docs/protocol/requirements.md`; nil where the library has no such page.
     public func requirements() throws -> RequirementCatalogue? {
-        let path = "\(folder)/docs/requirements.md"
-        guard FileManager.default.fileExists(atPath: path) else { return nil }
+        // Libraries of earlier releases have the page one directory higher.
+        let paths = ["docs/protocol", "docs"].map { "\(folder)/\($0)/requirements.md" }
+        guard let path = paths.first(where: { FileManager.default.fileExists(atPath: $0) }) else { return nil }
         return try RequirementCatalogue(page: LibraryFile.text(path), file: path)
     }
 

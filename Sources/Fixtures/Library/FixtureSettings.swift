@@ -58,7 +58,7 @@ public struct FixtureSettings: Sendable, Hashable {
     public var reports: [String] = []
     /// The nodes, for what reports call them.
     public var nodes: [FixtureNode] = []
-    /// Ids of `docs/requirements.md` that it exercises.
+    /// Ids of `docs/protocol/requirements.md` that it exercises.
     public var requirements: [String] = []
     /// Checks that do not apply, with the reason: `views: the capture begins in the middle of a transition`.
     public var skips: [String: String] = [:]

@@ -1,4 +1,4 @@
-/// Something that a protocol demands: a row of `docs/requirements.md`.
+/// Something that a protocol demands: a row of `docs/protocol/requirements.md`.
 public struct Requirement: Sendable, Hashable {
     /// How strong it is.
     public enum Level: String, Sendable, Hashable, CaseIterable {

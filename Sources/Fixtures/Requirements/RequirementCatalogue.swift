@@ -1,4 +1,4 @@
-/// All requirements: the tables of `docs/requirements.md`.
+/// All requirements: the tables of `docs/protocol/requirements.md`.
 ///
 /// A row reads `| CMAN-4.11-1 | MUST | what is demanded | evidence |`. Evidence is words in backticks, of which all must be met; a dash
 /// says that no capture can show it.
