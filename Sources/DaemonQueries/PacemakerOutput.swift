@@ -18,7 +18,7 @@ private final class CrmMonReader: XMLElementHandler {
     private var resource: (id: String, isManaged: Bool, isPromoted: Bool)?
     /// The clone that is open, with the nodes of its instances.
     private var clone: (id: String, active: Set<String>, promoted: Set<String>)?
-    /// The latest finished fencing of each node. Its time is in a format that sorts.
+    /// The latest finished fencing of each node.
     private var fencing: [String: (time: String, hasFailed: Bool)] = [:]
 
     func begin(_ element: String, attributes: [String: String], line: Int) -> Bool {
@@ -52,8 +52,11 @@ private final class CrmMonReader: XMLElementHandler {
         case ("failures", "failure"): state.failures.append("\(text("op_key")) on \(text("node"))")
         case (_, "fence_event") where attributes["status"] ?? attributes["state"] == "pending":
             state.pending.append("fencing of \(text("target"))")
-        case (_, "fence_event") where fencing[text("target")].map { $0.time < text("completed") } ?? true:
-            fencing[text("target")] = (text("completed"), attributes["status"] ?? attributes["state"] == "failed")
+        case (_, "fence_event"):
+            // Before Pacemaker 2.0.3 the attribute is `state`, and the time begins with the weekday, so it does not sort. Those versions
+            // list the latest event first (tools/crm_mon.c:3208 and 4751 of 1.1.24).
+            let isLatest = fencing[text("target")].map { attributes["state"] == nil && $0.time < text("completed") } ?? true
+            if isLatest { fencing[text("target")] = (text("completed"), attributes["status"] ?? attributes["state"] == "failed") }
         default: break
         }
         path.append(element)

@@ -139,6 +139,14 @@ import UpgradeModel
         )
     }
 
+    /// The earlier event is moved to a day whose name sorts before or after that of the later one, a Saturday.
+    @Test(arguments: ["Fri Dec 25", "Thu Dec 24"]) func theLatestFencingCountsInPacemaker1(_ day: String) throws {
+        let succeeded = Self.recorded("crm_mon-1.1.24-fenced-at-second-attempt").replacing("Sat Dec 26 18:14:11", with: "\(day) 18:14:11")
+        #expect(try PacemakerState(crmMon: succeeded).failedFencing == [])
+        let failed = succeeded.replacing(/state="(success|failed)"/) { $0.1 == "failed" ? "state='success'" : "state='failed'" }
+        #expect(try PacemakerState(crmMon: failed).failedFencing == ["node3"])
+    }
+
     @Test func nodesWhoseHealthIsRedTakeNoResources() {
         #expect(
             kinds(observe(["crm_mon": Self.recorded("crm_mon-3.0.0-healthy").replacing("\"green\"", with: "\"red\"")])) == [.pacemakerNode]
@@ -153,11 +161,10 @@ import UpgradeModel
     }
 
     @Test func pacemakerBefore2_0_3() {
-        let xml = Self.recorded("crm_mon-2.1.5-healthy").replacing("pacemaker-result", with: "crm_mon")
-        let outputs = [
-            "crm_mon": "", "old crm_mon": xml, "crmadmin": "Status of crmd@node1: S_TRANSITION_ENGINE (ok)\nS_TRANSITION_ENGINE\n",
-        ]
-        #expect(kinds(observe(outputs, statuses: ["crm_mon": 64])) == [.pacemakerBusy])
+        var outputs = ["crm_mon": "", "old crm_mon": Self.recorded("crm_mon-1.1.24-healthy")]
+        #expect(kinds(observe(outputs, statuses: ["crm_mon": 1])) == [])
+        outputs["crmadmin"] = "Status of crmd@node1: S_TRANSITION_ENGINE (ok)\nS_TRANSITION_ENGINE\n"
+        #expect(kinds(observe(outputs, statuses: ["crm_mon": 1])) == [.pacemakerBusy])
     }
 
     @Test func stoppedDaemonsAreAbsentAndRefusalsUnknown() {
