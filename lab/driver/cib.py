@@ -70,7 +70,7 @@ def first_cib(layout: Layout) -> str:
     add(".", f"<op_defaults>{_pairs('meta_attributes', 'operations', {'timeout': '120s'})}</op_defaults>")
     if layout.delays:
         add("crm_config/cluster_property_set", '<nvpair id="priority-delay" name="priority-fencing-delay" value="60"/>')
-        # Before 2.1.7 the delays count against this timeout, and a request that has timed out is still carried out (db32a9c434).
+        # Before 2.1.6 the delays count against this timeout, and a request that has timed out is still carried out (db32a9c434).
         add("crm_config/cluster_property_set", '<nvpair id="fence-timeout" name="stonith-timeout" value="150"/>')
         add("rsc_defaults/meta_attributes", '<nvpair id="priority" name="priority" value="1"/>')
     if layout.promotable:
