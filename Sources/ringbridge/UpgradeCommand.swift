@@ -13,7 +13,7 @@ struct UpgradeCommand: ParsableCommand {
         abstract: "Plan a rolling upgrade, and apply it to one node at a time over ssh.",
         discussion: """
             Run it on a workstation outside the cluster. Every subcommand can be interrupted and repeated. \
-            Exit status: 0 done or paused as planned, 1 a check, gate or hook failed, 2 the arguments or the plan cannot be used, \
+            Exit status: 0 done or holding as planned, 1 a check, gate or hook failed, 2 the arguments or the plan cannot be used, \
             3 a node waits for you to upgrade its system. See docs/rolling-upgrade.md.
             """,
         subcommands: [UpgradePlanCommand.self, Apply.self, Status.self, Pause.self, Rollback.self, Finish.self, Step.self]
@@ -21,8 +21,8 @@ struct UpgradeCommand: ParsableCommand {
 
     struct Apply: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Upgrade nodes until the next planned pause, or resume an interrupted run.",
-            discussion: "It pauses after the first node, and before the point of no return."
+            abstract: "Upgrade nodes until the next hold, or resume an interrupted run.",
+            discussion: "It holds after the first node, so that you can test it, and before the point of no return."
         )
 
         @OptionGroup var driver: DriverOptions
