@@ -14,7 +14,7 @@ public struct CmanNode: NodeEngine {
     /// What it was told.
     public let configuration: CmanConfiguration
 
-    let rules: CmanProfileRules
+    var rules: CmanProfileRules
     let clusterNumber: UInt16
     let ownAddresses: [CmanSocketAddress]
     var random: RandomSource
@@ -30,6 +30,8 @@ public struct CmanNode: NodeEngine {
     var outstanding: OutstandingMessage?
     var currentInterface = 0
     var nextTag: UInt64 = 0
+    /// The thread that receives and retransmits has crashed (`CmanProfileRules.overrunsOnReceive`). The other threads go on sending.
+    var isDeaf = false
     /// Last reliable sequences of an earlier run of this node, for nodes that are not in the table yet.
     var restoredSequences: [UInt32: UInt16] = [:]
 
@@ -56,6 +58,7 @@ public struct CmanNode: NodeEngine {
     var pendingDeaths: [UInt32] = []
     var deferred = DeferredMessages()
     var pendingLeave: CmanLeaveReason?
+    var thread = MembershipThread()
 
     /// Set for a node that is not alone on its host.
     var sharedLink: SharedLink?
@@ -109,7 +112,7 @@ public struct CmanNode: NodeEngine {
     // MARK: What it knows
 
     /// State of the membership machine.
-    public var state: CmanState { role.state }
+    public var state: CmanState { isDeaf ? .left : role.state }
 
     /// Its node id; 0 before it has one.
     public var id: UInt32 { table[0].id }
@@ -163,6 +166,7 @@ public struct CmanNode: NodeEngine {
     ) {
         self.now = now
         noteStall(at: now)
+        guard !isDeaf else { return }
         processDatagram(datagram, from: source, arrival: arrival, into: &effects)
         settle(into: &effects)
     }
@@ -175,9 +179,11 @@ public struct CmanNode: NodeEngine {
     mutating func fire(_ timer: CmanTimer, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         switch timer {
+        case .retransmit where isDeaf: break
         case .retransmit: retransmissionIsDue(into: &effects)
         case .membership: membershipTimeout(into: &effects)
         case .announcement: announceNewCluster(into: &effects)
+        case .transition where isThreadBlocked: timers[.transition] = now + configuration.timers.retransmit
         case .transition: transitionTimeout(into: &effects)
         case .barrier: barrierTimeout(into: &effects)
         case .leave: leaveNow(into: &effects)
@@ -188,7 +194,7 @@ public struct CmanNode: NodeEngine {
 
     /// What follows every input: messages that may go out now, and what waited for the end of a transition.
     mutating func settle(into effects: inout CmanEffects) {
-        processDeferred(into: &effects)
+        if rules.blocksOnSend { runThread(into: &effects) } else { processDeferred(into: &effects) }
         sendQueued(into: &effects)
         if pendingLeave != nil, canLeave { leaveNow(into: &effects) }
     }

@@ -95,6 +95,16 @@ package struct CmanProfileRules: Sendable, Hashable {
     package var saysLeaveWhenKilled = true
     /// That LEAVE gives the reason "down".
     package var saysDownWhenKilled = false
+    /// LEAVE goes to the master of a transition that is under way. The kernel has forgotten the transition by then
+    /// (membership.c:471-473, 1015-1017@cman-kernel).
+    package var saysLeaveToMaster = true
+    /// Membership stands still while one of its messages waits to be sent (`MembershipThread`).
+    package var blocksOnSend = false
+    /// A master counts STARTACKs and VIEWACKs, whoever sends them, up to the number of members that it had when it asked
+    /// (membership.c:1840, 1920@cman-kernel).
+    package var countsAnswers = false
+    /// The generation survives a leave, until the host is rebooted (membership.c:180@cman-kernel).
+    package var keepsGeneration = false
     /// JOINING has no timeout of its own.
     package var sleepsWhileJoining = false
     /// In a conflict of two masters, one that only checks loses.
@@ -150,6 +160,10 @@ package struct CmanProfileRules: Sendable, Hashable {
             resetsOpenBarrier = true
             saysDownWhenKilled = true
             sleepsWhileJoining = true
+            saysLeaveToMaster = false
+            blocksOnSend = true
+            countsAnswers = true
+            keepsGeneration = true
         case .daemon:
             startTransExpectsReply = false
             invertsAckStatus = true

@@ -28,6 +28,13 @@ extension CmanNode {
         startHellos()
     }
 
+    /// Stops the kernel's membership thread, or lets it catch up.
+    package mutating func setThreadStalled(_ isStalled: Bool, at now: Instant, into effects: inout CmanEffects) {
+        self.now = now
+        thread.isStalled = isStalled
+        settle(into: &effects)
+    }
+
     /// Sequence number of the last message that was numbered.
     package var lastSequence: UInt16 { sequence }
 

@@ -160,6 +160,9 @@ public struct BridgeEngine: Sendable {
     /// Packets that proxies refused, by side; each was told as `BridgeEvent.refusedPacket`.
     public var refusedPackets: PerSide<UInt64> { PerSide(legacy: sides.legacy[0].refusedPackets, totem: sides.totem[0].refusedPackets) }
 
+    /// The engines of the legacy proxies, for the simulator's control runs.
+    package var legacyEngines: [CmanNode] { (sides.legacy[0] as? LegacySide)?.proxies.map(\.node) ?? [] }
+
     /// How long the token took to come back to the Totem proxies, each of which counts.
     package var tokenRotations: DurationHistogram { sides.totem[0].tokenRotations }
 

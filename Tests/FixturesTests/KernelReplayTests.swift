@@ -28,22 +28,35 @@ import Testing
         }
     }
 
-    private static func replay(_ name: String, reordering: Bool = true) throws -> KernelReplay {
-        var datagrams = try TestSupport.datagrams(of: "kernel/\(name).pcap")
-        // Node 3 read these two in the other order, since they came on two sockets.
-        if name.hasPrefix("17"), reordering {
-            let index = try #require(datagrams.firstIndex { $0.frame == 11 })
-            datagrams[index].time = datagrams[index + 1].time
-            datagrams.swapAt(index, index + 1)
+    /// Races whose outcome differs from the order at the switch.
+    private static func races(_ name: String, node: UInt32) -> [KernelReplay.Race] {
+        switch (name.prefix(3), node) {
+        // The node had just booted, and read a HELLO only after the JOINACK.
+        case ("06-", 3): [.read(128, after: 130)]
+        // The killed node's ACK and LEAVE arrived before the thread had marked it as dead.
+        case ("09-", 2): [.stalled(521...523)]
+        // The NODEDOWN was acknowledged before the thread had read the KILL.
+        case ("09-", 3): [.stalled(711...716)]
+        // A program sent before the thread had read the STARTTRANS.
+        case ("11-", 1): [.stalled(2164...2168)]
+        // A program sent to node 3 before the thread had read its LEAVE.
+        case ("16-", 2): [.stalled(17...20)]
+        // The older acknowledgement came last.
+        case ("17-", 3): [.read(11, after: 12)]
+        default: []
         }
-        return KernelReplay(name: name, datagrams: datagrams)
+    }
+
+    private static func replay(_ name: String) throws -> KernelReplay {
+        KernelReplay(name: name, datagrams: try TestSupport.datagrams(of: "kernel/\(name).pcap"))
     }
 
     private static func run(_ name: String, node: UInt32, life: Int = 0, until frame: Int = 0, reordering: Bool = true) throws
         -> KernelReplay.Outcome
     {
-        let replay = try replay(name, reordering: reordering)
-        return replay.run(try #require(replay.lives(of: node).dropFirst(life).first), until: frame)
+        let replay = try replay(name)
+        let life = try #require(replay.lives(of: node).dropFirst(life).first)
+        return replay.run(life, until: frame, races: reordering ? races(name, node: node) : [])
     }
 
     @Test func sendsWhatTheKernelsSent() throws {
@@ -53,11 +66,10 @@ import Testing
             let replay = try Self.replay(name)
             // In 11, node 3 comes back as a proxy.
             let lives = Self.kernels(name).flatMap { replay.lives(of: $0).prefix(name.hasPrefix("11") ? 1 : .max) }
-            let earlier = table.results(of: name)
             let results = lives.map { life in
-                var result = replay.run(life).result
-                if result.differences > 0 { result.reason = earlier.first { $0.role == result.role }?.reason ?? "" }
-                return result
+                let outcome = replay.run(life, races: Self.races(name, node: life.node))
+                #expect(outcome.result.isWhole, "\(outcome.result.role): \(outcome.differences.prefix(12))")
+                return outcome.result
             }
             if isRenewing { table.renew(name, with: results) }
             #expect(!results.isEmpty && results == table.results(of: name), "\(name) differs from \(table.file)")

@@ -47,8 +47,8 @@ import WireFormat
         }
         #expect(lab.received(by: 2, from: 1).map(\.number) == Array(1...5000), "\(lab.description)")
         // The ring takes its own time to notice a death, and a daemon looks at its timers when something wakes it
-        // (docs/protocol/cman-membership.md#b2).
-        #expect(longest < (isOrderly && profile != .daemon ? .seconds(3) : .seconds(12)), "\(longest) without a message")
+        // (docs/protocol/cman-membership.md#b2). A busy kernel always has a broadcast in flight when any member's LEAVE arrives, and waits 4 s for it.
+        #expect(longest < (isOrderly && profile == .ringbridge ? .seconds(3) : .seconds(12)), "\(longest) without a message")
     }
 
     /// A quorate cluster on the same network does not keep proxies from one that has no quorum without them.

@@ -107,6 +107,83 @@ import WireFormat
         expectRecovery(lab)
     }
 
+    /// HELLOs do not show this direction.
+    @Test(arguments: KilledBridgeTests.profiles) func proxiesDoNotJoinWhileAMemberDoesNotHearThem(profile: CmanConfiguration.Profile) {
+        let lab = KilledBridgeTests.divided(profile)
+        let generation = lab.node(1)?.generation
+        lab.cutLegacy(true, [2], toBridge: false)
+        lab.startBridge()
+        lab.run(for: .seconds(80))
+        #expect(lab.node(1)?.generation == generation, "\(lab.description)")
+        #expect(lab.alarms.contains { "\($0)".contains("only 2 of 3 members answer reliably") }, "\(lab.description)")
+        lab.cutLegacy(false)
+        expectRecovery(lab)
+    }
+
+    /// Starts the bridge, and returns the master of the first proxy's join during the second that a kernel's vote takes.
+    private func beginJoin(_ lab: Lab) throws -> UInt32 {
+        lab.startBridge()
+        try #require(lab.run(atMost: .seconds(30)) { lab in Self.natives.contains { lab.node($0)?.state == .master } })
+        return try #require(Self.natives.first { lab.node($0)?.state == .master })
+    }
+
+    @Test(arguments: [true, false]) func aLinkFailsWhileAProxyJoins(toBridge: Bool) throws {
+        let lab = KilledBridgeTests.divided(.kernel)
+        let master = try beginJoin(lab)
+        lab.cutLegacy(true, Array(Self.natives.filter { $0 != master }.prefix(1)), toBridge: toBridge, fromBridge: !toBridge)
+        lab.run(for: .seconds(60))
+        #expect(Self.natives.allSatisfy { lab.legacyMembers($0) == Self.natives && lab.node($0)?.state == .member }, "\(lab.description)")
+        lab.cutLegacy(false)
+        expectRecovery(lab)
+    }
+
+    @Test func theMasterDiesWhileAProxyJoins() throws {
+        let lab = KilledBridgeTests.divided(.kernel)
+        let master = try beginJoin(lab)
+        lab.crash(master)
+        expectRecovery(lab, of: lab.nodes.filter { $0 != master })
+    }
+
+    /// The new node and the proxies could not finish the barrier of its join.
+    @Test(arguments: [true, false]) func aKernelJoinsThatIsOutOfReach(toBridge: Bool) {
+        let lab = KilledBridgeTests.joined(.kernel)
+        lab.crash(3)
+        #expect(lab.run(atMost: .seconds(60)) { $0.agree(on: [1, 2, 4, 5]) })
+        lab.cutLegacy(true, [3], toBridge: toBridge, fromBridge: !toBridge)
+        lab.startLegacy(3)
+        lab.run(for: .seconds(90))
+        #expect(Self.natives.allSatisfy { lab.legacyMembers($0) == Self.natives && lab.node($0)?.state == .member }, "\(lab.description)")
+        lab.cutLegacy(false)
+        expectRecovery(lab)
+    }
+
+    /// That member may have given the proxies up, and voted against a view that has them.
+    @Test func proxiesDoNotVoteUnlessTheyHaveHeardEveryMemberAgree() throws {
+        let lab = KilledBridgeTests.joined(.kernel)
+        let start = lab.now
+        lab.cutLegacy(true, [2], fromBridge: false)
+        var check = CmanTransitionStart()
+        check.reason = CmanTransitionReason.check.rawValue
+        try lab.tell(1, .nominate(check), from: 3)
+        lab.run(for: .seconds(60))
+        #expect(!lab.proxyMessages.contains { if case .viewAck = $0.packet.body { $0.time >= start } else { false } })
+        #expect(Self.natives.allSatisfy { lab.legacyMembers($0) == Self.natives && lab.node($0)?.state == .member }, "\(lab.description)")
+        lab.cutLegacy(false)
+        expectRecovery(lab)
+    }
+
+    /// Each copy of a LISTENREQ from a dropped proxy holds up a kernel's membership thread for seconds (capture 18, frames 190 to 203).
+    @Test func probesDoNotHoldUpKernelsThatHaveDroppedTheProxies() {
+        let lab = KilledBridgeTests.joined(.kernel)
+        lab.crash(1)
+        #expect(lab.run(atMost: .seconds(60)) { $0.agree(on: [2, 3, 4, 5]) })
+        lab.cutLegacy(true, [2, 3], fromBridge: false)
+        for id in [2, 3] as [UInt32] { lab.sendFromLegacy(id, numbers: 1...1) }
+        lab.run(for: .seconds(60))
+        #expect([2, 3].allSatisfy { lab.legacyMembers($0) == [2, 3] && lab.node($0)?.state == .member }, "\(lab.description)")
+        #expect(lab.listenerRequests.count { $0 > lab.now - .seconds(60) } <= 2)
+    }
+
     /// The bridge is killed in the second that a kernel's vote on a join takes.
     @Test(arguments: [100, 500, 900] as [Int64]) func aKillWhileAKernelJoins(milliseconds: Int64) {
         let lab = KilledBridgeTests.joined(.kernel)

@@ -31,7 +31,7 @@ import Testing
 
     /// Datagrams up to the CONFACK of the first proxy, in `whileProxiesJoin`. If nobody acknowledges ENDTRANS for it within 4 s, a master with
     /// the kernel's rules stops in the middle of the transition, whatever is said to it (docs/protocol/cman-membership.md#b6).
-    private static let confirmed = 4
+    private static let confirmed = 2
 
     /// Until a service manager has started the bridge again.
     private static let atOnce = Interval.milliseconds(200)

@@ -59,6 +59,8 @@ final class Lab {
     private(set) var alarms: [BridgeAlarm] = []
     private(set) var refusedPackets: [String] = []
     private(set) var addressClashes: [String] = []
+    /// When legacy proxies sent LISTENREQ.
+    private(set) var listenerRequests: [Instant] = []
     /// Membership messages that legacy proxies sent, except HELLO.
     private(set) var proxyMessages: [(time: Instant, packet: CmanPacket)] = []
 
@@ -121,6 +123,7 @@ final class Lab {
             if !held[side].contains(proxy) { addressClashes.append("proxy \(proxy) sends on \(side) without its address") }
         }
         bridgeHost.legacyObserver = { [unowned self] datagram in
+            if case .listenReq = CmanPacket(shapeOf: datagram).body { listenerRequests.append(now) }
             guard datagram[0] == CmanPort.membership, let packet = try? CmanPacket(reading: datagram) else { return }
             if case .hello = packet.body { return }
             proxyMessages.append((now, packet))

@@ -1,7 +1,8 @@
 import CmanNode
 import EngineKit
-import Simulation
 import Testing
+
+@testable import Simulation
 
 /// What originals are excused for has to be theirs: clusters without ours show it too.
 @Suite struct HistoricalExceptionTests {
@@ -10,8 +11,8 @@ import Testing
         .messageOfStranger: ("historical-crashes", 16),
         .staleAcknowledgement: ("historical-loss", 1),
         .nodeDownOfStranger: ("historical-everything", 80),
-        .forgottenJoiner: ("historical-large", 3),
-        .memberWithoutID: ("historical-everything", 76),
+        .forgottenJoiner: ("historical-everything", 123),
+        .memberWithoutID: ("historical-everything", 91),
         .decreasedQuorum: ("historical-everything", 211),
         .disputedElection: ("historical-crashes", 407),
     ]
@@ -42,11 +43,17 @@ import Testing
         #expect(result.violations.isEmpty)
     }
 
-    /// The seeds of docs/known-defects.md break one promise only, by a rule that ends healthy real daemons too (`RecordedCmanTests`).
-    @Test(arguments: [19, 64, 73, 79, 136] as [UInt64]) func proxiesAreDisallowedAlongWithAMember(seed: UInt64) throws {
-        let result = try #require(BridgedFamilies.all.first { $0.name == "bridge-openais-0.80-everything" }).run(seed: seed)
-        #expect(Set(result.violations.map(\.invariant)) == ["nobody else loses its membership"])
-        #expect(result.trace.contains { $0.contains("proxyLost") && $0.contains("sees disallowed nodes") })
+    /// A member of a RHEL 5 ring returns with its old state, and the others disallow healthy members along with it, as real daemons do
+    /// (`RecordedCmanTests`). In these seeds they were proxies. The same scripts do it to native members, with no bridge at all.
+    @Test(arguments: [19, 64, 73, 79, 136] as [UInt64]) func healthyMembersAreDisallowedWithoutABridge(seed: UInt64) throws {
+        var scenario = try #require(BridgedFamilies.all.first { $0.name == "bridge-openais-0.80-everything" })
+        let script = scenario.script(seed: seed)
+        #expect(scenario.run(seed: seed).violations.allSatisfy { $0.invariant == "nobody else loses its membership" })
+        (scenario.legacy, scenario.totem) = (0, scenario.legacy + scenario.totem)
+        let control = scenario.play(seed: seed, script: script, tap: nil, standIns: .zero)
+        control.run(for: .seconds(60))
+        let healthy = control.nodeIDs.filter { !control.disturbed.contains($0) }
+        #expect(healthy.contains { node in control.history.trace.contains { $0.hasSuffix("disallows node \(node)") } })
     }
 
     /// Nothing is excused where nothing goes wrong, nor where there is no original.

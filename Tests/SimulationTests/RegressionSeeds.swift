@@ -86,6 +86,17 @@ import Testing
     @Test("A message for a node that had just died was refused before earlier ones were settled, and its sender's queue stuck for good")
     func refusalsKeepTheirTurn() throws { try check("bridge-kernel-everything", [303]) }
 
+    @Test("Proxies voted for a view that a kernel had rejected, and joined or let a kernel join over a bad link: a healthy kernel left")
+    func votesAndJoinsOverABadLink() throws {
+        try check("bridge-kernel-everything", [200026, 200075, 200097, 200497, 201271, 201532, 201808])
+    }
+
+    @Test("Copies of LISTENREQ from dropped proxies kept a kernel from its transition, and it killed another one")
+    func probesOfDroppedProxies() throws { try check("bridge-kernel-everything", [210284]) }
+
+    @Test("Listeners on the ring were unknown while the proxies were on different rings, and a message for them was not carried")
+    func listenersOfSplitProxies() throws { try check("bridge-kernel-cuts", [201288]) }
+
     @Test("On corosync 1 what a program gave to cman while the services were synchronised overtook what it had given before")
     func programsOfCmanKeepTheirOrder() throws { try check("bridge-corosync-1-moves", [70]) }
 }

@@ -56,15 +56,7 @@ extension CmanNode {
         ack.remotePort = port
         ack.status = status
         packet.body = .ack(ack)
-        let bytes = slots.withMutableBytes(scratchSlot) { buffer -> ByteRange? in
-            do throws(WireError) {
-                let length = try packet.write(into: buffer)
-                return effects.keep(UnsafeRawBufferPointer(rebasing: buffer[..<length]))
-            } catch {
-                return nil
-            }
-        }
-        if let bytes { effects.transmit(bytes, to: .endpoint(source, interface: interface)) }
+        if let bytes = keep(&packet, in: &effects) { effects.transmit(bytes, to: .endpoint(source, interface: interface)) }
     }
 
     /// Status of an ACK: whether somebody listens on the port.

@@ -18,6 +18,8 @@ enum MessageExpiry: Sendable {
     case at(Instant)
     /// When its sender follows another master.
     case withMastership
+    /// When the listener probe with this tag has ended.
+    case withProbe(UInt16)
 }
 
 /// A reliable message that waits for its turn or for acknowledgements. Its bytes lie in a slot of `DatagramSlots`, with room for the
@@ -32,6 +34,8 @@ struct OutgoingMessage: Sendable {
     var tag: CmanTag?
     /// It asks a silent node whether it lives.
     var isQuestion = false
+    /// The membership thread sleeps until it is sent.
+    var blocksThread = false
     var expiry = MessageExpiry.never
     /// Counts up over both queues, to keep the order between them.
     var number: UInt64 = 0
@@ -82,6 +86,8 @@ struct DatagramSlots: Sendable {
 struct OutgoingQueues: Sendable {
     private var always: BoundedQueue<OutgoingMessage>
     private var blockable: BoundedQueue<OutgoingMessage>
+    /// These go after `always`, which a thread of higher priority sends, and before `blockable`.
+    private var ofThread: BoundedQueue<OutgoingMessage>
     private var nextNumber: UInt64 = 0
     /// Messages of `always` below this number go before all of `blockable`.
     private var urgentBelow: UInt64 = 0
@@ -89,6 +95,7 @@ struct OutgoingQueues: Sendable {
     init(bound: Int) {
         always = BoundedQueue(bound: bound)
         blockable = BoundedQueue(bound: bound)
+        ofThread = BoundedQueue(bound: bound)
     }
 
     /// False when there is no room.
@@ -96,6 +103,7 @@ struct OutgoingQueues: Sendable {
         var message = message
         message.number = nextNumber
         nextNumber += 1
+        if message.blocksThread { return ofThread.append(message) }
         return message.targetPort > CmanPort.highestProtected ? blockable.append(message) : always.append(message)
     }
 
@@ -104,11 +112,15 @@ struct OutgoingQueues: Sendable {
 
     /// The oldest message that may go out.
     mutating func takeNext(isBlocked: Bool) -> OutgoingMessage? {
+        if holdsThread { return always.removeFirst() ?? ofThread.removeFirst() }
         guard !isBlocked, let candidate = blockable.first else { return always.removeFirst() }
         if let other = always.first, other.number < max(candidate.number, urgentBelow) { return always.removeFirst() }
         return blockable.removeFirst()
     }
 
     /// Messages that wait.
-    var count: Int { always.count + blockable.count }
+    var count: Int { always.count + blockable.count + ofThread.count }
+
+    /// Whether a message of the membership thread waits.
+    var holdsThread: Bool { !ofThread.isEmpty }
 }

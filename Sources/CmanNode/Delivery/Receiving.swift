@@ -69,7 +69,7 @@ extension CmanNode {
             return
         }
         if index == nil, configuration.addresses.contains(source) { return }
-        if sharedLink != nil, let index, table[index].endpoints.contains(source) { overhear(packet.body, from: index, into: &effects) }
+        if sharedLink != nil, let index, table[index].endpoints.contains(source) { overhear(packet, from: index, into: &effects) }
         if header.targetID > 0, UInt32(bitPattern: header.targetID) != id { return }
         var sender = Sender(
             endpoint: source,
@@ -164,7 +164,7 @@ extension CmanNode {
     }
 
     /// How far a late copy lies behind at the most: what a sender can have sent since, HELLOs and the like included.
-    private static let lateCopyWindow: UInt16 = 16
+    static let lateCopyWindow: UInt16 = 16
 
     /// Whether a reliable message is older than the last one from the same node: the network let a newer one overtake a copy. A sender
     /// that began to count anew is no case of this: it joins first, which takes longer than a copy can be late.
@@ -307,7 +307,10 @@ extension CmanNode {
         }
         let bytes = UnsafeRawBufferPointer(rebasing: datagram[payload.range])
         let isOverrun = rules.overrunsOnReceive && Self.unsafePayloads.contains(bytes.count)
-        if isOverrun, bytes.count >= Self.smallestFatalPayload { return become(.left, reason: .panic, sayingLeave: false, into: &effects) }
+        if isOverrun, bytes.count >= Self.smallestFatalPayload {
+            isDeaf = true
+            return effects.report(.left(.panic))
+        }
         let message = CmanUserMessage(
             source: sender.id,
             target: UInt32(bitPattern: header.targetID),

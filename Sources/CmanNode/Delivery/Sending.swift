@@ -47,6 +47,7 @@ extension CmanNode {
             target: target,
             tag: nil,
             isQuestion: isQuestion,
+            blocksThread: blocksThread(body),
             expiry: expiry(of: body)
         )
         guard flags.contains(.noAck) else { return sendOrQueue(message, into: &effects) }
@@ -80,8 +81,8 @@ extension CmanNode {
     }
 
     /// Sends what waits, as long as nothing is outstanding.
-    mutating func sendQueued(into effects: inout CmanEffects) {
-        while outstanding == nil, let message = queues.takeNext(isBlocked: isBlocked) {
+    mutating func sendQueued(ofPrograms: Bool = true, into effects: inout CmanEffects) {
+        while outstanding == nil, let message = queues.takeNext(isBlocked: isBlocked || !ofPrograms) {
             if hasExpired(message) { complete(message, into: &effects) } else { launch(message, into: &effects) }
         }
     }
@@ -117,6 +118,35 @@ extension CmanNode {
         writeHeader(header, slot: message.slot)
         outstanding = OutstandingMessage(message: message, sequence: sequence, expected: expected, launched: now)
         timers[.retransmit] = now + copyInterval
+    }
+
+    /// Sends a ping, and returns the number that its acknowledgements will have. Every node that hears it acknowledges it and does nothing else,
+    /// whether or not either is a member: it is a LISTENRESP that nobody waits for, without the flag MULTICAST
+    /// (cnxman.c:607-621, 887-893@cman-kernel). It is not retransmitted. Receivers forget the last message of this node, so none may be outstanding.
+    package mutating func ping(into effects: inout CmanEffects) -> UInt16 {
+        // Too far ahead for the previous one to count as a late copy if it is overtaken.
+        sequence = max(1, sequence &+ Self.lateCopyWindow &+ 1)
+        var packet = CmanPacket()
+        packet.header = header(port: CmanPort.protocol, sourcePort: CmanPort.protocol, flags: [])
+        packet.header.sequence = sequence
+        packet.header.sourceID = Int32(bitPattern: id)
+        packet.body = .listenResp(CmanListenQuery())
+        if let bytes = keep(&packet, in: &effects) {
+            for interface in configuration.addresses.indices { effects.transmit(bytes, to: .group(interface: interface)) }
+        }
+        return sequence
+    }
+
+    /// Writes a packet that is not retransmitted into the store of `effects`.
+    mutating func keep(_ packet: inout CmanPacket, in effects: inout CmanEffects) -> ByteRange? {
+        slots.withMutableBytes(scratchSlot) { buffer -> ByteRange? in
+            do throws(WireError) {
+                let length = try packet.write(into: buffer)
+                return effects.keep(UnsafeRawBufferPointer(rebasing: buffer[..<length]))
+            } catch {
+                return nil
+            }
+        }
     }
 
     /// Time between two copies of a message.
@@ -209,16 +239,8 @@ extension CmanNode {
             silent.append(record.id)
         }
         complete(current.message, into: &effects)
-        if !silent.isEmpty, rules.abandonsBarrier == .beforeWaiting, isEndTrans(current.message), case .completing(let outcome) = role {
-            abandonBarrier(outcome, into: &effects)
-        }
         if rules.sendsQueuedBeforeDeaths { sendQueued(into: &effects) }
         for node in silent { nodeDied(node, into: &effects) }
-    }
-
-    private func isEndTrans(_ message: OutgoingMessage) -> Bool {
-        message.targetPort == CmanPort.membership
-            && slots.withBytes(message.slot, count: message.length) { $0[CmanHeader.size] == CmanMessageKind.endTrans.command }
     }
 
     /// Drops everything that waits, for a node that leaves.

@@ -62,6 +62,7 @@ extension CmanNode {
         _ message: CmanTransitionStart,
         into effects: inout CmanEffects
     ) {
+        if reason == .restart, givesUpVoting(into: &effects) { return }
         if reason == .newNode { takeJoiner(from: message, into: &effects) }
         transition.reason = reason == .newNode ? .newNode : transition.joiner == nil ? .removeNode : transition.reason
         transition.patience = 0
@@ -142,8 +143,9 @@ extension CmanNode {
             become(.left, reason: .inconsistent, into: &effects)
             return
         }
-        if agrees, votesLast(for: sender.id) {
-            transition.heldVote = (sender.id, now)
+        if sharedLink != nil, hasOwnLink(sender.id) {
+            transition.heldVote = sender.id
+            releaseVote(into: &effects)
         } else {
             vote(agrees, to: sender.id, into: &effects)
         }

@@ -6,6 +6,11 @@ import WireFormat
 extension CmanNode {
     mutating func awaitCompletion(_ outcome: TransitionOutcome, into effects: inout CmanEffects) {
         change(to: .completing(outcome), into: &effects)
+        thread.awaitsAcknowledgements = rules.blocksOnSend && outcome.isMaster
+        if !thread.awaitsAcknowledgements { enterCompletionBarrier(outcome, into: &effects) }
+    }
+
+    mutating func enterCompletionBarrier(_ outcome: TransitionOutcome, into effects: inout CmanEffects) {
         startBarrier(
             outcome.barrier,
             expected: table.memberCount,
@@ -79,6 +84,8 @@ extension CmanNode {
         transition.joiner = nil
         transition.joinerEndpoint = nil
         transition.overheard = nil
+        transition.heldVote = nil
+        transition.abstentions = 0
         transition.allowsDecrease = false
         transition.reason = nil
         change(to: .member, into: &effects)

@@ -54,6 +54,7 @@ extension CmanNode {
         discardOutgoing(into: &effects)
         abortServices(into: &effects)
         pendingDeaths.removeAll()
+        thread.announcedDeath = nil
         while deferred.removeFirst() != nil {}
         table[0].state = .dead
         table.forEach { $0.isReported = false }
@@ -64,7 +65,7 @@ extension CmanNode {
     /// LEAVE goes to one node, which becomes master: told to all, everybody would want to be.
     private mutating func sendLeave(_ reason: CmanLeaveReason, into effects: inout CmanEffects) {
         var target = witness
-        if case .client(let master?, _) = role { target = master }
+        if rules.saysLeaveToMaster, case .client(let master?, _) = role { target = master }
         if target == nil {
             let records = table.positions(newestFirst: rules.listsNewestFirst).map { table[$0] }
             target = records.first { $0.state == .member && !$0.isSelf && hasOwnLink($0.id) }?.id
@@ -94,7 +95,7 @@ extension CmanNode {
         transition.allowsDecrease =
             message.reason == CmanLeaveReason.removed.rawValue
             && (!rules.guardsDecrease || calculateQuorum(allowDecrease: false).isQuorate)
-        nodeDied(sender.id, into: &effects)
+        if rules.blocksOnSend { announceDeath(index, into: &effects) } else { nodeDied(sender.id, into: &effects) }
     }
 
     /// Makes `node` leave: tells it, and the others that it is dead.
@@ -140,17 +141,31 @@ extension CmanNode {
     /// A node is dead, by this node's own observation: tells the others and sees to a transition.
     mutating func nodeDied(_ node: UInt32, into effects: inout CmanEffects) {
         guard let index = table.index(ofID: node), table[index].state != .dead else { return }
+        if rules.blocksOnSend {
+            if !pendingDeaths.contains(node) { pendingDeaths.append(node) }
+            return
+        }
         if case .completing(let outcome) = role {
             if !pendingDeaths.contains(node) { pendingDeaths.append(node) }
             if rules.abandonsBarrier == .always { abandonBarrier(outcome, into: &effects) }
             return
         }
-        let reason = table[index].leaveReason
+        announceDeath(index, into: &effects)
+    }
+
+    /// Sends NODEDOWN for the node at `index`.
+    mutating func announceDeath(_ index: Int, into effects: inout CmanEffects) {
+        let (node, reason) = (table[index].id, table[index].leaveReason)
         markDead(index, into: &effects)
         var message = CmanNodeDown()
         message.nodeID = node
         message.reason = reason
         send(.nodeDown(message), to: .everyone, into: &effects)
+        if isThreadBlocked { thread.announcedDeath = node } else { actOnDeath(of: node, into: &effects) }
+    }
+
+    /// Starts the transition for a dead node, unless another member is to.
+    mutating func actOnDeath(of node: UInt32, into effects: inout CmanEffects) {
         switch role {
         case .member:
             startTransition(.removeNode, subject: node, into: &effects)

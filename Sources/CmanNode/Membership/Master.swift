@@ -59,6 +59,7 @@ extension CmanNode {
     }
 
     private mutating func clearAnswers() {
+        transition.missingAnswers = table.memberCount - 1
         table.forEach { record in
             record.hasAnswered = false
             record.agrees = true
@@ -67,7 +68,8 @@ extension CmanNode {
 
     /// Whether all other members have answered.
     private var allHaveAnswered: Bool {
-        table.records.allSatisfy { $0.isSelf || $0.state != .member || $0.hasAnswered }
+        if rules.countsAnswers { return transition.missingAnswers == 0 }
+        return table.records.allSatisfy { $0.isSelf || $0.state != .member || $0.hasAnswered }
     }
 
     private func startTrans(_ reason: CmanTransitionReason, subject: UInt32) -> CmanTransitionStart {
@@ -92,8 +94,13 @@ extension CmanNode {
     }
 
     mutating func receiveStartAck(_ message: CmanStartAck, from sender: Sender, into effects: inout CmanEffects) {
-        guard case .master(.start) = role, message.generation == currentGeneration, let index = table.index(ofID: sender.id) else { return }
-        table[index].hasAnswered = true
+        guard case .master(let phase) = role, message.generation == currentGeneration else { return }
+        if rules.countsAnswers {
+            transition.missingAnswers -= 1
+        } else {
+            guard case .start = phase, let index = table.index(ofID: sender.id) else { return }
+            table[index].hasAnswered = true
+        }
         if allHaveAnswered { allHaveStarted(into: &effects) }
     }
 
@@ -121,7 +128,9 @@ extension CmanNode {
     }
 
     mutating func receiveViewAck(_ message: CmanViewAck, from sender: Sender, into effects: inout CmanEffects) {
-        guard case .master(.collect) = role, let index = table.index(ofID: sender.id), !table[index].hasAnswered else { return }
+        guard case .master(.collect) = role, let index = table.index(ofID: sender.id), rules.countsAnswers || !table[index].hasAnswered
+        else { return }
+        transition.missingAnswers -= 1
         table[index].hasAnswered = true
         table[index].agrees = message.opinion == 1
         if allHaveAnswered { countOpinions(into: &effects) }
@@ -129,7 +138,7 @@ extension CmanNode {
 
     private mutating func countOpinions(into effects: inout CmanEffects) {
         timers[.transition] = nil
-        let members = table.records.filter { !$0.isSelf && $0.state == .member }
+        let members = table.records.filter { !$0.isSelf && (rules.countsAnswers ? $0.hasAnswered : $0.state == .member) }
         let dissenters = members.filter { !$0.agrees }
         // On a shared link, this node's view is the doubtful one as soon as any member with a link of its own disagrees.
         let isUpheld = sharedLink == nil ? members.count > 2 * dissenters.count : !dissenters.contains { hasOwnLink($0.id) }
@@ -155,10 +164,20 @@ extension CmanNode {
     // MARK: The joiner
 
     private mutating func sendJoinConf(attempts: Int, into effects: inout CmanEffects) {
-        guard let endpoint = transition.joinerEndpoint else { return }
+        guard transition.joinerEndpoint != nil else { return }
         change(to: .master(.confirm(attempts: attempts)), into: &effects)
-        timers[.transition] = now + configuration.timers.joinConf
-        for list in view() { send(.joinConf(list), to: .address(endpoint), flags: .noAck, into: &effects) }
+        transition.unsentParts = view()
+        sendJoinConfParts(into: &effects)
+    }
+
+    /// An original whose last part overtakes another becomes a member that knows only some members, and kills the rest. So a node that splits
+    /// views earlier than the originals do pauses between the parts.
+    private mutating func sendJoinConfParts(into effects: inout CmanEffects) {
+        let parts = transition.unsentParts.prefix(rules.fitsViews ? 1 : .max)
+        transition.unsentParts.removeFirst(parts.count)
+        timers[.transition] = now + (transition.unsentParts.isEmpty ? configuration.timers.joinConf : .milliseconds(1))
+        guard let endpoint = transition.joinerEndpoint else { return }
+        for list in parts { send(.joinConf(list), to: .address(endpoint), flags: .noAck, into: &effects) }
     }
 
     mutating func receiveConfAck(from sender: Sender, into effects: inout CmanEffects) {
@@ -180,6 +199,7 @@ extension CmanNode {
             }
             return
         }
+        guard transition.unsentParts.isEmpty else { return sendJoinConfParts(into: &effects) }
         if attempts + 1 < configuration.timers.maxRetries {
             sendJoinConf(attempts: attempts + 1, into: &effects)
             return

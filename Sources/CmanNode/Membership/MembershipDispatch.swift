@@ -2,7 +2,8 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Membership messages that came in while the node stood at the completion barrier (docs/protocol/cman-membership.md#acceptance-matrix).
+/// Membership messages that came in while the node stood at the completion barrier, or its thread was blocked
+/// (docs/protocol/cman-membership.md#acceptance-matrix).
 struct DeferredMessages: Sendable {
     private var messages = BoundedQueue<Message>(bound: 512)
 
@@ -24,17 +25,13 @@ struct DeferredMessages: Sendable {
 extension CmanNode {
     /// False when the message would have to wait and too many do already.
     func canTakeMembershipMessage(_ body: CmanBody) -> Bool {
-        guard case .completing = role else { return true }
-        return !deferred.isFull
+        !deferred.isFull
     }
 
     mutating func receiveMembershipMessage(_ body: CmanBody, from sender: Sender, into effects: inout CmanEffects) {
         if case .hello(let hello) = body { compareView(with: hello, of: sender, into: &effects) }
-        guard case .completing(let outcome) = role else {
-            handle(body, from: sender, into: &effects)
-            if rules.sleepsWhileJoining { wakeFromJoining(into: &effects) }
-            return
-        }
+        guard !rules.blocksOnSend else { return deferred.append(body, from: sender) }
+        guard case .completing(let outcome) = role else { return handle(body, from: sender, into: &effects) }
         if case .hello = body, !rules.keepsHellos { return }
         deferred.append(body, from: sender)
         if rules.abandonsBarrier == .always, case .startTrans = body, !outcome.isMaster, sender.id != 0 {
@@ -48,16 +45,26 @@ extension CmanNode {
             if case .completing = role { return }
             if role.takesPart, !pendingDeaths.isEmpty {
                 nodeDied(pendingDeaths.removeFirst(), into: &effects)
-            } else if let message = deferred.removeFirst() {
-                var sender = message.sender
-                // Its sender may have died or become known since.
-                sender.node = sender.node.flatMap { node in table.index(ofID: node).flatMap { table[$0].state == .dead ? nil : node } }
-                if sender.node == nil { sender.id = 0 }
-                handle(message.body, from: sender, into: &effects)
-            } else {
+            } else if !handleDeferredMessage(into: &effects) {
                 return
             }
         }
+    }
+
+    /// Handles the oldest message that waits; false if there is none.
+    mutating func handleDeferredMessage(into effects: inout CmanEffects) -> Bool {
+        guard let message = deferred.removeFirst() else { return false }
+        var sender = message.sender
+        switch message.body {
+        // The kernel does not check these again (membership.c:1890, 2790@cman-kernel).
+        case .leave where rules.blocksOnSend, .viewAck where rules.blocksOnSend: break
+        default:
+            // Its sender may have died since.
+            sender.node = sender.node.flatMap { node in table.index(ofID: node).flatMap { table[$0].state == .dead ? nil : node } }
+            if sender.node == nil { sender.id = 0 }
+        }
+        handle(message.body, from: sender, into: &effects)
+        return true
     }
 
     private mutating func handle(_ body: CmanBody, from sender: Sender, into effects: inout CmanEffects) {
@@ -81,6 +88,7 @@ extension CmanNode {
         default:
             effects.report(.refused(.unexpected(message: body.name.description, detail: "unknown command", from: sender.endpoint)))
         }
+        if rules.sleepsWhileJoining { wakeFromJoining(into: &effects) }
     }
 
     /// Whether a message that only members may send is taken from `sender`; reports it when not.

@@ -90,10 +90,16 @@ struct TransitionRecord: Sendable {
     var joiner: UInt32?
     /// Where it is reached before it is a member.
     var joinerEndpoint: Endpoint?
+    /// Parts of its JOINCONF that are still to be sent.
+    var unsentParts: [CmanNodeList] = []
     /// A STARTTRANS that told of another joiner, and came too late to be followed.
     var overheard: CmanTransitionStart?
-    /// The master for whom a node on a shared link holds back its VIEWACK, and since when.
-    var heldVote: (master: UInt32, since: Instant)?
+    /// The master for whom a node on a shared link holds back its VIEWACK.
+    var heldVote: UInt32?
+    /// How often the master has restarted while that vote was held back.
+    var abstentions = 0
+    /// Answers that a master with `CmanProfileRules.countsAnswers` still waits for.
+    var missingAnswers = 0
     /// The node that leaves said "removed": quorum may decrease.
     var allowsDecrease = false
     /// Restarts in a row.

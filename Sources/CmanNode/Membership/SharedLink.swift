@@ -10,7 +10,7 @@ import WireFormat
 /// - never declares a member dead, and never kills one by its own decision. It waits for the verdict of a member with a link of its own;
 /// - passes on a LEAVE or an administrator's kill only while the node cannot have rejoined yet;
 /// - hands over a transition that it cannot finish, and any transition while a quorum device has votes;
-/// - admits no node while another member can, and is the last to vote on a join;
+/// - admits no node while another member can, and votes only for a view that all of those have accepted;
 /// - leaves when its view differs from that of a member with a link of its own.
 struct SharedLink: Sendable {
     /// Ids of the other members on this host.
@@ -39,6 +39,15 @@ extension CmanNode {
         if sharedLink == nil { sharedLink = SharedLink(companions: companions) } else { sharedLink?.companions = companions }
     }
 
+    /// Turns a node on a shared link into a kernel with the same view, for the simulator's control runs.
+    package mutating func becomeKernel(at now: Instant, into effects: inout CmanEffects) {
+        stopHolding(at: now, into: &effects)
+        rules = CmanProfileRules(.kernel)
+        sharedLink = nil
+        table.forEach { $0.lastHello = now }
+        if let master = transition.heldVote, case .client = role { vote(true, to: master, into: &effects) }
+    }
+
     /// Whether `node` has a link that this node has not.
     func hasOwnLink(_ node: UInt32) -> Bool { sharedLink.map { !$0.companions.contains(node) } ?? true }
 
@@ -54,7 +63,7 @@ extension CmanNode {
         return best?.id
     }
 
-    private func isQuiet(_ record: NodeRecord) -> Bool {
+    func isQuiet(_ record: NodeRecord) -> Bool {
         record.lastHeard.map { now - $0 > configuration.timers.hello + configuration.timers.retransmit } ?? true
     }
 
@@ -80,6 +89,7 @@ extension CmanNode {
         // The node cannot rejoin without this one until the others have timed out waiting for it.
         case .nodeDown, .kill: return .at(now + configuration.timers.acknowledgementTimeout)
         case .startTrans, .masterView, .endTrans: return .withMastership
+        case .listenReq(let query): return .withProbe(query.tag)
         default: return .never
         }
     }
@@ -89,6 +99,7 @@ extension CmanNode {
         case .never: false
         case .at(let deadline): now >= deadline
         case .withMastership: if case .client = role { true } else { false }
+        case .withProbe(let tag): !probes.contains { $0.tag == tag }
         }
     }
 
@@ -104,6 +115,9 @@ extension CmanNode {
             return false
         }
         if age >= timers.acknowledgementTimeout, case .master = role, let witness { handOver(to: witness, into: &effects) }
+        // A kernel that has dropped this node answers every copy of a LISTENREQ, waits for each answer to be acknowledged, and meanwhile cannot
+        // take part in a transition (docs/protocol/cman-membership.md#b12).
+        if case .withProbe = current.message.expiry, age >= timers.retransmit { forgetProbes(into: &effects) }
         guard hasExpired(current.message) else { return true }
         outstanding = nil
         complete(current.message, into: &effects)
@@ -137,27 +151,68 @@ extension CmanNode {
         sharedLink != nil && table.records.contains { $0.state == .member && !$0.isSelf && hasOwnLink($0.id) }
     }
 
-    /// Whether the vote on a join should wait for those of other members. A kernel's vote takes a second (docs/protocol/cman.md#the-startack-delay),
-    /// and if the link failed in that second, the master would go on to ENDTRANS with a dead member. The last vote leaves only a round trip for that.
-    func votesLast(for master: UInt32) -> Bool {
-        guard sharedLink != nil, transition.reason == .newNode, let joiner = transition.joiner, hasOwnLink(joiner) else { return false }
-        return table.records.contains { $0.state == .member && !$0.isSelf && $0.id != master && hasOwnLink($0.id) && !$0.hasAnswered }
+    /// Makes the member at `endpoint`, which has taken over from a dead master, forget that this node was joining. A kernel would count it as a
+    /// member that the others do not know, and wait for it forever. It drops a joining node that NODEDOWN names (membership.c:1730-1733@cman-kernel).
+    package mutating func withdrawJoin(from endpoint: Endpoint, at now: Instant, into effects: inout CmanEffects) {
+        guard isAdmitted, id == 0 else { return }
+        self.now = now
+        var message = CmanNodeDown()
+        message.nodeID = configuration.wantedNodeID
+        // Acknowledgements of a non-member's message cannot be told apart, so send copies instead.
+        for _ in 0...configuration.timers.maxRetries { send(.nodeDown(message), to: .address(endpoint), flags: .noAck, into: &effects) }
+        joinAgain(into: &effects)
     }
 
-    /// Sends a held vote when the others have voted. If one of their votes was missed, the master's next HELLO shows that the link works.
-    mutating func overhear(_ body: CmanBody, from index: Int, into effects: inout CmanEffects) {
-        guard sharedLink != nil, case .client(let master?, _) = role else { return }
-        switch body {
-        case .viewAck:
-            table[index].hasAnswered = true
-            if transition.heldVote?.master == master, !votesLast(for: master) { vote(true, to: master, into: &effects) }
-        case .hello where table[index].id == master:
-            guard let held = transition.heldVote, held.master == master, now - held.since > configuration.timers.retransmit * 2 else {
-                return
-            }
-            vote(true, to: master, into: &effects)
-        default: break
-        }
+    // MARK: Votes
+
+    /// Members with a link of their own that have not been heard to accept the view of `master`.
+    ///
+    /// A member that has given up the nodes on the shared link rejects a view that still has them, and their votes would get it killed. Without
+    /// them the master restarts the transition, and by then it knows of their deaths.
+    private func doubters(of master: UInt32) -> [NodeRecord] {
+        table.records.filter { $0.state == .member && !$0.isSelf && $0.id != master && hasOwnLink($0.id) && !$0.hasAnswered }
+    }
+
+    /// The master for whom this node can vote now, as far as the other votes go.
+    private var dueVote: UInt32? {
+        guard let master = transition.heldVote, case .client(master, _) = role, doubters(of: master).isEmpty else { return nil }
+        return master
+    }
+
+    /// Whether the transition admits a node with a link of its own.
+    private var admitsOutsider: Bool { transition.reason == .newNode && transition.joiner.map(hasOwnLink) == true }
+
+    /// Sends the held vote if it is due. A vote that lets a node join also waits for `finishLinkTest`.
+    mutating func releaseVote(into effects: inout CmanEffects) {
+        if let master = dueVote, !admitsOutsider { vote(true, to: master, into: &effects) }
+    }
+
+    /// Whether the held vote waits only for proof that the link works to every member and to the joining node.
+    package var awaitsLinkTest: Bool { outstanding == nil && dueVote != nil && admitsOutsider }
+
+    /// Votes for the join, or leaves while that still does the join no harm.
+    package mutating func finishLinkTest(hasPassed: Bool, at now: Instant, into effects: inout CmanEffects) {
+        guard let master = dueVote else { return }
+        self.now = now
+        if hasPassed { vote(true, to: master, into: &effects) } else { become(.left, reason: .inconsistent, into: &effects) }
+    }
+
+    /// Notes the votes of other members, which go to the group address.
+    mutating func overhear(_ packet: CmanPacket, from index: Int, into effects: inout CmanEffects) {
+        guard case .viewAck(let answer) = packet.body, case .client(let master?, _) = role,
+            UInt32(bitPattern: packet.header.targetID) == master
+        else { return }
+        table[index].hasAnswered = answer.opinion == 1
+        releaseVote(into: &effects)
+    }
+
+    /// The master restarts its transition. If that is for lack of this node's vote, and another try will not help, this node leaves.
+    mutating func givesUpVoting(into effects: inout CmanEffects) -> Bool {
+        guard let master = transition.heldVote else { return false }
+        transition.abstentions += 1
+        guard transition.abstentions > 1 || doubters(of: master).contains(where: isQuiet) else { return false }
+        become(.left, reason: .inconsistent, into: &effects)
+        return true
     }
 
     // MARK: Being dropped

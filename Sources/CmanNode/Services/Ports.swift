@@ -49,7 +49,9 @@ extension CmanNode {
             effects.report(.listener(node: node, port: port, isListening: isListening(port)))
             return
         }
-        guard role.takesPart, probes.count < Self.maximumProbes, let index = table.index(ofID: node), table[index].state == .member else {
+        guard role.takesPart, probes.count < Self.maximumProbes, let index = table.index(ofID: node), table[index].state == .member,
+            sharedLink == nil || !isQuiet(table[index])
+        else {
             effects.report(.listener(node: node, port: port, isListening: nil))
             return
         }
@@ -100,10 +102,14 @@ extension CmanNode {
         probes.removeAll { $0.node == node }
     }
 
-    /// Ends what programs wait for, when the node leaves.
-    mutating func abortServices(into effects: inout CmanEffects) {
+    mutating func forgetProbes(into effects: inout CmanEffects) {
         for probe in probes { effects.report(.listener(node: probe.node, port: probe.port, isListening: nil)) }
         probes.removeAll()
+    }
+
+    /// Ends what programs wait for, when the node leaves.
+    mutating func abortServices(into effects: inout CmanEffects) {
+        forgetProbes(into: &effects)
         for barrier in barriers where !barrier.isCompletion {
             effects.report(.barrier(name: String(decoding: barrier.name, as: UTF8.self), .aborted))
         }

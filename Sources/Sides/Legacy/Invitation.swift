@@ -10,16 +10,20 @@ struct Invitation: Sendable {
     private var source: Endpoint?
     private var interface = 0
     private var heard = Instant.zero
+    /// How many members the HELLO counts.
+    private(set) var members = 0
     /// Whether members may have become ready to let somebody in.
     var isOpen = false
 
     /// Keeps a HELLO; the memory is reused.
-    mutating func keep(_ hello: UnsafeRawBufferPointer, from source: Endpoint, interface: Int, at now: Instant) {
+    mutating func keep(_ hello: UnsafeRawBufferPointer, members: Int, from source: Endpoint, interface: Int, at now: Instant) {
         datagram.removeAll(keepingCapacity: true)
         datagram.append(contentsOf: hello)
         self.source = source
         self.interface = interface
+        self.members = members
         heard = now
+        isOpen = true
     }
 
     /// The HELLO, when it is not older than `age`.
@@ -30,12 +34,14 @@ struct Invitation: Sendable {
 }
 
 extension LegacySide {
-    /// Hands the last HELLO to the proxy that has waited longest to be let in.
+    /// Hands the last HELLO to the proxy that has waited longest to be let in, once the link has passed its test.
     mutating func inviteNext(at now: Instant, into effects: inout BridgeEffects) {
         guard invitation.isOpen else { return }
         invitation.isOpen = false
-        guard let (datagram, source, interface) = invitation.hello(at: now, notOlderThan: configuration.legacy.timers.hello * 2),
-            let index = proxies.indices.filter({ proxies[$0].isWaitingForHello }).min(by: { proxies[$0].invited < proxies[$1].invited })
+        guard !proxies.contains(where: { $0.node.state == .joinAck }), authority.map({ proxies[$0].node.isInTransition }) != true,
+            let (datagram, source, interface) = invitation.hello(at: now, notOlderThan: configuration.legacy.timers.hello * 2),
+            let index = proxies.indices.filter({ proxies[$0].isWaitingForHello }).min(by: { proxies[$0].invited < proxies[$1].invited }),
+            isLinkGood(for: index, members: invitation.members, at: now)
         else { return }
         proxies[index].invited = now
         datagram.withUnsafeBytes { bytes in

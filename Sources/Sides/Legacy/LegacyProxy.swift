@@ -28,6 +28,10 @@ struct LegacyProxy: Sendable {
     var invited = Instant.zero
     /// Set when the engine says that it is no member any more.
     var end: CmanLeaveReason?
+    /// Why it gave up joining, if the reason is not the engine's.
+    var obstacle: String?
+    /// Whether its vote waits for a `LinkTest`.
+    private(set) var awaitsLinkTest = false
     /// The native member whose administrator asked for its end.
     var killer: UInt32?
     /// What it was given to send.
@@ -47,15 +51,19 @@ struct LegacyProxy: Sendable {
     /// Whether it would ask to be let in if it heard a HELLO.
     var isWaitingForHello: Bool {
         switch node.state {
-        case .starting, .joinWait: !isLeaving && end == nil
+        case .starting, .joining, .joinWait: !isLeaving && end == nil
         default: false
         }
     }
+
+    /// Whether it has asked to be let in, and has not confirmed the list of members yet.
+    var isAsking: Bool { [.joining, .joinWait, .joinAck].contains(node.state) }
 
     /// Calls `body` with the engine, in place.
     mutating func call(_ effects: inout CmanEffects, _ body: (inout CmanNode, inout CmanEffects) -> Void) {
         body(&node, &effects)
         nextDeadline = node.nextDeadline
+        awaitsLinkTest = node.awaitsLinkTest
     }
 }
 

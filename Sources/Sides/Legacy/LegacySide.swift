@@ -27,7 +27,8 @@ struct LegacySide: EngineSide {
     private var former: [UInt32: Instant] = [:]
     var deadEnds = DeadEnds()
     var deadlock = ElectionDeadlock()
-    private var linkQuality: LinkQuality
+    var linkTest: LinkTest?
+    var linkVerdict = LinkVerdict()
     var farewells = Farewells()
     var invitation = Invitation()
     /// The last join of a proxy, until all proxies have answered its ENDTRANS.
@@ -62,7 +63,6 @@ struct LegacySide: EngineSide {
             addresses: Dictionary(configuration.nodes.map { ($0.id, $0.legacyAddresses) }, uniquingKeysWith: { first, _ in first }),
             timers: configuration.legacy.timers
         )
-        linkQuality = LinkQuality(timers: configuration.legacy.timers)
         configVersion = configuration.legacy.configVersion
         received = ReceivedMessages(restoring: configuration.reliableSequences)
         prober = ListenerProber(ports: Set(configuration.ports.entries.keys))
@@ -87,28 +87,28 @@ struct LegacySide: EngineSide {
         let arrival = Arrival(interface: interface, viaGroup: proxy == nil)
         if let proxy {
             guard let index = index(of: proxy) else { return }
-            hand(datagram, from: source, arrival, to: index, at: now, into: &effects)
+            if !takeForLinkTest(datagram, from: source, arrival, for: index, at: now) {
+                hand(datagram, from: source, arrival, to: index, at: now, into: &effects)
+            }
         } else {
+            let shape = CmanPacket(shapeOf: datagram).body
             if !proxies.contains(where: { $0.addresses.contains(source) }) {
                 inspect(datagram, from: source, interface: interface, at: now, into: &effects)
+            } else if case .listenResp = shape {
+                // Proxies do not probe each other, so this is a ping or an answer to a native member.
+                return
             }
             if succession != nil { appointHeirs(datagram, from: source, at: now, into: &effects) }
-            let isMisleading = leadsIntoDeadEnd(datagram, at: now) || invitesOverBadLink(datagram, at: now)
-            if isMisleading { invitation = Invitation() }
+            if leadsIntoDeadEnd(datagram, at: now) { invitation = Invitation() }
             for index in proxies.indices where !proxies[index].addresses.contains(source) {
-                if isMisleading, !proxies[index].isMember { continue }
+                // It would ask to join; `inviteNext` decides when.
+                if case .hello = shape, proxies[index].isWaitingForHello { continue }
                 hand(datagram, from: source, arrival, to: index, at: now, into: &effects)
                 tellsRefusals = false
             }
             tellsRefusals = true
         }
         finishInput(at: now, into: &effects)
-    }
-
-    /// Whether a datagram is a HELLO that a proxy must not answer yet with a request to join.
-    private mutating func invitesOverBadLink(_ datagram: UnsafeRawBufferPointer, at now: Instant) -> Bool {
-        guard case .hello = CmanPacket(shapeOf: datagram).body else { return false }
-        return linkQuality.delaysJoins(at: now)
     }
 
     /// Gives a datagram to the proxy at `index`.
@@ -128,6 +128,7 @@ struct LegacySide: EngineSide {
     /// What follows every input: proxies leave and join in turn, and what has changed is reported.
     mutating func finishInput(at now: Instant, into effects: inout BridgeEffects) {
         sayFarewells(at: now, into: &effects)
+        advanceLinkTest(at: now, into: &effects)
         inviteNext(at: now, into: &effects)
         removeEndedProxies(at: now)
         reportChanges(at: now)
@@ -167,14 +168,18 @@ struct LegacySide: EngineSide {
             guard natives[sender] != nil, message.parameter == CmanParameter.configVersion.rawValue else { return }
             configVersion = message.value
             reports.append(.configurationVersion(message.value, by: sender))
-        case .startTrans, .endTrans: deadlock.reset()
+        case .startTrans(let start):
+            deadlock.reset()
+            dropConfirmation()
+            guard start.reason == CmanTransitionReason.deadMaster.rawValue else { return }
+            for index in proxies.indices { run(index, at: now, into: &effects) { $0.withdrawJoin(from: source, at: now, into: &$1) } }
+        case .endTrans: deadlock.reset()
         default:
             if observer.receive(packet.body, from: sender, at: now) { isStale = true }
-            if case .leave = packet.body { linkQuality.forget(sender) }
-            if case .nodeDown(let message) = packet.body { linkQuality.forget(message.nodeID) }
             guard case .hello(let hello) = packet.body else { return }
-            linkQuality.hearHello(of: sender, at: now)
-            invitation.keep(datagram, from: source, interface: interface, at: now)
+            if packet.header.targetID == 0 {
+                invitation.keep(datagram, members: Int(hello.members), from: source, interface: interface, at: now)
+            }
             if natives[sender] == nil { hearOutsider(hello, at: now, into: &effects) }
             if hello.flags & CmanHello.masterFlag != 0 { hearWaitingClient(hello, packet.header, at: now, into: &effects) }
         }
@@ -214,6 +219,7 @@ struct LegacySide: EngineSide {
     var nextDeadline: Instant? {
         var earliest = observer.nextDeadline
         if let farewell = farewellDeadline { earliest = earliest.map { min($0, farewell) } ?? farewell }
+        if let test = linkTest?.deadline { earliest = earliest.map { min($0, test) } ?? test }
         if let deadEnd = deadEndDeadline { earliest = earliest.map { min($0, deadEnd) } ?? deadEnd }
         if let succession, succession.isWaiting { earliest = earliest.map { min($0, succession.deadline) } ?? succession.deadline }
         if authority != nil, let probe = prober.nextDeadline { earliest = earliest.map { min($0, probe) } ?? probe }
@@ -305,7 +311,7 @@ struct LegacySide: EngineSide {
                 if proxy.isLeaving {
                     .withdrawn
                 } else if !proxy.isMember {
-                    .joinFailed("\(reason)")
+                    .joinFailed(proxy.obstacle ?? "\(reason)")
                 } else if reason == .killed {
                     .killed
                 } else {

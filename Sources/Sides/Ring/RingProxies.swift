@@ -1,4 +1,5 @@
 import Bridging
+import ClusterServices
 import EngineKit
 import TotemNode
 import TotemWire
@@ -47,6 +48,24 @@ struct RingProxies: Sendable {
     mutating func nextSeed(of node: UInt32) -> UInt64 {
         admissions += 1
         return seed ^ (UInt64(node) << 32) ^ admissions &* 0x9E37_79B9_7F4A_7C15
+    }
+
+    /// When a proxy or a wait needs attention next.
+    var nextDeadline: Instant? {
+        var earliest = unwitnessed.values.min()
+        if let end = departed.values.min() { earliest = min(end, earliest ?? end) }
+        for index in all.indices {
+            guard let deadline = all[index].nextDeadline else { continue }
+            earliest = earliest.map { min($0, deadline) } ?? deadline
+        }
+        return earliest
+    }
+
+    /// Members of the ring of proxy `node`; nil while it changes.
+    func members(onRingOf node: UInt32) -> [UInt32]? {
+        guard let index = index(of: node), all[index].processor.state == .operational else { return nil }
+        let members = all[index].processor.members
+        return configuration.totem.generation > .totem2005 ? members : members.map { configuration.node(onRing: $0) }
     }
 
     /// The place of the proxy of `node`.

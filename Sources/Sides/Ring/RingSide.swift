@@ -59,11 +59,7 @@ extension RingSide {
     mutating func finishInput(at now: Instant, into effects: inout BridgeEffects) { reportChanges(at: now) }
 
     /// Members of the ring of proxy `node`; nil while it changes.
-    func ringMembers(of node: UInt32) -> [UInt32]? {
-        guard let index = ring.index(of: node), ring.all[index].processor.state == .operational else { return nil }
-        let members = ring.all[index].processor.members
-        return ring.configuration.totem.generation > .totem2005 ? members : members.map { ring.configuration.node(onRing: $0) }
-    }
+    func ringMembers(of node: UInt32) -> [UInt32]? { ring.members(onRingOf: node) }
 
     /// How long tokens took to come back to the proxies, each of which counts.
     var tokenRotations: DurationHistogram { ring.all.reduce(into: ring.formerRotations) { $0.add($1.processor.rotations) } }
@@ -105,15 +101,7 @@ extension RingSide {
         finishInput(at: now, into: &effects)
     }
 
-    var nextDeadline: Instant? {
-        var earliest = ring.unwitnessed.values.min()
-        if let end = ring.departed.values.min() { earliest = min(end, earliest ?? end) }
-        for index in ring.all.indices {
-            guard let deadline = ring.all[index].nextDeadline else { continue }
-            earliest = earliest.map { min($0, deadline) } ?? deadline
-        }
-        return earliest
-    }
+    var nextDeadline: Instant? { ring.nextDeadline }
 
     // MARK: Proxies
 

@@ -68,8 +68,7 @@ struct TotemSide: RingSide {
 
     mutating func reportServices(of authority: Int, isOperational: Bool) {
         reportQuorum(ring.all[authority].processor.quorum)
-        // While the others look for a new ring, a proxy that begins alone is the only one that is synchronised, and knows nobody.
-        if isOperational { reportListeners(of: authority) }
+        reportListeners(of: authority, isComplete: isOperational)
     }
 
     private mutating func reportQuorum(_ quorum: VoteQuorum?) {
@@ -92,7 +91,8 @@ struct TotemSide: RingSide {
         reportVotes()
     }
 
-    private mutating func reportListeners(of authority: Int) {
+    /// While the proxies are not on one ring, a proxy may know only some listeners or none. Those it knows are reported, and nobody is dropped.
+    private mutating func reportListeners(of authority: Int, isComplete: Bool) {
         if ring.all[authority].id != lastAuthority {
             lastAuthority = ring.all[authority].id
             changedPorts.formUnion(ring.listeners.keys)
@@ -101,8 +101,9 @@ struct TotemSide: RingSide {
         for port in changedPorts.sorted() {
             guard let entry = ports.entry(for: port) else { continue }
             let processes = ring.all[authority].processor.processes(in: entry.group)
-            reportListeners(of: port, Set(processes.map(\.node)).intersection(ring.natives.keys))
+            let nodes = Set(processes.map(\.node)).union(isComplete ? [] : ring.listeners[port] ?? [])
+            reportListeners(of: port, nodes.intersection(ring.natives.keys))
         }
-        changedPorts.removeAll()
+        if isComplete { changedPorts.removeAll() }
     }
 }

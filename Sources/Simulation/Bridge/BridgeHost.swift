@@ -1,5 +1,6 @@
 import Bridging
 import CmanNode
+import CmanWire
 import EngineKit
 import Sides
 import TotemNode
@@ -25,7 +26,7 @@ package final class BridgeHost: SimulatedHost {
     package var sendObserver: (UInt32, SideID) -> Void = { _, _ in }
     /// Sees every datagram that a legacy proxy sends.
     package var legacyObserver: (UnsafeRawBufferPointer) -> Void = { _ in }
-    /// How many datagrams its process sends on a side before it is killed amid its work; nil for no end.
+    /// How many datagrams its process sends on a side before it is killed amid its work, pings not counted; nil for no end.
     package var life: (side: SideID, datagrams: Int)?
     /// Schedules the answer to `acquireAddress`, which `finishProbing` gives: node, side, and how long probing takes.
     package var answer: (UInt32, SideID, Interval) -> Void = { _, _, _ in }
@@ -34,6 +35,10 @@ package final class BridgeHost: SimulatedHost {
     private unowned let network: VirtualNetwork
     private let transport: RingTransport
     private var pending: [SideID: Set<UInt32>] = [.legacy: [], .totem: []]
+    /// Kept, because the network asks for it several times per datagram.
+    private var engineDeadline: Instant?
+    /// Set once kernels have replaced the bridge for good.
+    private var standIns: StandIns?
     private var effects = BridgeEffects(capacity: 4096)
 
     /// A host on `network` whose process does not run yet.
@@ -48,13 +53,21 @@ package final class BridgeHost: SimulatedHost {
         network.takeDown(number)
     }
 
-    package var nextDeadline: Instant? { ask(&engine) { $0?.nextDeadline } }
+    package var nextDeadline: Instant? { standIns?.nextDeadline ?? engineDeadline }
 
     /// Starts a process of the bridge.
     package func start(seed: UInt64) {
+        guard standIns == nil else { return }
         engine = BridgeEngine(configuration: configuration, seed: seed)
         network.bringUp(number)
         command { engine, now, effects in engine.start(at: now, into: &effects) }
+    }
+
+    /// Ends the bridge, and lets kernels go on where its legacy proxies are.
+    func replaceProxies(isAccusation: @escaping (UnsafeRawBufferPointer) -> Bool) {
+        standIns = StandIns(for: engine?.legacyEngines ?? [], host: number, on: network, isAccusation: isAccusation)
+        (engine, engineDeadline) = (nil, nil)
+        network.rearm(number)
     }
 
     /// The process ends without a word; the next one begins without addresses.
@@ -64,7 +77,7 @@ package final class BridgeHost: SimulatedHost {
             held[side] = []
             pending[side] = []
         }
-        engine = nil
+        (engine, engineDeadline) = (nil, nil)
         network.takeDown(number)
     }
 
@@ -92,6 +105,7 @@ package final class BridgeHost: SimulatedHost {
         self.engine = nil
         body(&engine, network.now, &effects)
         guard carryOut(by: engine) else { return crash() }
+        engineDeadline = ask(&engine) { $0.nextDeadline }
         self.engine = engine
         network.rearm(number)
     }
@@ -103,6 +117,7 @@ package final class BridgeHost: SimulatedHost {
         viaGroup: Bool,
         on network: VirtualNetwork
     ) {
+        standIns?.receive(datagram, from: source, to: destination, viaGroup: viaGroup, on: network)
         let side: SideID = destination.port == RingTransport.port ? .totem : .legacy
         let arrival: BridgeArrival =
             viaGroup ? .group(side: side) : .proxy((destination.address.ipv4Number ?? 0) & 0xFFFF, side: side)
@@ -110,6 +125,7 @@ package final class BridgeHost: SimulatedHost {
     }
 
     package func advance(on network: VirtualNetwork) {
+        standIns?.advance(on: network)
         command { engine, now, effects in engine.advance(to: now, into: &effects) }
     }
 
@@ -117,7 +133,7 @@ package final class BridgeHost: SimulatedHost {
     private func carryOut(by engine: BridgeEngine) -> Bool {
         defer { effects.removeAll() }
         for effect in effects.effects {
-            if case .transmit(_, let destination) = effect, isKilled(before: destination) { return false }
+            if case .transmit(let range, let destination) = effect, isKilled(before: range, to: destination) { return false }
             switch effect {
             case .transmit(let range, to: .legacy(let proxy, let destination)):
                 sendObserver(proxy, .legacy)
@@ -128,7 +144,7 @@ package final class BridgeHost: SimulatedHost {
                 }
             case .transmit(let range, to: .totem(let proxy, let destination)):
                 sendObserver(proxy, .totem)
-                let members = engine.ringMembers(of: proxy) ?? transport.nodeIDs
+                let members = transport.kind == .udp ? [] : engine.ringMembers(of: proxy) ?? transport.nodeIDs
                 effects.withBytes(range) {
                     transport.transmit($0, to: destination, from: proxy, members: members, host: number, on: network)
                 }
@@ -140,11 +156,12 @@ package final class BridgeHost: SimulatedHost {
         return true
     }
 
-    /// Whether the process ends before it sends to `destination`, because it has sent what `life` allows.
-    private func isKilled(before destination: BridgeDestination) -> Bool {
+    /// Whether the process ends before it sends `range` to `destination`, because it has sent what `life` allows.
+    private func isKilled(before range: ByteRange, to destination: BridgeDestination) -> Bool {
         guard let rest = life else { return false }
         switch (destination, rest.side) {
-        case (.legacy, .legacy), (.totem, .totem): break
+        case (.legacy, .legacy): if case .listenResp = effects.withBytes(range, { CmanPacket(shapeOf: $0).body }) { return false }
+        case (.totem, .totem): break
         default: return false
         }
         life = rest.datagrams == 0 ? nil : (rest.side, rest.datagrams - 1)

@@ -33,7 +33,7 @@ package final class BridgedCluster {
     private enum Task {
         case script(Script<BridgedCommand>.Action)
         case finishProbing(UInt32, SideID)
-        case checkJoin(generation: UInt32)
+        case replaceProxies
         case startNode(Int, wasLegacy: Bool, since: Instant)
     }
 
@@ -45,12 +45,13 @@ package final class BridgedCluster {
     var ringHistory: RingHistory
     var violations: [Violation] = []
     /// Native legacy members that ran, and lost their membership, in order of time.
-    var expulsions: [Violation] = []
-    /// Whether a native master has begun to admit a node, and no transition has ended since.
-    var isJoinOpen = false
-    /// Set once a member has died during a join. Kernels then disagree about the joining node, whoever it was that died
-    /// (docs/protocol/cman-membership.md#b6).
-    var afterBrokenJoin: HistoricalException?
+    var losses: [Loss] = []
+    /// The last join that a native member has mastered.
+    var lastJoin: Join?
+    /// When each client on a ring without cman learned that it is in its group.
+    var groupJoins: [ProcessID: Instant] = [:]
+    /// The nodes that such a client saw in the group when it sent a message.
+    var audiences: [MessageLabel: Set<UInt32>] = [:]
     private(set) var legacyHosts: [EngineHost<LegacyPart>] = []
     private(set) var totemHosts: [EngineHost<TotemPart>] = []
     /// Whether each node lives on the legacy side.
@@ -158,8 +159,13 @@ package final class BridgedCluster {
         scheduleStart(of: machine, at: network.now + Self.reboot)
     }
 
-    /// Looks at the join that ends in `generation` shortly before a kernel would give up a member that has not answered.
-    func scheduleCheck(ofJoin generation: UInt32) { schedule(.checkJoin(generation: generation), at: network.now + .milliseconds(3900)) }
+    /// Makes this a control run: from `time` on there is no bridge, and kernels stand in for its legacy proxies.
+    func scheduleStandIns(at time: Instant) { schedule(.replaceProxies, at: time) }
+
+    /// Whether the address that `node` has on the ring is its own host's, and not the bridge's.
+    func livesOnRing(_ node: UInt32) -> Bool {
+        nodeIDs.firstIndex(of: node).map { !isLegacy[$0] && !moving.contains($0) || totemHosts[$0].engine != nil } ?? false
+    }
 
     /// Makes the ring hold its token after two idle rotations instead of thirty, which spares runs about the legacy side most of their datagrams.
     func quietenRing() {
@@ -187,7 +193,7 @@ package final class BridgedCluster {
         case .script(.fault(let fault)): apply(fault)
         case .script(.command(.send(let node, let target, let length))): send(length, from: node, to: target)
         case .script(.command(.move(let node))): move(node)
-        case .checkJoin(let generation): checkJoin(generation)
+        case .replaceProxies: bridgeHost?.replaceProxies { [unowned self] in accusation(in: $0) != nil }
         case .finishProbing(let node, let side): bridgeHost?.finishProbing(node, side)
         case .startNode(let node, let wasLegacy, let since): startMoved(node, wasLegacy: wasLegacy, since: since)
         }

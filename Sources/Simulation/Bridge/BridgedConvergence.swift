@@ -78,6 +78,11 @@ extension BridgedCluster {
                 continue
             }
         }
+        for host in totemHosts {
+            guard let program = parts?.totem.program, !program.hasCman, violations.isEmpty, let engine = host.engine else { continue }
+            let group = engine.processes(in: program.group).map(\.node)
+            if group != expected { violations.append(Violation("every listener is in the group", "\(host.process) sees \(group)")) }
+        }
         if let status = bridge?.status(at: network.now), !status.isConverged || !status.doubleIdentities.isEmpty {
             violations.append(Violation("the bridge knows that all is well", "doubles \(status.doubleIdentities)"))
         }

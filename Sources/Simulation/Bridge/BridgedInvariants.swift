@@ -20,7 +20,8 @@ extension BridgedCluster {
     /// - Parameter expectsDelivery: whether everything that could arrive must have.
     func messageViolations(expectsDelivery: Bool) -> [Violation] {
         var violations = LegacyInvariants.deliveryViolations(of: history)
-        violations += ExtendedVirtualSynchrony.violations(of: ringHistory, expectsSelfDelivery: false).filter {
+        let joins = parts?.totem.program.hasCman == true ? nil : groupJoins
+        violations += ExtendedVirtualSynchrony.violations(of: ringHistory, expectsSelfDelivery: false, groupJoins: joins).filter {
             Self.clientInvariants.contains($0.invariant)
         }
         if expectsDelivery { violations += lossViolations() }
@@ -28,7 +29,8 @@ extension BridgedCluster {
     }
 
     /// Messages between processes that have been members together, without a break, since before it was sent, and have not arrived.
-    /// On the ring that time begins when the services are synchronised.
+    /// On the ring that time begins when the services are synchronised, and a CPG message is only for the nodes that its sender sees in the
+    /// group: a proxy joins it once the bridge knows that its node listens.
     private func lossViolations() -> [Violation] {
         let living = history.processes.filter { $0.host < 2 * count && history.ends[$0] == nil }
         var togetherSince: [ProcessID: [UInt32: Instant]] = [:]
@@ -61,7 +63,7 @@ extension BridgedCluster {
                 for receiver in living where receiver != sender && (target == 0 || target == nodeIDs[receiver.host]) {
                     guard let there = togetherSince[sender]?[nodeIDs[receiver.host]], there < record.time,
                         let back = togetherSince[receiver]?[nodeIDs[sender.host]], back < record.time,
-                        delivered[receiver]?.contains(label) != true
+                        audiences[label]?.contains(nodeIDs[receiver.host]) != false, delivered[receiver]?.contains(label) != true
                     else { continue }
                     violations.append(
                         Violation("nothing is lost", "\(label), sent at \(record.time.seconds), never reached \(receiver)")

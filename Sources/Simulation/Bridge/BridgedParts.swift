@@ -120,6 +120,9 @@ final class LegacyPart: EngineEnvironment {
 final class TotemPart: EngineEnvironment {
     typealias Engine = ClusterProcessor
 
+    /// Added to the representative in the history of a ring that a proxy represents.
+    private static let proxyOffset: UInt32 = 1000
+
     unowned let cluster: BridgedCluster
     let transport: RingTransport
     let program: RingProgram
@@ -149,6 +152,7 @@ final class TotemPart: EngineEnvironment {
             do throws(TotemSendError) {
                 try program.send(payload, from: cluster.nodeIDs[host.number], to: target, by: &engine, at: now, into: &effects)
                 cluster.note(.sent(label, port: BridgedCluster.port, target: target, members: members), of: host.process)
+                if !program.hasCman { cluster.audiences[label] = Set(engine.processes(in: program.group).map(\.node)) }
                 return true
             } catch {
                 return false
@@ -180,7 +184,7 @@ final class TotemPart: EngineEnvironment {
         let process = host.process
         switch event {
         case .membership(let membership):
-            cluster.ringHistory.add(.configuration(program.named(membership)), of: process, at: cluster.network.now)
+            cluster.ringHistory.add(.configuration(qualified(program.named(membership))), of: process, at: cluster.network.now)
             if !program.hasCman {
                 for node in membership.left { cluster.note(.member(node, isUp: false), of: process) }
                 for node in membership.joined { cluster.note(.member(node, isUp: true), of: process) }
@@ -200,8 +204,22 @@ final class TotemPart: EngineEnvironment {
         case .killed, .outdatedConfiguration, .seesDisallowed, .duplicateIdentity, .ring, .refused:
             cluster.note(.state("\(event)"), of: process)
         case .synchronised: cluster.note(.state(BridgedCluster.synchronised), of: process)
-        case .quorum, .group, .unheard, .configuration, .storeExpectedVotes, .cman: break
+        case .group(let group):
+            guard cluster.groupJoins[process] == nil, group.members.contains(where: { $0.node == cluster.nodeIDs[host.number] }) else {
+                return
+            }
+            cluster.groupJoins[process] = cluster.network.now
+        case .cman(.disallowed(let node)): cluster.note(.state("disallows node \(node)"), of: process)
+        case .quorum, .unheard, .configuration, .storeExpectedVotes, .cman: break
         }
+    }
+
+    /// A ring's id is unique only as long as its representative keeps the last sequence number. A node and its proxy each keep their own, so a
+    /// node that has just moved can repeat an id of its proxy, as a reinstalled node repeats its own.
+    private func qualified(_ membership: TotemMembership) -> TotemMembership {
+        var result = membership
+        if !cluster.livesOnRing(program.node(onRing: membership.ring.representative)) { result.ring.representative += Self.proxyOffset }
+        return result
     }
 
     /// What a client of the workload does with a message: it takes those that are for its node.

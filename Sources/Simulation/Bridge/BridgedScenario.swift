@@ -96,7 +96,8 @@ public struct BridgedScenario: Scenario {
         return script.sorted()
     }
 
-    public func run(seed: UInt64, script: Script<BridgedCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
+    /// Runs `script` to its last step, and ends the faults. With `standIns`, kernels replace the proxies at that time.
+    func play(seed: UInt64, script: Script<BridgedCommand>, tap: VirtualNetwork.Tap?, standIns: Instant? = nil) -> BridgedCluster {
         let cluster = BridgedCluster(
             legacy: legacy,
             totem: totem,
@@ -107,9 +108,32 @@ public struct BridgedScenario: Scenario {
         )
         cluster.network.tap = tap
         if bridgeFaults != nil { cluster.quietenRing() }
+        if let standIns { cluster.scheduleStandIns(at: standIns) }
         cluster.schedule(script)
         cluster.network.run(until: script.steps.last?.time ?? cluster.network.now, perform: cluster.perform)
         cluster.repair()
+        return cluster
+    }
+
+    /// The kernel's bug that caused `loss`, if a control run shows that it needs no bridge: the same seed and script lose the same node in the
+    /// same way when kernels replace the proxies at the start of the preceding join, or at a fault during it.
+    func stockBug(behind loss: Loss, seed: UInt64, script: Script<BridgedCommand>) -> HistoricalException? {
+        guard let join = loss.join else { return nil }
+        // The barrier takes a few round trips after ENDTRANS.
+        let span = join.began...(join.ended.map { $0 + .milliseconds(50) } ?? join.began + Self.stability)
+        let faults = script.steps.filter { if case .fault = $0.action { span.contains($0.time) } else { false } }
+        let isReproduced = Set([join.began] + faults.map(\.time)).sorted().contains { time in
+            let control = play(seed: seed, script: script, tap: nil, standIns: time)
+            control.run(atMost: Self.stability + Self.aftermath * 2) { !$0.losses.isEmpty }
+            control.noteHangingMembers()
+            guard let first = control.losses.first else { return false }
+            return first.node == loss.node && first.manner == loss.manner && first.join?.began == join.began
+        }
+        return isReproduced ? join.bug : nil
+    }
+
+    public func run(seed: UInt64, script: Script<BridgedCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
+        let cluster = play(seed: seed, script: script, tap: tap)
         if bridgeFaults == nil {
             cluster.run(for: Self.aftermath)
             cluster.fence()
@@ -131,7 +155,10 @@ public struct BridgedScenario: Scenario {
         violations += cluster.messageViolations(expectsDelivery: isWhole && !cluster.hasBridgeCrashed)
         violations += cluster.membershipViolations()
         // Later losses follow from the first.
-        if bridgeFaults != nil, let first = cluster.expulsions.first { violations.append(first) }
+        if bridgeFaults != nil, var first = cluster.losses.first {
+            if first.violation.exception == nil { first.violation.exception = stockBug(behind: first, seed: seed, script: script) }
+            violations.append(first.violation)
+        }
         let exceptions = Set(violations.compactMap(\.exception))
         violations.removeAll { $0.exception != nil }
         if let status = cluster.bridge?.status(at: cluster.network.now), !violations.isEmpty {

@@ -23,6 +23,8 @@ public struct ExtendedVirtualSynchrony {
     private let history: RingHistory
     private var segments: [ProcessID: [Segment]] = [:]
     private var violations: [Violation] = []
+    /// When each process joined the group that the messages are for; nil if they need not join one.
+    private var groupJoins: [ProcessID: Instant]?
 
     private init(_ history: RingHistory) {
         self.history = history
@@ -31,7 +33,13 @@ public struct ExtendedVirtualSynchrony {
     /// Everything in `history` that extended virtual synchrony forbids.
     /// - Parameter expectsSelfDelivery: whether the run ended quietly, so that living processes must have got their own messages.
     public static func violations(of history: RingHistory, expectsSelfDelivery: Bool) -> [Violation] {
+        violations(of: history, expectsSelfDelivery: expectsSelfDelivery, groupJoins: nil)
+    }
+
+    /// The same for clients of a group, which get no message before the time in `groupJoins`.
+    static func violations(of history: RingHistory, expectsSelfDelivery: Bool, groupJoins: [ProcessID: Instant]?) -> [Violation] {
         var checker = ExtendedVirtualSynchrony(history)
+        checker.groupJoins = groupJoins
         for process in history.processes { checker.split(process) }
         checker.checkConfigurationsAreUnique()
         checker.checkRingSequencesGrow()
@@ -292,7 +300,11 @@ public struct ExtendedVirtualSynchrony {
                     + "\(reference.transition?.members ?? []) at \(first.process)"
             )
         }
-        let since = togetherSince(first, other)
+        var since = togetherSince(first, other)
+        if let groupJoins {
+            guard let one = groupJoins[first.process], let another = groupJoins[other.process] else { return }
+            since = max(since, one, another)
+        }
         func isComparable(_ label: MessageLabel) -> Bool { sent[label].map { $0 >= since } ?? true }
         for (part, mine, theirs) in [
             ("before", segment.regular, reference.regular), ("in", segment.transitional, reference.transitional),

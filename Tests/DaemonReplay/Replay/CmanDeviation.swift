@@ -23,6 +23,7 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
     case endTransSettlesJoiners, remembersOtherJoiners, guardsDecrease, completesFirst
     // Bugs of the kernel module
     case overrunsOnReceive, resetsOpenBarrier, saysDownWhenKilled, sleepsWhileJoining
+    case saysLeaveToMaster, blocksOnSend, countsAnswers, keepsGeneration
 
     /// Makes the rule that of `daemon`.
     package func withhold(from rules: inout CmanProfileRules, as daemon: CmanProfileRules) {
@@ -78,6 +79,10 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
         case .resetsOpenBarrier: rules.resetsOpenBarrier = daemon.resetsOpenBarrier
         case .saysDownWhenKilled: rules.saysDownWhenKilled = daemon.saysDownWhenKilled
         case .sleepsWhileJoining: rules.sleepsWhileJoining = daemon.sleepsWhileJoining
+        case .saysLeaveToMaster: rules.saysLeaveToMaster = daemon.saysLeaveToMaster
+        case .blocksOnSend: rules.blocksOnSend = daemon.blocksOnSend
+        case .countsAnswers: rules.countsAnswers = daemon.countsAnswers
+        case .keepsGeneration: rules.keepsGeneration = daemon.keepsGeneration
         }
     }
 
@@ -88,7 +93,7 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
         case .startTransExpectsReply, .startAckExpectsReply, .acknowledgesBeforeReply, .invertsAckStatus, .acknowledgesWithoutListener,
             .acknowledgesFirst, .acknowledgesUnknownCommands, .repeatsAcknowledgements, .marksImmediateMessages, .marksImmediateBarriers,
             .listsNewestFirst, .fitsViews, .leaveSourcePort, .isSilentWhileJoining, .greetsWithoutID, .announcesWhenForming,
-            .saysLeaveToAnybody, .saysLeaveWhenKilled:
+            .saysLeaveToAnybody, .saysLeaveWhenKilled, .saysLeaveToMaster:
             false
         default: true
         }
@@ -115,7 +120,8 @@ public enum CmanDeviation: String, Sendable, Hashable, CaseIterable {
         case (.repeatsAcknowledgements, .field(let field), _): return field.field == "cman.ack" && field.replayed == "0"
         case (.listsNewestFirst, .field(let field), .masterView), (.listsNewestFirst, .field(let field), .joinConf):
             return field.field.hasPrefix("cman.entries.")
-        case (.listsNewestFirst, .field(let field), .leave): return field.field == "cman.target_id" || field.field == "cman.ack"
+        case (.listsNewestFirst, .field(let field), .leave), (.saysLeaveToMaster, .field(let field), .leave):
+            return field.field == "cman.target_id" || field.field == "cman.ack"
         // Nodes that fell silent together are reported in the order of the list.
         case (.listsNewestFirst, .missing, .nodeDown), (.listsNewestFirst, .additional, .nodeDown), (.listsNewestFirst, .time, .nodeDown):
             return true

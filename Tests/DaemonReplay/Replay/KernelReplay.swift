@@ -17,10 +17,20 @@ public struct KernelReplay: Sendable {
         var sent: [CmanRecording.Packet]
     }
 
+    /// The outcome of a race between a kernel's threads or sockets, which no packet shows.
+    public enum Race: Sendable {
+        /// It read the first frame after the second, which came on its other socket.
+        case read(Int, after: Int)
+        /// Its membership thread did not get the processor while these frames passed.
+        case stalled(ClosedRange<Int>)
+    }
+
     /// What the engine did in the place of a kernel.
     public struct Outcome: Sendable {
         /// The line for the table of results.
         public var result: ReplayResult
+        /// Every difference, in the order of the frames.
+        public var differences: [String]
         /// What the engine reported.
         public var events: [CmanEvent]
         /// Its state at the end of the capture.
@@ -58,8 +68,8 @@ public struct KernelReplay: Sendable {
     }
 
     /// Replays one life, and goes on to the time of frame `last` if that is later.
-    public func run(_ life: Life, until last: Int = 0) -> Outcome {
-        var player = KernelReplayPlayer(replay: self, life: life)
+    public func run(_ life: Life, until last: Int = 0, races: [Race] = []) -> Outcome {
+        var player = KernelReplayPlayer(replay: self, life: life, races: races)
         player.play(until: last)
         return player.outcome
     }
@@ -84,12 +94,24 @@ public struct KernelReplay: Sendable {
         return nil
     }
 
-    /// The nodes that `node` knew, oldest first, as far as views and packets show them.
+    /// The nodes that `node` knew, oldest first, as far as views and packets show them. Each node has its own order. If it sends no view, only
+    /// its LEAVE, KILL and NODEDOWN messages tell anything: each picks the newest node that qualifies.
     func table(of node: UInt32) -> [CmanMember] {
-        let view = (views.first { $0.source == Self.address(of: node) } ?? views.first)?.entries ?? []
         let members = (1...8 as ClosedRange<UInt32>).filter { wasMember($0) == true }
+        let own = views.filter { $0.source == Self.address(of: node) }
+        let view = (own.first { Set($0.entries.map(\.nodeID)).isSuperset(of: members) } ?? own.first ?? views.first)?.entries ?? []
         let listed = view.reversed().filter { members.contains($0.nodeID) || $0.state == CmanMember.State.dead.rawValue }.map(\.nodeID)
-        return (listed + members.filter { !listed.contains($0) }).map { id in
+        let unlisted = members.filter { !listed.contains($0) }
+        var order = listed + unlisted
+        if !own.isEmpty {
+            // Its views leave out a node that is joining. That one is older than a node that it picked first.
+            let picks = choices(of: node)
+            let older = unlisted.filter { picks.contains($0) && picks.first != $0 }
+            order = older + order.filter { !older.contains($0) }
+        } else {
+            for choice in choices(of: node).reversed() where order.contains(choice) { order = order.filter { $0 != choice } + [choice] }
+        }
+        return order.map { id in
             CmanMember(
                 id: id,
                 name: "node\(id)",
@@ -99,6 +121,25 @@ public struct KernelReplay: Sendable {
                 addresses: [Self.address(of: id)]
             )
         }
+    }
+
+    private func choices(of node: UInt32) -> [UInt32] {
+        recording.packets.filter { $0.source == Self.address(of: node) }.compactMap { packet in
+            switch packet.packet.body {
+            case .leave, .kill: packet.packet.header.flags.contains(.noAck) ? UInt32(bitPattern: packet.packet.header.targetID) : nil
+            case .nodeDown(let message) where message.reason == CmanLeaveReason.noResponse.rawValue: message.nodeID
+            default: nil
+            }
+        }
+    }
+
+    /// The generation that the kernel had before `life`, unless its host was rebooted in between and counts its messages from 1 again.
+    func generation(before life: Life) -> UInt32? {
+        guard let first = life.sent.first, life.sent.prefix(2).allSatisfy({ $0.packet.header.sequence != 1 }) else { return nil }
+        for packet in recording.packets.reversed() where packet.frame < first.frame && packet.source == first.source {
+            if case .hello(let hello) = packet.packet.body { return hello.generation }
+        }
+        return nil
     }
 
     /// The expected votes of the first node that tells them.

@@ -30,8 +30,12 @@ struct KernelReplayPlayer {
     /// How long a timer may be overdue before it expires without a sign in the capture.
     private static func lateness(of timer: CmanTimer) -> Interval { timer == .retransmit ? .milliseconds(700) : .seconds(6) }
 
+    /// How early a timer may expire. One clock ran 3 % fast.
+    private static func earliness(of timer: CmanTimer) -> Interval { timer == .transition ? .milliseconds(600) : CmanReplay.timeBound }
+
     private let replay: KernelReplay
     private let life: KernelReplay.Life
+    private let races: [KernelReplay.Race]
     private var node: CmanNode
     private var events: [CmanEvent] = []
     private var messages: [Message] = []
@@ -48,8 +52,9 @@ struct KernelReplayPlayer {
     private var frame = 0
     private var clock = Instant.zero
 
-    init(replay: KernelReplay, life: KernelReplay.Life) {
+    init(replay: KernelReplay, life: KernelReplay.Life, races: [KernelReplay.Race]) {
         self.replay = replay
+        self.races = races
         self.life = life
         var configuration = CmanConfiguration(
             clusterName: "alpha",
@@ -102,28 +107,51 @@ struct KernelReplayPlayer {
         guard let first = life.sent.first, let last = life.sent.last else { return }
         let own = KernelReplay.address(of: life.node)
         let start = begin(with: first)
-        for packet in replay.recording.packets where packet.frame >= start && packet.frame <= max(end, last.frame) {
+        var packets = replay.recording.packets.filter { $0.frame >= start && $0.frame <= max(end, last.frame) }
+        for case .read(let late, let early) in races {
+            guard let from = packets.firstIndex(where: { $0.frame == late }), let to = packets.firstIndex(where: { $0.frame == early })
+            else { continue }
+            packets[from].time = packets[to].time
+            packets.insert(packets.remove(at: from), at: to)
+        }
+        for packet in packets {
             frame = packet.frame
             expireOverdueTimers(before: packet.time)
             clock = packet.time
+            for case .stalled(let frames) in races where frames.lowerBound == frame { stallThread(true) }
             if packet.source == own {
                 if packet.frame <= last.frame { bringAbout(packet) }
             } else if packet.destination == own || Self.isGroup(packet.destination), hasArrived(packet) {
                 receive(packet)
             }
+            for case .stalled(let frames) in races where frames.upperBound == frame { stallThread(false) }
         }
+    }
+
+    private mutating func stallThread(_ isStalled: Bool) {
+        let time = clock
+        run(at: time) { $0.setThreadStalled(isStalled, at: time, into: &$1) }
     }
 
     /// Starts the engine, and returns the first frame that it sees.
     private mutating func begin(with first: CmanRecording.Packet) -> Int {
         let packets = replay.recording.packets
         guard life.name == "running" else {
-            // It asked the sender of the HELLO just before.
+            // It asked the sender of the HELLO just before. ARP can delay its first request until after the second.
+            let requests = life.sent.prefix { $0.packet.header.sourceID == 0 }.filter {
+                if case .joinReq = $0.packet.body { true } else { false }
+            }
+            let request = requests.min { $0.packet.header.sequence < $1.packet.header.sequence }
             let hello = packets.last {
-                if case .hello = $0.packet.body { $0.frame < first.frame && $0.source == first.destination } else { false }
+                if case .hello = $0.packet.body { $0.frame < first.frame && $0.source == request?.destination } else { false }
             }
             let start = hello ?? first
             let time = hello == nil ? start.time - node.configuration.timers.joinWait : start.time
+            if let generation = replay.generation(before: life) {
+                var earlier = CmanEffects()
+                node.resume(among: [], generation: generation, at: time, into: &earlier)
+                node.leave(removed: false, at: time, into: &earlier)
+            }
             run(at: time) { $0.join(at: time, into: &$1) }
             return start.frame
         }
@@ -183,9 +211,17 @@ struct KernelReplayPlayer {
     }
 
     /// The capture was made at the switch, and cables were pulled: a packet that demands an acknowledgement and got none did not arrive.
+    /// Above port 0, a reply can take the place of the acknowledgement.
     private func hasArrived(_ packet: CmanRecording.Packet) -> Bool {
         let flags = packet.packet.header.flags
-        return flags.contains(.noAck) || flags.contains(.replyExpected) || acknowledgement(of: packet) != nil
+        let getsReply = flags.contains(.replyExpected) && packet.packet.header.targetPort != CmanPort.protocol
+        guard !flags.contains(.noAck), !getsReply else { return true }
+        guard let answer = acknowledgement(of: packet) else { return false }
+        // The acknowledgement may be for a later copy.
+        return !replay.recording.packets.contains {
+            $0.frame > packet.frame && $0.frame < answer.frame && $0.source == packet.source
+                && $0.packet.header.sequence == packet.packet.header.sequence
+        }
     }
 
     private mutating func receive(_ packet: CmanRecording.Packet) {
@@ -274,7 +310,7 @@ struct KernelReplayPlayer {
             return
         }
         guard message.replayed == nil else { return }
-        for timer in CmanTimer.allCases where node.deadline(of: timer).map({ $0 <= soon }) ?? false {
+        for timer in CmanTimer.allCases where node.deadline(of: timer).map({ $0 <= packet.time + Self.earliness(of: timer) }) ?? false {
             var trial = node
             var effects = CmanEffects()
             trial.expire(timer, at: packet.time, into: &effects)
@@ -284,6 +320,10 @@ struct KernelReplayPlayer {
             }
         }
         act(as: packet)
+        // A program's message may have waited for the previous one to time out.
+        if messages[index].replayed == nil, node.deadline(of: .retransmit).map({ $0 <= soon }) == true {
+            expire(.retransmit, at: packet.time)
+        }
     }
 
     /// Does what a program or an administrator did.
@@ -336,12 +376,16 @@ struct KernelReplayPlayer {
                 .first { $0.field != "cman.sequence" && $0.field != "cman.ack" }
             if let difference { differences.append((message.packet.frame, "\(name), \(difference.field)")) } else { equal += 1 }
         }
-        for (key, packets) in recordedAcknowledgements {
+        // The first acknowledgements of a capture can be for messages from before it.
+        let known = Set(replay.recording.packets.map { Acknowledgement(destination: $0.source, sequence: $0.packet.header.sequence) })
+        let acknowledgements = recordedAcknowledgements.filter { known.contains($0.key) }
+        for (key, packets) in acknowledgements {
             if replayedAcknowledgements.contains(key) { equal += 1 } else { differences.append((packets[0].frame, "ack, not sent")) }
         }
         var result = ReplayResult(.init(recording: replay.name, node: "node\(life.node)", life: life.name, engine: "kernel"))
-        (result.sent, result.equal, result.differences) = (messages.count + recordedAcknowledgements.count, equal, differences.count)
-        result.finding = differences.min { ($0.frame, $0.text) < ($1.frame, $1.text) }.map { "frame \($0.frame): \($0.text)" } ?? ""
-        return KernelReplay.Outcome(result: result, events: events, state: node.state)
+        (result.sent, result.equal, result.differences) = (messages.count + acknowledgements.count, equal, differences.count)
+        let texts = differences.sorted { ($0.frame, $0.text) < ($1.frame, $1.text) }.map { "frame \($0.frame): \($0.text)" }
+        result.finding = texts.first ?? ""
+        return KernelReplay.Outcome(result: result, differences: texts, events: events, state: node.state)
     }
 }
