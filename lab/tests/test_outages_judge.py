@@ -61,6 +61,10 @@ class Tables(unittest.TestCase):
             self.assertLessEqual(set(row.causes.split()), set(planning.Cause))
             self.assertLessEqual(set(row.others.split()), {*NAMES, "config-mismatch:crypto"})
 
+    def test_a_mute_node_of_two_is_a_deaf_one(self):
+        self.assertIn("firewall-reject", twins(truth("mute", transport="udpu", nodes=2, victims=[2]), "logs"))
+        self.assertEqual(twins(truth("mute", transport="udpu"), "logs"), set())
+
     def test_a_closed_port_decides_unless_the_capture_is_late(self):
         self.assertEqual(twins(truth("crash", [PING, REFUSAL]), "packets"), set())
         self.assertIn("planned-leave", twins(truth("crash", [PING, REFUSAL], start="after"), "packets"))
@@ -131,6 +135,13 @@ class CriticalFindings(unittest.TestCase):
     def test_a_later_finding_counts_too(self):
         self.assertTrue(self.is_false(truth("power-loss"), finding("node-overloaded", [2])))
         self.assertFalse(self.is_false(truth("power-loss"), finding("node-overloaded", [2], "warning")))
+
+    def test_the_logs_of_two_nodes_may_leave_the_side_open(self):
+        case, causes = truth("firewall-reject", nodes=2, victims=[2]), "one-way firewall-reject"
+        both = judge([finding(causes, [1, 2])], case, "logs")
+        self.assertEqual((both.outcome, both.false_criticals), (Outcome.WRONG_NODE, ()))
+        self.assertTrue(judge([finding(causes, [1])], case, "logs").false_criticals)
+        self.assertTrue(judge([finding(causes, [1, 2])], case, "packets").false_criticals)
 
     def test_consequences_must_be_in_the_logs(self):
         split = [(1, PRIMARY), (3, PRIMARY), (1, "[QUORUM] Members[1]: 1"), (3, "[QUORUM] Members[1]: 3")]

@@ -145,6 +145,12 @@ LOGS = (
         "In each case the node receives nothing, and corosync logs neither ICMP nor ARP.",
     ),
     Twins(
+        "mute",
+        "firewall-reject duplicate-address",
+        "Of two nodes, one being mute is the other one receiving nothing.",
+        lambda truth: len(truth.nodes) == 2,
+    ),
+    Twins(
         "key hash",
         f"{KEY} {HASH}",
         "knet logs that the digest does not match for both, and corosync 3 does not log its crypto settings.",

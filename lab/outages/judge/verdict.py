@@ -125,9 +125,11 @@ def is_true(finding: Finding, truth: Truth, source: str) -> bool:
         return False
     blamed = _blamed(finding, truth)
     is_cause = bool(finding.causes & true_names(truth)) and (not blamed or has_right_nodes(finding, truth, source))
+    # The logs of two nodes mirror each other, so "these two lost contact" is true, although it does not find the node at fault.
+    is_between = bool(finding.causes & true_names(truth)) and len(finding.causes) > 1 and len(truth.nodes) == 2 and blamed == truth.nodes
     is_costly_stop = "planned-leave" in finding.causes and truth.quorum.was_lost and bool(blamed) and blamed <= truth.stopped
     is_abort = "daemon-died" in finding.causes and bool(blamed) and blamed <= truth.aborted
-    return is_cause or is_costly_stop or is_abort or finding.causes == {"recording"}
+    return is_cause or (is_between and source == "logs") or is_costly_stop or is_abort or finding.causes == {"recording"}
 
 
 def _outcome(findings: Sequence[Finding], truth: Truth, source: str) -> Outcome:
