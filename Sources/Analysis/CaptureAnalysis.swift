@@ -150,7 +150,9 @@ public struct CaptureAnalysis {
         case .join:
             if packet.facts.isLeave { rotations.takeLeave() } else { rotations.takeJoin(at: Moment(packet)) }
             identities.take(packet, node)
-        case .mergeDetect: identities.take(packet, node)
+        case .mergeDetect:
+            identities.take(packet, node)
+            rotations.takeMergeDetect(packet)
         case .holdCancel: rotations.takeHoldCancel(at: Moment(packet))
         default: break
         }

@@ -7,6 +7,8 @@ public struct ClusterLog: Sendable {
     public var files: [String]
     /// Assumed time zones and years, clock offsets, and whatever was not read. Not escaped.
     public var remarks: [String]
+    /// How many early events were dropped at the memory limit.
+    public var droppedEvents = 0
     /// Every corosync.conf in the archives and directories.
     public var configurations: [(host: String, text: String)]
 

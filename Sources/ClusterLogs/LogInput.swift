@@ -59,7 +59,8 @@ public struct LogLimits: Sendable {
     public var layers = 8
     /// Summed over all layers.
     public var unpackedBytes = 32 << 30
-    public var keptBytes = 32 << 20
+    /// Diagnosing events takes several times their own memory, and the program is to stay under 64 MB.
+    public var keptBytes = 6 << 20
     /// A file with an unusual name is a log if one of its first lines is a log line.
     public var probedLines = 200
 

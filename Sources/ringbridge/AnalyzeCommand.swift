@@ -125,7 +125,7 @@ struct AnalyzeCommand: ParsableCommand {
             return masksAddresses ? mask.apply(to: string) : string
         }
         var text = TextBuffer()
-        if isJSON { text.append(try JSON.indented(analysis.report())) } else { analysis.report().append(to: &text) }
+        if isJSON { text.append(try JSON.indented(analysis.reportWithSymptoms())) } else { analysis.report().append(to: &text) }
         var output = StandardOutput()
         output.text.append(finished(text))
         if let page {

@@ -10,9 +10,9 @@ import WireFormat
 
 /// Outages rebuilt with real daemons (captures/outages): the first finding names what was done to the cluster.
 @Suite struct RebuiltOutageTests {
-    static func analysis(_ name: String, hasKey: Bool = true) throws -> CaptureAnalysis {
+    static func analysis(_ name: String, hasKey: Bool = true, keyName: String = "one-node/authkey.bin") throws -> CaptureAnalysis {
         let source = try PacketReader(path: TestSupport.path(of: "outages/\(name).pcap"))
-        let key = try SecurityKeyFile.load(path: TestSupport.path(of: "outages/one-node/authkey.bin")).key
+        let key = try SecurityKeyFile.load(path: TestSupport.path(of: "outages/\(keyName)")).key
         var dissector = PacketDissector(source: source, keys: hasKey ? [key] : [])
         dissector.interest = CaptureAnalysis.interest
         let dissection = Dissection()

@@ -76,6 +76,8 @@ struct FileTests {
         let log = try reader { $0.limits.keptBytes = 50_000 }.read(["a": text])
         #expect(log.events.count < 200 && log.events.last?.line == lines.count)
         #expect(log.hasRemark("events before line \(log.events[0].line) were dropped"))
+        let whole = try reader().read(["a": text])
+        #expect(whole.droppedEvents == 0 && log.droppedEvents + log.events.count == whole.events.count)
     }
 
     @Test func floodsAreThinned() throws {

@@ -50,9 +50,22 @@ struct LogEvidence {
         if observation.suggests.count > 1, !observation.settings.isEmpty, agreed.isSuperset(of: observation.settings) {
             return observation.with { $0.suggests.remove(.configMismatch) }
         }
-        guard roster.vantages.isEmpty, observation.sign == .silent, let host = observation.hosts.first, let course = courses[host] else {
-            return observation
+        if roster.vantages.isEmpty, observation.sign == .groupSilent, keepsReforming(since: observation.from) {
+            // The sides of a split network leave each other in peace.
+            return observation.with {
+                $0.suggests = [.pairBlocked]
+                if $0.hosts.count > 2 { $0.hosts = [] }
+            }
         }
+        guard roster.vantages.isEmpty, observation.sign == .silent || observation.sign == .hearsNobody, let host = observation.hosts.first
+        else { return observation }
+        // knet gives a link up after two or three pongs that are lost or late, and takes it back soon.
+        let pause = courses[host]?.pauses.from(observation.from, by: \.time).first
+        let isBrief =
+            !observation.isOpen && observation.until - observation.from < 10 * Span.second
+            && pause?.time ?? .max > observation.until + Episode.slack
+        let observation = observation.with { if isBrief { $0.suggests.formUnion(Cause.poorService) } }
+        guard observation.sign == .silent, let course = courses[host] else { return observation }
         func has(_ moments: [Moment], before: Int64 = 0) -> Bool {
             guard let moment = moments.from(observation.from - before, by: \.time).first else { return false }
             return observation.isOpen || moment.time < observation.until - Span.second
@@ -63,22 +76,45 @@ struct LogEvidence {
         if course.usesKnet {
             // knet takes a link down at both ends if either direction fails.
             result.suggests = deaf.union([.nodeIsolated])
+            // So the logs of two nodes mirror each other, whichever is at fault.
+            if roster.members.count == 2, courses.count == 2 { result.hosts = roster.members.sorted() }
         } else {
             // A ring that hears an outsider tries to merge with it, and forms again without it.
             let others = courses.values.filter { $0.host != host && $0.isRunning != false }
             let isHeard = !others.isEmpty && others.allSatisfy { has($0.reformations) }
             switch (isHeard, has(course.reformations)) {
-            case (true, true): result.suggests = [.pairBlocked]
+            case (true, true): (result.hosts, result.suggests) = (brokenHop(of: host, since: observation.from), [.pairBlocked])
             case (true, false): result.suggests = deaf
             case (false, true) where others.count == 1: (result.hosts, result.suggests) = ([others[0].host], deaf)
             case (false, true): result.suggests = [.oneWay]
-            case (false, false): result.suggests = [.nodeIsolated]
+            case (false, false) where others.count == 1 && has(course.skippedRings) && !has(others[0].skippedRings):
+                (result.hosts, result.suggests) = ([others[0].host], deaf.union([.nodeIsolated]))
+            case (false, false): result.suggests = others.contains { has($0.skippedRings) } ? deaf.union([.nodeIsolated]) : [.nodeIsolated]
             }
         }
         let cameBack = course.recoveries.from(observation.from - 30 * Span.second, by: \.time).first
         if !observation.isOpen || (cameBack?.time ?? Int64.max) <= observation.until { result.suggests.insert(.packetLoss) }
+        if isBrief { result.suggests.formUnion(Cause.poorService) }
         result.admits.formUnion(result.suggests)
         return result
+    }
+
+    private func keepsReforming(since start: Int64) -> Bool {
+        courses.values.allSatisfy { course in
+            course.reformations.from(start, by: \.time).first.map { $0.time < start + 30 * Span.second } ?? false
+        }
+    }
+
+    /// The first node to time out is the one that the token did not reach, and the node before it in the ring had sent it. Empty if the
+    /// logs do not show one such node, or if `host` is neither of the two.
+    private func brokenHop(of host: Host, since start: Int64) -> [Host] {
+        let waiting = courses.values.filter { course in
+            course.timeouts.from(start - Span.second, by: \.time).first.map { $0.time < start + 3 * Span.second } ?? false
+        }
+        let order = roster.members.sorted()
+        guard waiting.count == 1, let place = order.firstIndex(of: waiting[0].host) else { return [] }
+        let hop = [order[place], order[(place + order.count - 1) % order.count]]
+        return hop.contains(host) ? hop.sorted() : []
     }
 
     /// What one node's log has said so far.
@@ -99,14 +135,23 @@ struct LogEvidence {
         var openLinks: [Host: [UInt8: Break]] = [:]
         /// When it logged that it was still working: a timeout or a new ring.
         var activity: [Moment] = []
-        /// When it formed a ring with the same members again.
+        var timeouts: [Moment] = []
+        /// When it formed a ring with the same members again, or tried to form one with a node that did not take part.
         var reformations: [Moment] = []
+        /// When its new ring had skipped a number. That shows a failed attempt, as with a node that is heard but does not hear.
+        var skippedRings: [Moment] = []
+        var sequence: UInt64?
+        var lastLinkLoss: Int64 = 0
         /// When a link came back.
         var recoveries: [Moment] = []
         /// The node ids (knet) or addresses (udpu) of its nodelist.
         var listed: Set<String> = []
         /// Token warnings in a row, without a timeout or a new ring.
         var warnings = 0
+        /// The stalls that those warnings show. They count only if the ring was not just waiting for a node that joins.
+        var lateTokens: [Observation] = []
+        /// The rings that it formed with the same members again, although no node had lost the token.
+        var needlessRings: [LogEvent] = []
         var pauses: [LogEvent] = []
         var retransmits: [LogEvent] = []
         var rejections: [LogEvent] = []
@@ -146,12 +191,12 @@ struct LogEvidence {
         func follow(_ kind: Consequence.Kind, _ hosts: [Host], _ text: String) {
             evidence.consequences.append(Consequence(kind: kind, moment: now, hosts: hosts, text: text))
         }
-        func noteStall(before: Int64) {
+        func stall(before: Int64) -> Observation {
             var stall = observation(.stalled, event, about: [], before: before)
             // The message gives no reason.
             stall.suggests = [.nodePaused, .nodeOverloaded, .packetLoss, .slowLink, .configMismatch]
             stall.settings = [.timeouts]
-            evidence.observations.append(stall)
+            return stall
         }
         defer { course.last = event }
         switch event.kind {
@@ -184,8 +229,12 @@ struct LogEvidence {
         case .membership: takeMembership(event, following: following, &course, &evidence)
         case .members(let nodes):
             let sorted = nodes.sorted()
-            for (node, next) in zip(sorted, sorted.dropFirst()) where node == next {
-                note(.sharedNodeID, about: [.node(node)], before: 5 * Span.second, after: 10 * Span.second)
+            let shared = Set(zip(sorted, sorted.dropFirst()).filter { $0 == $1 }.map { Host.node($0.0) })
+            // A cloned node has one id, and a second cluster has its own set.
+            if shared.count > 1 {
+                note(.foreignRing, about: [], before: 5 * Span.second, after: 10 * Span.second)
+            } else if !shared.isEmpty {
+                note(.sharedNodeID, about: Array(shared), before: 5 * Span.second, after: 10 * Span.second)
             }
             course.members = Set(nodes.map(Host.node))
             course.met.formUnion(nodes.map(Host.node))
@@ -203,10 +252,12 @@ struct LogEvidence {
             // A node that is alone logs this while it waits to join.
             guard (course.members?.count ?? 2) > 1 else { break }
             course.warnings += 1
+            // A node that gathers warns again only after a commit token, so it has heard joins (totemsrp.c:1743@cs3).
+            if course.warnings > 1 { course.reformations.append(now) }
             if course.warnings == 2, course.settings[.transport] == "udp" {
                 // The token was not lost: joins of hosts that never agree keep the ring from forming.
                 var stuck = observation(.messagesStuck, event, about: [], before: Self.span(milliseconds: milliseconds))
-                (stuck.suggests, stuck.admits) = ([.foreignCluster, .duplicateNodeID, .configMismatch], Set(Cause.allCases))
+                (stuck.suggests, stuck.admits) = ([.foreignCluster, .duplicateNodeID, .configMismatch], Cause.network)
                 stuck.settings = [.nodelist]
                 evidence.observations.append(stuck)
             }
@@ -214,12 +265,14 @@ struct LogEvidence {
                 course.tokenLost.flatMap { now.time - $0.time < 20 * Span.second ? $0 : nil }
                 ?? Moment(time: now.time - Self.span(milliseconds: milliseconds))
             course.activity.append(now)
-            noteStall(before: Self.span(milliseconds: milliseconds))
+            course.lateTokens.append(stall(before: Self.span(milliseconds: milliseconds)))
         case .tokenLost:
             course.tokenLost = course.tokenLost.flatMap { now.time - $0.time < 20 * Span.second ? $0 : nil } ?? now
             course.activity.append(now)
+            course.timeouts.append(now)
             course.warnings = 0
-            noteStall(before: 0)
+            evidence.observations += course.lateTokens + [stall(before: 0)]
+            course.lateTokens = []
         case .notScheduled: course.pauses.append(event)
         case .retransmitList: course.retransmits.append(event)
         case .failedToReceive: note(.messagesStuck, before: 5 * Span.second)
@@ -231,6 +284,9 @@ struct LogEvidence {
             guard let down = course.openLinks[.node(peer)]?.filter({ now.time - $0.value.onset.time < 3 * Span.second }), !down.isEmpty
             else { break }
             for link in down.keys { course.openLinks[.node(peer)]?[link]?.link = nil }
+        // Probes of the MTU also fail on a path that loses even pings.
+        case .pathMTU where now.time - course.lastLinkLoss < 60 * Span.second: break
+        case .mtuProblem where now.time - course.lastLinkLoss < 60 * Span.second: break
         case .pathMTU(nil, _, let bytes):
             if bytes < course.largestMTU, bytes > 500 { note(.tooBig, about: [], before: 10 * Span.second) }
             course.largestMTU = max(course.largestMTU, bytes)
@@ -290,7 +346,16 @@ struct LogEvidence {
                 )
             )
         }
-        if joined.isEmpty, left.isEmpty { course.reformations.append(now) }
+        if joined.isEmpty, let before = course.sequence, sequence > before, sequence - before > 4 { course.skippedRings.append(now) }
+        course.sequence = sequence
+        if joined.isEmpty, left.isEmpty {
+            course.reformations.append(now)
+            let loss = tokenLosses.from(previous - Span.second, by: \.time).first
+            if loss?.time ?? .max > now.time + Episode.slack, members.count > 1 { course.needlessRings.append(event) }
+        }
+        let waitedForJoin = !joined.isEmpty && left.isEmpty && now.time - (course.lateTokens.last?.until ?? 0) < 3 * Span.second
+        evidence.observations += course.lateTokens.dropLast(waitedForJoin ? 1 : 0)
+        course.lateTokens = []
         if let since = course.tokenLost {
             let text = "the ring stalled for \(Wording.duration(now.time - since.time))"
             evidence.consequences.append(Consequence(kind: .ringStalled, moment: since, text: text))
@@ -327,6 +392,7 @@ struct LogEvidence {
             if let ended = course.openLinks[peer]?.removeValue(forKey: link) { evidence.breaks.append(ended.ended(at: now)) }
         } else if course.openLinks[peer]?[link] == nil, course.isRunning != false {
             course.activity.append(now)
+            course.lastLinkLoss = now.time
             course.openLinks[peer, default: [:]][link] =
                 Break(
                     asker: course.host,
@@ -364,7 +430,8 @@ struct LogEvidence {
         }
         for ring in course.faultyRings.keys { closeRing(ring, at: now, &course, &evidence) }
         closeDevice(at: now, &course, &evidence)
-        (course.open, course.openLinks) = ([:], [:])
+        evidence.observations += course.lateTokens
+        (course.open, course.openLinks, course.lateTokens) = ([:], [:], [])
         if !isEnd { (course.isRunning, course.isQuorate, course.hasLostQuorum, course.tokenLost) = (false, false, false, nil) }
     }
 
@@ -385,6 +452,14 @@ struct LogEvidence {
                     observation(.resumed, event, before: Self.span(milliseconds: milliseconds), after: Span.second)
                 )
             }
+        }
+        for spell in spells(course.needlessRings) where spell.count >= 3 {
+            evidence.observations.append(
+                over(spell, .reformed, about: []).with {
+                    $0.settings = [.nodelist]
+                    if course.settings[.transport] == "udp" { $0.suggests.formUnion([.foreignCluster, .duplicateNodeID]) }
+                }
+            )
         }
         for spell in spells(course.retransmits) where spell.count >= 3 {
             // A message that random loss has hit gets through after a few attempts.

@@ -52,6 +52,7 @@ struct PresenceEvidence {
             for gap in gaps[sender.address] ?? [] { add(gap, of: sender, hasPings: hasPings, to: &evidence) }
         }
         addUnansweredPings(to: &evidence)
+        addBriefVisits(to: &evidence)
         addUnseenMembers(to: &evidence)
         addRejections(to: &evidence)
     }
@@ -77,7 +78,7 @@ struct PresenceEvidence {
         let refusals = errors(.portUnreachable, about: sender.address, from.time + 1, until.time - 1)
         let unreachable = errors(.unreachable, about: sender.address, from.time + Span.second, until.time - 1)
         let missed = gatherings(missing: host, from.time, until.time)
-        let hasQueue = hasPings && gap.queuedAnswers >= max(2, (gap.pings?.count ?? 0) / 2)
+        let hasQueue = hasPings && until.time - from.time >= Span.second && gap.queuedAnswers >= max(2, (gap.pings?.count ?? 0) / 2)
         let signs: [Moment?] = [
             pings?.first, refusals.first?.first, unreachable.first?.first, missed.first?.first, hasQueue ? gap.pings?.first : nil,
         ]
@@ -110,10 +111,12 @@ struct PresenceEvidence {
         }
         let name = wording.host(host)
         let firstAsk = gap.pings?.first ?? missed.first?.first ?? onset
+        var hasClosedAtOnce = false
         if let refusal = refusals.first?.first {
             // Linux sends such errors once a second at most.
             let isLate =
                 refusal.time - firstAsk.time > 2500 * Span.millisecond || unreachable.first.map { $0.first.time < refusal.time } == true
+            hasClosedAtOnce = !isLate
             let text = "\(sender.address) reported corosync's port as closed"
             note(
                 isLate ? .portClosedLater : .portClosed,
@@ -139,12 +142,70 @@ struct PresenceEvidence {
         } else if pings != nil, gap.after != nil {
             note(.noQueuedAnswers, gap.after, "on its return \(name) had no pings queued up")
         }
-        if sender.profile?.protection == .locked, let before = gap.before, missed.isEmpty, let burst = reconfiguration(around: before) {
+        // A burst can be chance. It needs the closed port to confirm it, or the absence of a gathering that would have been seen.
+        let mayHaveLeft = missed.isEmpty && (hasClosedAtOnce || (refusals.isEmpty && wouldSeeGathering(for: host)))
+        if sender.profile?.protection == .locked, let before = gap.before, mayHaveLeft, let burst = reconfiguration(around: before) {
             note(.saidGoodbye, burst, "packet sizes show a new ring right after the last packet of \(name), without a timeout")
+        } else if sender.profile?.protection == .locked, gap.before != nil, hasClosedAtOnce, missed.isEmpty {
+            if wouldSeeGathering(for: host) {
+                note(.unmissed, nil, "the ring did not gather for long, as it does to wait for a node that has crashed")
+            } else {
+                let text = "without the key, a leave message of \(name) may have gone unnoticed"
+                evidence.observations.append(
+                    Observation(.portClosed, [host], from: onset, until: until, text).with { $0.suggests = [.plannedLeave] }
+                )
+            }
         } else if refusals.isEmpty, let text = reachesOthers(host, gap, pings: pings, missed: missed) {
             let pair = roster.recorders.union([host]).sorted()
             evidence.observations.append(Observation(.pairApart, pair, from: onset, until: until, text))
+        } else if gap.after == nil, unreachable.isEmpty, let closed = refusals.last?.last,
+            pings?.last.time ?? 0 > closed.time + 4 * Span.second
+        {
+            addReopenedPort(of: host, after: closed, to: &evidence)
         }
+    }
+
+    /// The port is open again and the other nodes keep trying to take the host in, but it has nothing to say to the recorder.
+    private func addReopenedPort(of host: Host, after closed: Moment, to evidence: inout Evidence) {
+        guard let recorder = roster.recorders.first, recorder != host else { return }
+        let rounds = gatherings.filter { $0.host == recorder }.flatMap(\.spells).filter { $0.first.time > closed.time }
+        guard rounds.count >= 2 || rounds.contains(where: { $0.duration >= 8 * Span.second }) else { return }
+        let text =
+            "\(wording.host(host)) opened its port and keeps the ring gathering, but sends nothing to \(wording.host(recorder))"
+        evidence.observations.append(
+            Observation(.settingDiffers, [host], from: closed, until: end, text).with { $0.settings = [.nodelist] }
+        )
+    }
+
+    /// A node with an old `config_version` joins, learns that, and leaves. Without the key, only its haste tells that from a stop.
+    private func addBriefVisits(to evidence: inout Evidence) {
+        for sender in analysis.traffic.senders where sender.profile?.protection == .locked && roster.link(of: sender.address) == 0 {
+            let host = roster[sender.address]
+            guard let last = sender.last, end.time - last.time >= TrafficWatch.longGap,
+                roster.recorders.contains(host) || !errors(.portUnreachable, about: sender.address, last.time, end.time).isEmpty
+            else { continue }
+            let gap = sender.closedGaps.all.last {
+                !errors(.portUnreachable, about: sender.address, $0.before?.time ?? 0, $0.after?.time ?? 0).isEmpty
+            }
+            guard let started = [gap?.after?.time, sender.lastOwnToken].compactMap({ $0 }).max(), last.time - started < 15 * Span.second,
+                let joined = analysis.traffic.senders.compactMap({ $0.bursts.all.overlapping(started, last.time).first }).min(by: {
+                    $0.first.frame < $1.first.frame
+                }), last.time - joined.first.time < 5 * Span.second
+            else { continue }
+            let text = "\(wording.host(host)) started, joined the ring by the sizes of its packets, and ended at once"
+            evidence.observations.append(
+                Observation(.saidGoodbye, [host], from: joined.first, until: last, text).with {
+                    $0.suggests.insert(.configMismatch)
+                    $0.settings = [.configVersion]
+                }
+            )
+        }
+    }
+
+    /// knet sends no joins to a node that answers no pings, and multicast may not reach a host that has left the group.
+    private func wouldSeeGathering(for host: Host) -> Bool {
+        let isRemote = !roster.recorders.contains(host)
+        return analysis.usesKnet ? isRemote && roster.members.count > 2 : isRemote || !analysis.usesMulticast
     }
 
     /// Why other nodes must still be hearing a host that is silent here; nil if nothing says so.
@@ -162,6 +223,26 @@ struct PresenceEvidence {
             long.count > 2 || long.count == 2 && long[1].first.time - first.last.time < Span.second && long[1].duration > 2 * Span.second
         {
             return "the ring gathered \(long.count) times, so other nodes still hear \(wording.host(host))"
+        }
+        // Dropping a node takes the consensus timeout, which is 1.2 token timeouts. The token timed out after the node's last packet.
+        if let first = long.first, let token = analysis.cluster?.token ?? gap.before.map({ first.first.time - $0.time }),
+            token >= Span.second,
+            first.duration > 3 * token
+        {
+            return "the ring gathered for \(Wording.duration(first.duration)), so other nodes still hear \(wording.host(host))"
+        }
+        if let node = host.node, let change = analysis.membership.changes.all.last, !change.members.contains(node),
+            analysis.membership.standings.values.contains(where: {
+                $0.joins?.first.time ?? 0 > change.moment.time && $0.proposal.contains(node)
+            })
+        {
+            return "after the ring had dropped \(wording.host(host)), joins proposed it again, so other nodes still hear it"
+        }
+        let others = gatherings.filter {
+            partnersLeft.contains($0.host) && $0.spells.overlapping(gap.before?.time ?? 0, end.time).count > 1
+        }
+        if others.count == roster.members.count - 2, long.reduce(0, { $0 + $1.duration }) * 2 > end.time - (gap.before?.time ?? 0) {
+            return "the other nodes gathered again and again, so they still hear \(wording.host(host))"
         }
         guard missed.isEmpty, let pings, pings.duration >= 6 * Span.second else { return nil }
         let isInRing = analysis.tokens.count > 0 ? analysis.rotations.ringSize == roster.members.count : gap.before != nil
@@ -194,7 +275,7 @@ struct PresenceEvidence {
                 roster[sender.address].node.map(first.members.contains) == true ? first.id.sequence : nil
             }
         guard let before = known, let after = gap.ringAfter else {
-            return gap.hasNewSocket ? (.restarted, "came back with new sockets") : nil
+            return hasOutlasted && isBackWithoutStart(gap, sender) ? (.resumed, "came back without the first join of a start") : nil
         }
         if after == before { return hasOutlasted ? (.resumed, "came back still in its old ring") : nil }
         if after < before || (after - before) % 4 != 0 { return (.restarted, "came back with the ring number of a fresh start") }
@@ -202,9 +283,19 @@ struct PresenceEvidence {
         return countsStarts ? (.ranOn, "came back from a ring of its own") : nil
     }
 
+    /// Only on the node itself is that join sure to be seen, and over knet it is never sent.
+    private func isBackWithoutStart(_ gap: TrafficWatch.Gap, _ sender: TrafficWatch.Sender) -> Bool {
+        let host = roster[sender.address]
+        guard let after = gap.after, gap.ringAfter != nil, roster.recorders.contains(host), !analysis.usesKnet else { return false }
+        return !analysis.membership.starts.all.from(after.time - Span.second, by: \.moment.time).prefix {
+            $0.moment.time < after.time + Span.second
+        }
+        .contains { $0.node == host.node }
+    }
+
     private func reconfiguration(around moment: Moment) -> Moment? {
         analysis.traffic.senders.lazy.compactMap {
-            $0.bursts.all.overlapping(moment.time - 1500 * Span.millisecond, moment.time + Span.second).first?.first
+            $0.bursts.all.overlapping(moment.time - 1500 * Span.millisecond, moment.time + 1500 * Span.millisecond).first?.first
         }.first
     }
 
@@ -221,6 +312,27 @@ struct PresenceEvidence {
         }
         guard isBusyElsewhere else { return }
         let link = roster.link(of: sender.address)
+        // Once corosync has marked a ring as faulty, nobody sends on it, wherever the fault is.
+        let witness = roster.recorders.sorted().first { recorder in
+            recorder != host
+                && (roster.addresses[recorder] ?? []).contains {
+                    roster.link(of: $0) == link && analysis.traffic[$0]?.last?.time ?? 0 > from.time + 3 * Span.second
+                }
+        }
+        if let witness {
+            return evidence.breaks.append(
+                Break(
+                    asker: witness,
+                    target: host,
+                    manner: .silent,
+                    link: link,
+                    lastContact: gap.before,
+                    onset: from,
+                    until: until,
+                    isOpen: gap.after == nil
+                )
+            )
+        }
         let text = "ring \(link) carried nothing from \(wording.host(host)) for \(Wording.duration(until.time - from.time))"
         evidence.observations.append(Observation(.linkSilent, [], from: from, until: until, text).with { $0.links = [link] })
     }
@@ -244,8 +356,20 @@ struct PresenceEvidence {
                 guard !isSilent(route.destination, from: late, until: late) || !isSilent(route.destination, from: middle, until: middle),
                     answer == nil || !isSilent(route.destination, from: middle, until: middle)
                 else { continue }
+                // knet sends data only over links that are up. So these pings were guessed wrongly.
+                let carriesData = [route, reverse].allSatisfy {
+                    analysis.traffic.routes[$0].map { analysis.traffic.flows[$0].lastData > late } ?? false
+                }
+                if answer == nil, links[route]?.number == nil, carriesData { continue }
                 let isTotal = (byHosts[[asker, target]] ?? []).allSatisfy { $0 == route || isUnanswered($0, at: late) }
-                let hasWorked = links[route]?.firstPong.map { $0.time < pings.first.time } ?? false
+                // The pings of a node's downtime are explained. Those that go unanswered after its start are another fault.
+                let restart = [route.source, route.destination].compactMap { address in
+                    gaps[address]?.from(pings.first.time - Span.second) { $0.after?.time ?? .max }.prefix(16).last { gap in
+                        guard let after = gap.after, after.time < pings.last.time - 4 * Span.second else { return false }
+                        return !errors(.portUnreachable, about: address, gap.before?.time ?? 0, after.time).isEmpty
+                    }?.after
+                }.max { $0.time < $1.time }
+                let hasWorked = restart == nil && links[route]?.firstPong.map { $0.time < pings.first.time } ?? false
                 evidence.breaks.append(
                     Break(
                         asker: asker,
@@ -253,7 +377,7 @@ struct PresenceEvidence {
                         manner: isUnanswered(reverse, at: late) || links[reverse] == nil ? .mutual : .oneWay,
                         link: isTotal ? nil : roster.link(of: route.destination),
                         lastContact: hasWorked ? pings.first : nil,
-                        onset: pings.first,
+                        onset: restart.map { Moment(time: $0.time + 3 * Span.second / 2, frame: $0.frame) } ?? pings.first,
                         until: answer ?? end,
                         isOpen: answer == nil
                     )
@@ -284,13 +408,16 @@ struct PresenceEvidence {
         guard analysis.membership.changes.all.isEmpty, !analysis.usesKnet, let size = analysis.rotations.ringSize, size > 0,
             size < roster.members.count
         else { return }
-        let quiet = roster.members.filter { host in !(roster.addresses[host] ?? []).contains { analysis.traffic[$0]?.first != nil } }
-            .sorted()
+        let visited = Set((analysis.rotations.hops?.routes ?? []).map { roster[$0.destination] })
+        let quiet = roster.members.subtracting(visited).filter { host in
+            !(roster.addresses[host] ?? []).contains { analysis.traffic[$0]?.first != nil }
+        }.sorted()
         let reported = Set(evidence.breaks.map(\.target))
         let missing = roster.members.count - size
         guard reported.count < missing, quiet.count >= missing else { return }
         let text = "the token visits \(size) of \(roster.members.count) nodes; nothing was heard from \(wording.hosts(quiet))"
-        let absence = Observation(.absent, quiet.count == missing ? quiet : [], from: evidence.start, until: end, text)
+        let absent = [quiet, passedOver()].first { $0.count == missing } ?? []
+        let absence = Observation(.absent, absent, from: evidence.start, until: end, text)
         evidence.observations.append(
             absence.with {
                 $0.isOpen = true
@@ -298,6 +425,24 @@ struct PresenceEvidence {
                 if !analysis.usesMulticast { $0.suggests.subtract([.daemonDied, .plannedLeave]) }
             }
         )
+    }
+
+    /// The token begins at the representative and visits the members in order: by node id since corosync 3, and by address before.
+    private func passedOver() -> [Host] {
+        guard let (ring, routes) = analysis.rotations.hops else { return [] }
+        var order = roster.members.sorted()
+        if analysis.dialect != .corosync3 {
+            order = order.compactMap { roster.addresses[$0]?.first }.sorted().map { roster[$0] }
+            guard order.count == roster.members.count else { return [] }
+        }
+        var skipped = Set(order.prefix(order.firstIndex(of: .node(ring.representative)) ?? 0))
+        for route in routes {
+            guard let from = order.firstIndex(of: roster[route.source]), let to = order.firstIndex(of: roster[route.destination]) else {
+                continue
+            }
+            skipped.formUnion(from < to ? order[(from + 1)..<to] : order[(from + 1)...] + order[..<to])
+        }
+        return skipped.sorted()
     }
 
     private func addRejections(to evidence: inout Evidence) {

@@ -19,6 +19,7 @@ struct QualityEvidence {
         addTokenPauses(to: &evidence)
         addRotations(to: &evidence)
         addMessages(to: &evidence)
+        addLongTokens(to: &evidence)
         addPlaces(to: &evidence)
         for (address, client) in analysis.network.quorumClients {
             for (attempts, answer) in client.outages.all + (client.openOutage.map { [($0, nil)] } ?? []) {
@@ -41,7 +42,9 @@ struct QualityEvidence {
 
     private func addPings(to evidence: inout Evidence) {
         typealias Sample = (route: TrafficWatch.Route, moment: Moment, delay: Int64, place: Int)
-        let breaks = Dictionary(grouping: evidence.breaks) { Pair($0.asker, $0.target) }.mapValues {
+        // A few pings in a row can be lost by chance. Such a break counts as one loss.
+        let lasting = evidence.breaks.filter { $0.isOpen || $0.link != nil || $0.until.time - $0.onset.time > 4 * Span.second }
+        let breaks = Dictionary(grouping: lasting) { Pair($0.asker, $0.target) }.mapValues {
             $0.sorted { $0.until.time < $1.until.time }
         }
         let closedPorts: [[Spell]] = analysis.network.complaints.filter { $0.key.failure == .portUnreachable }.map { $0.value.all }
@@ -61,7 +64,7 @@ struct QualityEvidence {
             }
             .map { (route, $0.pings.first, 0, 0) }
             // A guess takes a ping for a pong now and then.
-            if counts.number != nil || missing.count >= 3 { lost += missing }
+            if counts.number != nil || (!missing.isEmpty && counts.pings - counts.pongs >= 2) { lost += missing }
         }
         func spells(_ samples: [Sample]) -> [[Sample]] {
             samples.sorted { $0.moment.frame < $1.moment.frame }.runs { $1.moment.time - $0[$0.count - 1].moment.time < Self.pause }
@@ -90,7 +93,8 @@ struct QualityEvidence {
                 note(.pingsErratic, samples, hosts, text)
             }
         }
-        for spell in spells(lost) where spell.count >= 3 {
+        // One silence costs the pings of several routes at once.
+        for spell in spells(lost) where spell.runs({ $1.moment.time - $0[0].moment.time < Span.second }).count >= 3 {
             note(
                 .pingsLost,
                 spell,
@@ -124,15 +128,39 @@ struct QualityEvidence {
         }
     }
 
+    /// The node that had to wait for nearly all the messages that were lost, if there is one.
+    private var receiverOfLosses: [Host] {
+        let counts = analysis.rotations.lackedMessages
+        let total = counts.values.reduce(0, +)
+        return counts.filter { $0.value >= 2 && $0.value * 4 >= total * 3 }.map { .node($0.key) }
+    }
+
+    /// Without the key, a retransmit list shows in the length of the token.
+    private func addLongTokens(to evidence: inout Evidence) {
+        let traffic = analysis.traffic
+        guard let flow = traffic.flows.min(by: { $0.longTokens?.tokens.first.frame ?? .max < $1.longTokens?.tokens.first.frame ?? .max }),
+            let (tokens, hasLarge) = flow.longTokens, tokens.duration >= 2 * Span.second
+        else { return }
+        let sender = roster[traffic.senders[flow.sender].address]
+        let sign: Sign = !analysis.usesMulticast ? .largeMessagesStuck : hasLarge ? .messagesStuck : .multicastStuck
+        let text = "\(tokens.count) tokens in a row were longer than usual, as they are while a node asks for messages"
+        // A token that arrives short and leaves long has got the requests of this node.
+        let hosts = roster.recorders.contains(sender) ? [sender] : []
+        evidence.observations.append(Observation(sign, hosts, from: tokens.first, until: tokens.last, text))
+    }
+
     private func addRotations(to evidence: inout Evidence) {
         for spell in analysis.rotations.delays.all.runs({ $1.from.time - $0[$0.count - 1].to.time < Self.pause }) {
             let (first, last, times) = (spell[0], spell[spell.count - 1], spell.map(\.duration))
             let long = spell.filter { $0.duration >= Self.longDelay }
             let resent = long.count(where: \.endedByResend)
             func note(_ sign: Sign, _ text: String) {
-                evidence.observations.append(Observation(sign, [], from: first.from, until: last.to, text))
+                evidence.observations.append(
+                    Observation(sign, sign == .tokensLost ? receiverOfLosses : [], from: first.from, until: last.to, text)
+                )
             }
-            let isLossy = resent >= 2 && resent * 3 >= long.count
+            // An idle token is held for most of the retransmit timeout, so that a short delay has it sent again by chance.
+            let isLossy = resent >= (analysis.messages.retransmissions > 0 ? 2 : 3) && resent * 3 >= long.count
             if !isLossy, analysis.messages.retransmissions < 5, spell.count >= 6, spell.count * 10 >= (last.place - first.place) * 7,
                 Self.areSteady(times)
             {
@@ -176,13 +204,12 @@ struct QualityEvidence {
         }
         for spell in messages.repeats.all where spell.count >= 5 && spell.duration >= Span.second / 2 {
             let text = "messages were retransmitted \(spell.count) times"
-            evidence.observations.append(Observation(.retransmissions, [], from: spell.first, until: spell.last, text))
+            evidence.observations.append(Observation(.retransmissions, receiverOfLosses, from: spell.first, until: spell.last, text))
         }
     }
 
     private func addPlaces(to evidence: inout Evidence) {
-        // A few packets may have been under way when one of the recordings began or ended.
-        for loss in analysis.places.losses() where loss.lost >= 3 && loss.lost * 200 >= loss.sent {
+        for loss in analysis.places.losses() where loss.isSignificant {
             let file = Wording.text(Array(analysis.inputs[loss.to].utf8))
             let text = "\(loss.lost) of \(loss.sent) packets from \(loss.source) to \(loss.destination) are missing in \(file)"
             evidence.observations.append(Observation(.retransmissions, [], from: loss.since ?? evidence.start, text))

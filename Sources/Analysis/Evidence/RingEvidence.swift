@@ -55,9 +55,15 @@ struct RingEvidence {
     /// ones only copy it, or answer it.
     private func addAccusations(to evidence: inout Evidence) {
         for round in analysis.membership.accusations.all.runs({ $1.moment.time - $0[0].moment.time < Span.second }) {
-            let first = round[0]
+            // The recorder accuses a node that it does not hear, and is accused in return by one that still does.
+            let retort = round.first { next in
+                next.unheard.count == 1 && round[0].failed == next.unheard && next.failed == [round[0].by] && next.gathering == next.failed
+            }
+            let first =
+                (round[0].gathering + round[0].aloof).isEmpty && roster.recorders.contains(.node(round[0].by))
+                ? retort ?? round[0] : round[0]
             let heard = (first.gathering + first.aloof).map(Host.node)
-            guard !heard.isEmpty else { continue }
+            guard !heard.isEmpty, !hasJustResumed(first) else { continue }
             let accuser = Host.node(first.by)
             let text = "\(wording.host(accuser)) listed \(wording.hosts(heard)) as failed, although packets from there were recorded"
             func note(_ sign: Sign, _ hosts: [Host], _ change: (inout Observation) -> Void = { _ in }) {
@@ -83,6 +89,19 @@ struct RingEvidence {
                 note(.halfConnected, heard)
             } else {
                 note(.pairApart, (heard + [accuser]).sorted())
+            }
+        }
+    }
+
+    /// A node that was frozen reads the joins that have queued up for it, and accuses in turn those who gave up on it.
+    private func hasJustResumed(_ accusation: MembershipWatch.Accusation) -> Bool {
+        let time = accusation.moment.time
+        return (roster.addresses[.node(accusation.by)] ?? []).contains { address in
+            guard let gap = analysis.traffic[address]?.closedGaps.all.from(time - Span.second, by: { $0.after?.time ?? 0 }).first,
+                gap.after?.time ?? 0 <= time
+            else { return false }
+            return analysis.membership.accusations.all.from(gap.before?.time ?? 0, by: \.moment.time).prefix(64).contains {
+                $0.moment.time < time - Span.second && $0.failed.contains(accusation.by)
             }
         }
     }
@@ -149,7 +168,13 @@ struct RingEvidence {
         for (from, to) in stalls where to.time - from.time >= Span.second {
             let text = "the ring stalled for \(analysis.tokens.count == 0 ? "at least " : "")\(Wording.duration(to.time - from.time))"
             evidence.consequences.append(Consequence(kind: .ringStalled, moment: from, text: text))
-            evidence.observations.append(Observation(.stalled, [], from: from, until: to, text))
+            let changes = analysis.membership.changes.all.from(to.time - Span.second, by: \.moment.time).prefix {
+                $0.moment.time <= to.time + Span.second
+            }
+            let isJoin = changes.contains { !$0.joined.isEmpty } && changes.allSatisfy(\.departures.isEmpty)
+            evidence.observations.append(
+                Observation(isJoin || analysis.tokens.count == 0 ? .gathered : .stalled, [], from: from, until: to, text)
+            )
         }
     }
 

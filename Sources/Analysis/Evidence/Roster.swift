@@ -23,6 +23,8 @@ struct Roster {
     private(set) var recorders: Set<Host> = []
     /// The hosts that are or should be members.
     private(set) var members: Set<Host> = []
+    /// Hosts that use the node ids of several members, as those of another cluster do.
+    private(set) var intruders: [Host] = []
     private var hosts: [IPAddress: Host] = [:]
     private var links: [IPAddress: Int] = [:]
 
@@ -32,6 +34,10 @@ struct Roster {
             for (link, address) in node.addresses.enumerated() {
                 if let address { (hosts[address], links[address]) = (.node(node.id), link) }
             }
+        }
+        for address in analysis.intruders {
+            hosts[address] = .address(address)
+            intruders.append(.address(address))
         }
         for (node, known) in analysis.nodes.addresses {
             for address in known where hosts[address] == nil && !address.isLoopback { hosts[address] = .node(node) }
@@ -48,6 +54,7 @@ struct Roster {
         members = Set(analysis.cluster?.nodes.map { Host.node($0.id) } ?? [])
         guard members.isEmpty else { return }
         members = Set(analysis.traffic.senders.map { self[$0.address] } + analysis.log.events.map { self[$0] })
+        members.subtract(intruders)
         for event in analysis.log.events {
             if case .members(let nodes) = event.kind { members.formUnion(nodes.map(Host.node)) }
         }
@@ -129,6 +136,8 @@ struct Roster {
         let own = analysis.network.stations.filter { $0.key.input == input && $0.value.outgoing > 4 * $0.value.incoming }
         let local = Set(own.keys.compactMap { hosts[$0.address] })
         if local.count == 1 { return local.first }
+        let addressees = Set(analysis.network.addressees.filter { $0.input == input }.map { self[$0.address] })
+        if local.isEmpty, addressees.count == 1 { return addressees.first }
         guard analysis.inputs.count == 1 else { return analysis.places.host(of: input).map { self[$0] } }
         // Only its own kernel tells a host that a neighbour does not answer ARP.
         let told = Set(analysis.network.complaints.keys.filter { $0.reporter == $0.source }.map { self[$0.source] })

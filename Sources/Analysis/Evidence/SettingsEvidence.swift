@@ -15,6 +15,7 @@ struct SettingsEvidence {
         addUnreadableRings(to: &evidence)
         addNodelists(to: &evidence)
         addPingIntervals(to: &evidence)
+        addIdleTimeouts(to: &evidence)
         addSharedIdentities(to: &evidence)
         for conflict in analysis.quorum.versionConflicts.all {
             let groups = Dictionary(grouping: conflict.values.keys.sorted()) { conflict.values[$0] ?? 0 }
@@ -51,9 +52,17 @@ struct SettingsEvidence {
         case (.none, _): return ([.crypto], "sends unprotected packets, unlike the others")
         case (_, .none): return ([.crypto], "encrypts or signs its packets, unlike the others")
         case (.locked, .locked):
-            guard odd.transport == .knet, odd.shortest != usual.shortest, analysis.traffic.lockedIsKnet else { return nil }
-            return ([.hash], "sends pings of \(odd.shortest) bytes, not \(usual.shortest)")
+            guard odd.transport == .knet, odd.shortest != usual.shortest, analysis.traffic.lockedIsKnet,
+                let one = Self.isEncrypted(ping: odd.shortest), let other = Self.isEncrypted(ping: usual.shortest)
+            else { return nil }
+            return (one == other ? [.hash] : [.cipher], "sends pings of \(odd.shortest) bytes, not \(usual.shortest)")
         }
+    }
+
+    /// A ping of knet has 26 bytes, or 48 with a cipher's salt and padding, and then a digest. Nil if no ping has this length.
+    private static func isEncrypted(ping length: Int) -> Bool? {
+        let digests = [16, 20, 32, 48, 64]
+        return digests.contains(length - 48) ? true : digests.contains(length - 26) ? false : nil
     }
 
     private func addProfiles(to evidence: inout Evidence) {
@@ -66,12 +75,15 @@ struct SettingsEvidence {
         for (_, network) in Dictionary(grouping: senders, by: { roster.link(of: $0.address) }).sorted(by: { $0.key < $1.key }).prefix(1) {
             // The usual profile is that of most hosts. Of two, it is the one that the key opens, the older one, or the recorder's.
             let sample = network.prefix(64)
-            func weight(_ sender: (address: IPAddress, profile: TrafficWatch.Profile)) -> (Int, Int, Int64, Int) {
+            // If nobody was seen to start, a node that sends the token to itself is the one that is left out.
+            let hasStart = sample.contains { $0.profile.packets.first.time - evidence.start.time >= 2 * Span.second }
+            func weight(_ sender: (address: IPAddress, profile: TrafficWatch.Profile)) -> (Int, Int, Int64, Int, Int) {
                 let isListed = analysis.cluster?.nodes.contains { $0.addresses.contains(sender.address) } ?? true
                 let allies = isListed ? sample.count { difference($0.profile, sender.profile) == nil } : 0
                 let seconds = (sender.profile.packets.first.time - evidence.start.time) / (2 * Span.second)
+                let isAlone = !hasStart && analysis.traffic[sender.address]?.lastOwnToken ?? 0 > evidence.end.time - 3 * Span.second
                 return (
-                    allies, sender.profile.protection == .locked ? 0 : 1, -seconds,
+                    allies, sender.profile.protection == .locked || isAlone ? 0 : 1, -seconds, isAlone ? 0 : 1,
                     roster.recorders.contains(roster[sender.address]) ? 1 : 0
                 )
             }
@@ -116,20 +128,37 @@ struct SettingsEvidence {
     /// Each ring has one representative, which sends merge detects. Two of them that hear each other for long have rings that cannot merge.
     private func addUnreadableRings(to evidence: inout Evidence) {
         let end = evidence.end
+        func isBeacon(_ packets: Spell) -> Bool {
+            packets.count >= 6 && packets.duration >= 3 * Span.second && packets.duration > Int64(packets.count) * 150 * Span.millisecond
+                && end.time - packets.last.time < 2 * Span.second
+        }
+        let lengths = Set(analysis.traffic.senders.compactMap(\.beacon).filter { isBeacon($0.packets) }.map(\.length))
         var beacons: [(host: Host, length: Int, packets: Spell, isAlone: Bool)] = []
         for sender in analysis.traffic.senders where roster.link(of: sender.address) == 0 && sender.profile?.protection == .locked {
-            guard let (length, packets) = sender.beacon, length <= 200, packets.count >= 6, packets.duration >= 3 * Span.second,
-                packets.duration > Int64(packets.count) * 150 * Span.millisecond, end.time - packets.last.time < 2 * Span.second
-            else { continue }
+            // The representative of a busy ring sends other packets in between. Digests differ by less than any two kinds of message do.
+            let own = sender.rhythms.filter { rhythm in
+                isBeacon(rhythm.packets) && lengths.contains { abs($0 - rhythm.length) <= 16 }
+            }
+            guard let (length, packets) = own.max(by: { $0.packets.count < $1.packets.count }) else { continue }
             let isAlone = (sender.lastOwnToken ?? 0) > end.time - 3 * Span.second
             beacons.append((roster[sender.address], length, packets, isAlone))
         }
         beacons.sort { $0.packets.first.time < $1.packets.first.time }
+        if let deaf = beacons.first(where: { $0.isAlone && roster.recorders.contains($0.host) }),
+            addIgnoredJoins(at: deaf.host, during: deaf.packets, to: &evidence)
+        {
+            return
+        }
         guard beacons.count > 1, let latest = beacons.last else { return }
         let all = beacons.map { $0.host }.sorted()
         let strangers = all.filter { !roster.members.contains($0) }
         var odd = strangers.isEmpty ? beacons.filter { $0.isAlone }.map { $0.host } : strangers
         if odd.isEmpty, all.contains(where: roster.recorders.contains) { odd = all.filter { !roster.recorders.contains($0) } }
+        if odd.isEmpty {
+            let flows = analysis.traffic.flows.filter { $0.lastData > end.time - 3 * Span.second }
+            let inRing = Set(flows.flatMap { [$0.sender, $0.receiver ?? $0.sender] }.map { roster[analysis.traffic.senders[$0].address] })
+            if all.contains(where: inRing.contains) { odd = all.filter { !inRing.contains($0) } }
+        }
         // A ring's representative has its lowest address. So if the recorder is not alone, its ring is not that of a higher address.
         if odd.isEmpty, let recorder = roster.recorders.first { odd = all.filter { $0 > recorder } }
         let hasGathered = analysis.traffic.senders.contains { sender in
@@ -138,11 +167,32 @@ struct SettingsEvidence {
         let text = "\(wording.hosts(all)) each announce a ring, by the size and rhythm of their packets, and the rings do not merge"
         var apart = Observation(.staysApart, odd, from: latest.packets.first, until: end, text)
         apart.isOpen = true
-        apart.settings = Set(beacons.map { $0.length }).count > 1 ? [.hash, .crypto] : [.key, .cipher, .nodelist]
+        // After corosync 2's header of 4 bytes, a cipher fills blocks of 16, and SHA-1 adds another 4.
+        let sizes = Set(beacons.map { $0.length })
+        let areEncrypted = sizes.allSatisfy { $0 % 16 == 4 || $0 % 16 == 8 }
+        apart.settings = sizes.count == 1 ? [.key, .cipher, .nodelist] : areEncrypted ? [.hash] : [.cipher, .hash]
         apart.suggests = [.configMismatch]
         if hasGathered || roster.recorders.isEmpty { apart.suggests.insert(.oneWay) }
         if analysis.usesMulticast, analysis.cluster == nil || !strangers.isEmpty { apart.suggests.insert(.foreignCluster) }
         evidence.observations.append(apart)
+    }
+
+    /// Other nodes answer the recorder's merge detects with joins, so they can read them. The joins arrive, and corosync does not react.
+    private func addIgnoredJoins(at recorder: Host, during beacon: Spell, to evidence: inout Evidence) -> Bool {
+        let callers = analysis.traffic.senders.filter { sender in
+            sender.gatherings.all.overlapping(beacon.first.time, beacon.last.time).contains {
+                $0.last.time - max($0.first.time, beacon.first.time) >= 2 * Span.second
+            }
+        }.map { roster[$0.address] }
+        guard !callers.isEmpty, !callers.contains(recorder) else { return false }
+        let text = "\(wording.host(recorder)) stayed alone, although joins of \(wording.hosts(Set(callers).sorted())) arrived there"
+        evidence.observations.append(
+            Observation(.halfConnected, [recorder], from: beacon.first, until: evidence.end, text).with {
+                ($0.isOpen, $0.settings) = (true, [.nodelist])
+                if analysis.cluster == nil || !callers.allSatisfy(roster.members.contains) { $0.suggests.insert(.configMismatch) }
+            }
+        )
+        return true
     }
 
     private func ring(of address: IPAddress) -> [UInt64]? {
@@ -161,16 +211,23 @@ struct SettingsEvidence {
     private func addNodelists(to evidence: inout Evidence) {
         let traffic = analysis.traffic
         let listed = Set(analysis.cluster?.nodes.flatMap { $0.addresses.compactMap { $0 } } ?? [])
+        let refusals = analysis.network.complaints.filter { $0.key.failure == .portUnreachable }
+        let closedPorts = Dictionary(refusals.compactMap { key, spells in spells.all.last.map { (key.destination, $0.last) } }) {
+            $0.time > $1.time ? $0 : $1
+        }
         for flow in traffic.flows where flow.packets.count >= 4 && flow.packets.duration >= 3 * Span.second {
             guard let receiver = flow.receiver.map({ traffic.senders[$0] }) else { continue }
             let sender = traffic.senders[flow.sender]
             let (host, other) = (roster[sender.address], roster[receiver.address])
             let back = traffic.routes[TrafficWatch.Route(source: receiver.address, destination: sender.address)].map { traffic.flows[$0] }
             guard roster.isVisible(TrafficWatch.Route(source: sender.address, destination: receiver.address)) else { continue }
+            // What the receiver sent before its latest start, it sent with another nodelist.
+            let stopped = closedPorts[receiver.address].flatMap { flow.packets.last.time - $0.time >= 4 * Span.second ? $0 : nil }
+            let isIgnored = back.map { $0.packets.last.time < stopped?.time ?? 0 } ?? true
             let text: String
-            if !listed.isEmpty, listed.contains(receiver.address), !roster.members.contains(host), back == nil {
+            if !listed.isEmpty, listed.contains(receiver.address), !roster.members.contains(host), isIgnored {
                 text = "\(wording.host(host)) sends to \(wording.host(other)), but is not in the nodelist"
-            } else if analysis.usesKnet, sender.profile?.transport == .knet, receiver.profile?.transport == .knet, back == nil,
+            } else if analysis.usesKnet, sender.profile?.transport == .knet, receiver.profile?.transport == .knet, isIgnored,
                 receiver.last?.time ?? 0 >= flow.packets.last.time - 2 * Span.second
             {
                 text = "\(wording.host(host)) pings \(wording.host(other)), which pings other nodes but never this one"
@@ -180,8 +237,8 @@ struct SettingsEvidence {
             evidence.observations.append(
                 Observation(
                     .settingDiffers,
-                    [isAccepted(host, apartFrom: other) ? other : host],
-                    from: flow.packets.first,
+                    [stopped != nil || isAccepted(host, apartFrom: other) ? other : host],
+                    from: stopped ?? flow.packets.first,
                     until: flow.packets.last,
                     text
                 ).with { $0.settings = [.nodelist] }
@@ -220,12 +277,30 @@ struct SettingsEvidence {
         }
     }
 
-    private func addSharedIdentities(to evidence: inout Evidence) {
-        // One change is a host that moved.
-        for conflict in analysis.identities.conflicts.values where conflict.turns >= 3 {
-            let text = "\(conflict.first) and \(conflict.second) both say that they are node \(conflict.node)"
+    /// The representative holds an idle token for a fifth of its own token timeout (totemconfig.c:347@cs3). If that outlasts the timeout of
+    /// the others, the ring breaks whenever it is idle, and forms again at once. Loss would not spare a busy ring.
+    private func addIdleTimeouts(to evidence: inout Evidence) {
+        let runs = analysis.rotations.idleTimeouts.all.runs {
+            $1.representative == $0[0].representative && $1.from.time - $0[$0.count - 1].to.time < 10 * Span.second
+        }
+        for run in runs where run.count >= 3 {
+            let host = Host.node(run[0].representative)
+            let text =
+                "the idle ring timed out \(run.count) times while its representative, \(wording.host(host)), was running, and lost nobody"
             evidence.observations.append(
-                Observation(.sharedNodeID, [.node(conflict.node)], from: conflict.begin, until: conflict.last, text)
+                Observation(.timersDiffer, [host], from: run[0].from, until: run[run.count - 1].to, text).with { $0.settings = [.timeouts] }
+            )
+        }
+    }
+
+    private func addSharedIdentities(to evidence: inout Evidence) {
+        let isForeign = analysis.hasForeignNodeIDs
+        // One change is a host that moved.
+        for conflict in analysis.identities.conflicts.values where conflict.turns >= 3 || isForeign {
+            let text = "\(conflict.first) and \(conflict.second) both say that they are node \(conflict.node)"
+            let (sign, hosts): (Sign, [Host]) = isForeign ? (.foreignRing, roster.intruders) : (.sharedNodeID, [.node(conflict.node)])
+            evidence.observations.append(
+                Observation(sign, hosts, from: conflict.begin, until: isForeign ? evidence.end : conflict.last, text)
             )
         }
         for (place, station) in analysis.network.stations where station.hasMovedInARP && analysis.traffic.knows(place.address) {
@@ -236,5 +311,28 @@ struct SettingsEvidence {
                 )
             }
         }
+    }
+}
+
+extension CaptureAnalysis {
+    /// Whether several node ids are used twice on the multicast address. A cloned node has one id, and a second cluster has its own set.
+    var hasForeignNodeIDs: Bool {
+        identities.conflicts.count > 1 && identities.conflicts.values.contains { $0.turns >= 3 } && usesMulticast
+    }
+
+    /// Of each two addresses with one node id, the other cluster's: it is not in the nodelist, began later, or gets no token here.
+    var intruders: [IPAddress] {
+        guard hasForeignNodeIDs else { return [] }
+        let listed = Set(cluster?.nodes.flatMap { $0.addresses.compactMap { $0 } } ?? [])
+        let partners = Set(traffic.routes.keys.filter { !$0.destination.isForMany }.flatMap { [$0.source, $0.destination] })
+        func isForeign(_ address: IPAddress, beside other: IPAddress) -> Bool {
+            if listed.contains(address) != listed.contains(other) { return listed.contains(other) }
+            func began(_ address: IPAddress) -> Int64 { traffic[address]?.first?.time ?? 0 }
+            if abs(began(address) - began(other)) > Span.second { return began(address) > began(other) }
+            return partners.contains(other) && !partners.contains(address)
+        }
+        return identities.conflicts.values.compactMap {
+            isForeign($0.first, beside: $0.second) ? $0.first : isForeign($0.second, beside: $0.first) ? $0.second : nil
+        }.sorted()
     }
 }

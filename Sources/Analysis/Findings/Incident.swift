@@ -92,9 +92,11 @@ public struct Incident: Sendable {
                 result.append(incident)
                 continue
             }
-            result[same].count += 1
+            result[same].count += incident.count
             result[same].finding.severity = min(result[same].finding.severity, incident.finding.severity)
-            (result[same].time, result[same].lastTime) = (min(result[same].time, incident.time), max(result[same].lastTime, incident.time))
+            (result[same].time, result[same].lastTime) = (
+                min(result[same].time, incident.time), max(result[same].lastTime, incident.lastTime)
+            )
             result[same].consequences += incident.consequences
             if result[same].frames.count < listLimit { result[same].frames = Set(result[same].frames + incident.frames.prefix(1)).sorted() }
         }
@@ -114,6 +116,7 @@ public struct Incident: Sendable {
             // Several nodes and the packets report the same event.
             if let (index, time) = known[key] {
                 if consequence.moment.time - time > 2 * Episode.slack { folded[index].count += 1 }
+                folded[index].count += consequence.count - 1
             } else {
                 folded.append(consequence)
             }

@@ -49,9 +49,9 @@ struct IncidentWriter {
 
     private var severity: Finding.Severity {
         if has(.quorumLost, .splitBrain, .fencingFailed) { return .critical }
-        if episode.isPlanned { return .notice }
-        // A node that was away all the time may have been stopped on purpose.
-        if episode.lead.sign == .absent { return .warning }
+        if episode.isPlanned || (episode.has(.unmissed) && episode.candidates == [.plannedLeave, .daemonDied]) { return .notice }
+        // A node that may have been stopped on purpose is no emergency.
+        if episode.lead.sign == .absent || episode.candidates.contains(.plannedLeave) { return .warning }
         let isGrave = !episode.candidates.isDisjoint(with: [.duplicateNodeID, .duplicateAddress, .mtu, .multicastBlocked, .firewallReject])
         let keepsOut = episode.candidates == [.configMismatch] && episode.topic == .presence
         return has(.membershipChanged, .nodeFenced) || (isGrave && episode.candidates.count == 1) || keepsOut ? .critical : .warning
@@ -83,8 +83,9 @@ struct IncidentWriter {
         case .partition: "the network split: \(name) lost contact with the other nodes"
         case .oneWay: "packets pass in one direction only\(place)"
         case .pairBlocked:
-            episode.hosts.count == 2
-                ? "\(name) cannot reach each other, but reach the other nodes" : "\(name) cannot reach some of the nodes"
+            episode.hosts.count <= 2
+                ? "\(episode.hosts.isEmpty ? "two nodes" : name) cannot reach each other, but reach the other nodes"
+                : "\(name) cannot reach some of the nodes"
         case .firewallReject: "a firewall rejects cluster packets to \(name)"
         case .linkDown: "link \(episode.lead.links.map(\.description).joined(separator: ", "))\(place) was down, which leaves no redundancy"
         case .slowLink: "the network\(place) is slow"
@@ -98,18 +99,23 @@ struct IncidentWriter {
         case .plannedLeave:
             "\(name) was \(isBack ? "restarted" : "stopped") cleanly" + (has(.quorumLost) ? ", which left too few votes for quorum" : "")
         case .nodeJoined: "\(name) joined"
-        case .duplicateNodeID, .nodeKilled, .joinRefused, .transitionStuck, .recording: episode.lead.text
+        case .duplicateNodeID, .nodeKilled, .joinRefused, .transitionStuck, .recording, .symptom: episode.lead.text
         }
     }
 
     private func openSummary(_ candidates: [Cause]) -> String {
         let fact =
             switch episode.lead.sign {
+            case .silent where episode.hosts.count == 2: "\(name) lost contact with each other"
             case .silent, .recorderSilent, .excluded: "\(name) fell silent"
             case .absent: "the ring lacks \(name)"
             case .hearsNobody: "\(name) lost contact with all other nodes"
             case .restarted: "\(name) was restarted without leaving the ring"
-            case .stalled: "the ring stalled"
+            case .stalled, .gathered: "the ring stalled"
+            case .unmissed: "corosync on \(name) ended without keeping the ring waiting"
+            case .portClosed: "corosync on \(name) ended"
+            case .reformed: "the ring is formed again and again"
+            case .saidGoodbye: "\(name) left right after it had joined"
             case .rotationsErratic: "the token is often late"
             case .messagesStuck: "some messages never arrive"
             default: "the ring lost touch with \(name)"

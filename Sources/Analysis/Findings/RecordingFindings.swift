@@ -50,6 +50,10 @@ struct RecordingFindings {
             note("cut", "\(recording.cut) packets are truncated", frame: recording.firstCut, "capture with `tcpdump -s 0`")
         }
         if !log.remarks.isEmpty { note("logs", "remarks on reading the logs", details: log.remarks.map(\.visible), "nothing") }
+        if log.droppedEvents > 0 {
+            let summary = "this report is incomplete: \(log.droppedEvents) early log events exceeded the memory limit of the analysis"
+            note("limit", summary, "to see them, pass fewer files, or cut the files to the time of the outage", as: .warning)
+        }
         let omitted = analysis.omittedEvents
         if omitted > 0 {
             let changes = analysis.membership.changes
@@ -73,7 +77,8 @@ extension CaptureAnalysis {
     fileprivate var omittedEvents: Int {
         let lists = [
             traffic.omitted, links.omitted, network.omitted, membership.omitted, rotations.delays.omitted, rotations.closedStalls.omitted,
-            rotations.stuck.omitted, tokens.pauses.omitted, messages.repeats.omitted, quorum.kills.omitted, quorum.versionConflicts.omitted,
+            rotations.stuck.omitted, rotations.idleTimeouts.omitted, tokens.pauses.omitted, messages.repeats.omitted, quorum.kills.omitted,
+            quorum.versionConflicts.omitted,
             legacy.omitted, legacy.refusals.omitted, legacy.transitions.omitted,
         ]
         return lists.reduce(0, +)

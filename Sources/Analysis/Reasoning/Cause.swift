@@ -27,12 +27,17 @@ enum Cause: String, CaseIterable {
     case transitionStuck = "transition-stuck"
     /// A finding about the input, and not about the cluster.
     case recording
+    /// A fact that another finding explains.
+    case symptom
 
     /// The causes that leave corosync running, but out of touch with other nodes.
     static let network: Set<Cause> = [
         .nodeIsolated, .partition, .oneWay, .pairBlocked, .firewallReject, .packetLoss, .slowLink, .mtu, .multicastBlocked, .configMismatch,
         .foreignCluster, .duplicateAddress, .duplicateNodeID,
     ]
+
+    /// The causes that make answers late or lose some of them, and so can look like any brief outage.
+    static let poorService: Set<Cause> = [.packetLoss, .slowLink, .nodeOverloaded]
 
     var isPlanned: Bool { self == .plannedLeave || self == .nodeJoined }
 
@@ -65,6 +70,7 @@ enum Cause: String, CaseIterable {
         case .joinRefused: "its join was refused"
         case .transitionStuck: "a transition does not end"
         case .recording: "the recording is incomplete"
+        case .symptom: "it follows from another fault"
         }
     }
 
@@ -77,7 +83,7 @@ enum Cause: String, CaseIterable {
         case .partition: "check the switches, routers and firewalls between the two sides, and that one side has not lost power as a whole"
         case .oneWay: "look for a firewall that drops UDP, a wrong route, or one broken fibre of a pair"
         case .pairBlocked: "check routes, ARP entries and firewall rules between these two nodes"
-        case .firewallReject: "open corosync's UDP ports there (firewalld: service high-availability)"
+        case .firewallReject: "open corosync's UDP ports there: by default 5405 to 5412, and 5404 too with transport udp"
         case .linkDown: "check that link's cable, switch port and address; `corosync-cfgtool -s` shows its state"
         case .nodeOverloaded: "check CPU steal, swapping and corosync's real-time priority on that host"
         case .packetLoss: "check the error and drop counters of interfaces and switches, and look for a saturated link"
@@ -94,6 +100,7 @@ enum Cause: String, CaseIterable {
         case .nodeKilled: "look in the log of the node that sent the order: an administrator or a service asked for it"
         case .plannedLeave: "nothing, if the stop was intended"
         case .nodeJoined, .recording: "nothing"
+        case .symptom: "see the findings before this one"
         case .joinRefused:
             "compare the cluster name, config version, node id and node name with those of a member, whose kernel log has the reason"
         case .transitionStuck: "find the member that does not answer the master, and fence or restart it"

@@ -7,13 +7,15 @@ struct Connectivity {
     private let roster: Roster
     private let wording: Wording
     private let usesMulticast: Bool
+    private let usesKnet: Bool
     /// For each host, the times at which its own state explains its breaks.
     private var excuses: [Host: [Spell]] = [:]
 
     /// Breaks that begin within this time have one cause. knet pings a cluster of 16 nodes only every 3 s.
     private static let together = 4 * Span.second
 
-    init(_ evidence: Evidence, _ roster: Roster, _ wording: Wording, usesMulticast: Bool) {
+    init(_ evidence: Evidence, _ roster: Roster, _ wording: Wording, usesMulticast: Bool, usesKnet: Bool) {
+        self.usesKnet = usesKnet
         (self.evidence, self.roster, self.wording, self.usesMulticast) = (evidence, roster, wording, usesMulticast)
         for observation in evidence.observations.sorted(by: { $0.from < $1.from })
         where observation.sign.explainsAbsence && observation.sign != .appeared {
@@ -39,15 +41,22 @@ struct Connectivity {
         for (host, breaks) in own {
             result += Self.rounds(breaks.filter { $0.link == nil }).map { observation(of: [host], $0, isExplained: true) }
         }
-        for round in Self.rounds(unexplained.filter { $0.link != nil }) {
+        // A ring without pings shows its breaks at very different times.
+        let linkRounds = unexplained.filter { $0.link != nil }.runs { Self.areTogether($0[0], $1) || ($0[0].isOpen && $1.isOpen) }
+        for round in linkRounds {
             for (link, breaks) in Dictionary(grouping: round, by: { $0.link ?? 0 }) {
-                let hosts = roster.common(to: breaks.map { Pair($0.asker, $0.target) })
+                // A link that is down is logged at both ends. For one end to give up briefly, a few late or lost pongs are enough.
+                let isBlip = breaks.allSatisfy {
+                    $0.manner == .logged && !$0.isOpen && $0.target == breaks[0].target && $0.until.time - $0.onset.time <= Episode.slack
+                }
+                let hosts = isBlip ? [breaks[0].target] : roster.common(to: breaks.map { Pair($0.asker, $0.target) })
                 let ends = Set(breaks.flatMap { [$0.asker, $0.target] }).subtracting(hosts.prefix(1)).sorted()
                 let text =
                     "link \(link) carried no answers \(hosts.isEmpty ? "among" : "between \(wording.host(hosts[0])) and") \(wording.hosts(ends))"
                 result.append(
                     Self.observation(.linkSilent, hosts, breaks) { "\(text) for \($0), while another link worked" }.with {
                         $0.links = [link]
+                        if isBlip { $0.suggests.formUnion(Cause.poorService) }
                     }
                 )
             }
@@ -55,7 +64,18 @@ struct Connectivity {
         // Pairs that are broken for another reason show nothing.
         var earlier = own.values.joined().filter { $0.link == nil }.sorted { $0.onset.time > $1.onset.time }
         var lasting: [Break] = []
-        for round in Self.rounds(unexplained.filter { $0.link == nil }) {
+        var rest: [Break] = []
+        for spell in unexplained.filter({ $0.link == nil }).runs({ $1.onset.time - $0[$0.count - 1].onset.time <= 3 * Self.together }) {
+            // Links that go down by turns, always to the same host, are that host's.
+            let pairs = Set(spell.map { Pair($0.asker, $0.target) })
+            let hub = roster.common(to: Array(pairs))
+            if pairs.count > 1, hub.count == 1, spell.allSatisfy({ $0.manner == .logged }), Self.rounds(spell).count > 1 {
+                result.append(observation(of: hub, spell, isExplained: false))
+            } else {
+                rest += spell
+            }
+        }
+        for round in Self.rounds(rest) {
             while let next = earlier.last, next.onset.time <= round[0].onset.time + Self.together { lasting.append(earlier.removeLast()) }
             lasting.removeAll { $0.until.time <= round[0].onset.time }
             result += judge(round, absent: Set(lasting.map(\.target)).subtracting(round.map(\.asker)))
@@ -71,11 +91,28 @@ struct Connectivity {
         return !spells.overlapping(gap.onset.time - Span.second, end).isEmpty
     }
 
-    private static func rounds(_ breaks: [Break]) -> [[Break]] {
-        breaks.runs { $1.onset.time - $0[0].onset.time <= together && $1.onset.time <= $0[0].until.time }
+    private static func areTogether(_ first: Break, _ next: Break) -> Bool {
+        next.onset.time - first.onset.time <= together && next.onset.time <= first.until.time
+    }
+
+    private static func rounds(_ breaks: [Break]) -> [[Break]] { breaks.runs { areTogether($0[0], $1) } }
+
+    /// The host that every other one logged as lost before any other. Each log is compared only with itself, so clocks do not matter.
+    private func firstLost(in round: [Break]) -> Host? {
+        guard round.allSatisfy({ $0.manner == .logged }), roster.members.count > 2, let suspect = round.first?.target else { return nil }
+        let logs = Dictionary(grouping: round, by: \.asker)
+        return [suspect, round[0].asker].first { host in
+            roster.members.subtracting([host]).allSatisfy { other in
+                guard let log = logs[other], log[0].target == host else { return false }
+                return log.allSatisfy { $0.target == host || $0.onset.time - log[0].onset.time >= Span.second / 2 }
+            }
+        }
     }
 
     private func judge(_ round: [Break], absent: Set<Host>) -> [Observation] {
+        if let host = firstLost(in: round) {
+            return [observation(of: [host], round.filter { $0.asker == host || $0.target == host }, isExplained: false)]
+        }
         let broken = Set(round.map { Pair($0.asker, $0.target) })
         let working = evidence.visiblePairs.subtracting(broken).filter { !absent.contains($0.low) && !absent.contains($0.high) }
         let hosts = Set(working.union(broken).flatMap { [$0.low, $0.high] })
@@ -140,7 +177,12 @@ struct Connectivity {
             result = Self.observation(.absent, hosts, breaks) { "nothing came from \(name) in all the \($0) of the recording" }
         } else {
             result = Self.observation(.silent, hosts, breaks) { "nothing came from \(name) for \($0)" }
+            // No host boots so fast, and a frozen one would have answered the old pings.
+            if usesKnet, !isExplained, !result.isOpen, result.until - result.from <= 3 * Span.second { result.suggests = [.packetLoss] }
         }
+        // A path that comes back by itself may never have been closed.
+        let isPassing = usesKnet && !isExplained && !result.isOpen && result.until - result.from <= 15 * Span.second
+        if isPassing { result.suggests.insert(.packetLoss) }
         return result.with { if usesMulticast { $0.admits.insert(.multicastBlocked) } }
     }
 

@@ -18,7 +18,12 @@ struct Diagnosis {
         var episodes = Episode.all(of: evidence.observations)
         inferViews(episodes, analysis)
         let orphans = attachConsequences(to: &episodes, analysis)
-        var found = episodes.map { IncidentWriter(episode: $0, roster: roster, wording: wording).incident }
+        // Folding in portions bounds the memory that repeats take.
+        var found: [Incident] = []
+        while !episodes.isEmpty {
+            found += Incident.folded(episodes.suffix(256).map { IncidentWriter(episode: $0, roster: roster, wording: wording).incident })
+            episodes.removeLast(min(256, episodes.count))
+        }
         found += orphans.compactMap { Incident($0) }
         found += LegacyFindings(analysis: analysis, wording: wording).findings()
         incidents = Incident.folded(found) + RecordingFindings(analysis: analysis).findings()
@@ -41,9 +46,10 @@ struct Diagnosis {
         var logs = LogEvidence(analysis.log, configured: analysis.configured, roster, wording)
         logs.add(to: &evidence)
         evidence.views.sort { $0.moment.time < $1.moment.time }
-        evidence.observations += Connectivity(evidence, roster, wording, usesMulticast: analysis.usesMulticast).observations().map(
-            logs.refined
-        )
+        evidence.observations += Connectivity(evidence, roster, wording, usesMulticast: analysis.usesMulticast, usesKnet: analysis.usesKnet)
+            .observations().map(
+                logs.refined
+            )
         // A configuration changes at a start. Nodes that had been working together until they fell apart have no mismatch.
         let starts = evidence.observations.filter { $0.sign == .appeared || $0.sign == .saidGoodbye || $0.sign == .restarted }.map(\.until)
             .sorted()
@@ -60,6 +66,8 @@ struct Diagnosis {
     /// Adds the membership changes that must have happened, but are unreadable or were never sent: a node that is alone sends no
     /// Totem packets over knet.
     private mutating func inferViews(_ episodes: [Episode], _ analysis: CaptureAnalysis) {
+        // Logs state every change.
+        guard !roster.vantages.isEmpty else { return }
         // The token timeout, and the consensus timeout of 1.2 times that.
         let detection = (analysis.cluster?.token ?? 3 * Span.second) / 10 * 22
         let seen = evidence.views
@@ -68,12 +76,13 @@ struct Diagnosis {
             absences.removeAll { $0.until < episode.from }
             let silence = episode.observations.first {
                 $0.sign >= .halfConnected && $0.sign <= .absent && !$0.suggests.isEmpty && $0.sign != .keepsReforming
+                    && $0.sign != .unmissed
             }
             guard let silence, episode.candidates.isDisjoint(with: [.pairBlocked, .foreignCluster, .duplicateNodeID]) else { continue }
             let away = Set(absences.flatMap(\.hosts) + episode.hosts)
             absences.append((episode.hosts, silence.until))
             let isOld = silence.from <= evidence.start.time + Episode.slack && silence.isOpen
-            let time = episode.has(.saidGoodbye) || isOld ? silence.from : silence.from + detection
+            let time = episode.isOrderly || isOld ? silence.from : silence.from + detection
             let isShown = seen.from(episode.from - Episode.slack, by: \.moment.time).prefix { $0.moment.time <= episode.until }.contains {
                 $0.left.contains(where: episode.hosts.contains) || (!$0.left.isEmpty && $0.members.allSatisfy(episode.hosts.contains))
             }
@@ -85,7 +94,7 @@ struct Diagnosis {
                     View(moment: Moment(time: silence.until), members: (rest + episode.hosts).sorted(), joined: episode.hosts)
                 )
             }
-            if !episode.has(.saidGoodbye), !isOld, !episode.explained.contains(where: { $0.sign == .stalled }) {
+            if !episode.isOrderly, !isOld, !episode.explained.contains(where: { $0.sign >= .stalled }) {
                 evidence.consequences.append(
                     Consequence(
                         kind: .ringStalled,
@@ -118,8 +127,9 @@ struct Diagnosis {
             let othersRun = episode.map { $0.candidates.isSubset(of: Cause.network.subtracting([.configMismatch])) } ?? false
             consequences += reckoning.take(
                 view,
-                isFault: episode.map { !$0.isPlanned && !$0.has(.saidGoodbye) } ?? false,
-                othersRun: othersRun
+                isFault: episode.map { !$0.isPlanned && !$0.isOrderly } ?? false,
+                othersRun: othersRun,
+                isRestless: episode?.candidates.isDisjoint(with: [.pairBlocked, .packetLoss]) == false
             )
         }
         quorumVerdicts = reckoning.verdicts

@@ -37,15 +37,21 @@ struct Episode {
     var hosts: [Host] {
         let suspects = lead.hosts
         if suspects.isEmpty {
-            return (observations + explained).first { !$0.hosts.isEmpty && $0.sign != .appeared && $0.sign.meaning.topic != .symptom }?
-                .hosts ?? []
+            return (observations + explained).first {
+                !$0.hosts.isEmpty && $0.sign != .appeared && $0.sign != .ranOn && $0.sign.meaning.topic != .symptom
+            }?
+            .hosts ?? []
         }
+        if let unplugged = accepted.first(where: { $0.sign == .carrierLost }), suspects.count == 2 { return unplugged.hosts }
         // Of several nodes that disagree, the one that was just started has the new configuration.
         let started = observations.first { ($0.sign == .saidGoodbye || $0.sign == .appeared) && $0.hosts.allSatisfy(suspects.contains) }
         return candidates == [.configMismatch] ? started?.hosts ?? suspects : suspects
     }
 
     var isPlanned: Bool { candidates.allSatisfy(\.isPlanned) }
+
+    /// Whether the host left without keeping the ring waiting.
+    var isOrderly: Bool { has(.saidGoodbye) || has(.unmissed) }
 
     var isOpen: Bool { observations.contains(where: \.isOpen) }
 
@@ -105,13 +111,17 @@ struct Episode {
     }
 
     private func explains(_ other: Episode) -> Bool {
+        // The ring waits for a node that has started until knet has brought up all of its links, one by one.
+        if isPlanned, other.observations.allSatisfy({ $0.sign == .gathered }), other.until - other.from < 3 * Self.slack {
+            return from <= other.from + Self.slack && other.from <= until + 5 * Self.slack
+        }
         guard other.from <= until + Self.slack, from <= other.until + 3 * Self.slack, topic != .symptom || other.topic == .symptom else {
             return false
         }
         if isPlanned, other.topic == .symptom {
             // A planned change costs a few retransmissions and a moment, but no member.
             let isMild = other.observations.allSatisfy {
-                $0.sign == .retransmissions || ($0.sign == .stalled && $0.until - $0.from < Self.slack)
+                $0.sign == .retransmissions || ($0.sign >= .stalled && $0.until - $0.from < Self.slack)
             }
             return isMild && other.until <= until + 3 * Self.slack
         }
@@ -120,8 +130,12 @@ struct Episode {
         let disturbsAll = !candidates.isDisjoint(with: [.foreignCluster, .duplicateNodeID, .multicastBlocked, .mtu, .duplicateAddress])
         let isRelated =
             other.topic == .symptom || hosts.isEmpty || other.hosts.isEmpty || disturbsAll || other.hosts.contains(where: hosts.contains)
-            || (other.lead.sign >= .pairApart && other.topic == .presence && candidates.count == 1
+            || (other.lead.sign >= .pairApart && other.topic == .presence && (candidates.count == 1 || lead.sign == .pairApart)
                 && candidates.isSubset(of: Cause.network))
+            // Loss that is spread over a host's paths also silences the hosts at their other ends for moments.
+            || (candidates == [.packetLoss] && !other.isOpen && other.until - other.from <= 2 * Self.slack)
+            // knet has one socket for all peers, so the ICMP errors from one of them make pings to others fail too.
+            || (other.has(.ranOn) && has(.ranOn) && isOpen && candidates.contains(.firewallReject))
         return isRelated && !other.admitted(of: candidates).isEmpty
     }
 

@@ -10,6 +10,7 @@ struct QuorumReckoning {
     private let hasDevice: Bool
     private let expected: UInt64
     private var votes: [Host: UInt64] = [:]
+    private var hasLostQuorum = false
     /// Whether each host has quorum after the latest view; missing if that is not known.
     private(set) var verdicts: [Host: Bool] = [:]
 
@@ -42,8 +43,9 @@ struct QuorumReckoning {
         return cluster.survivesWithoutMajority ? nil : false
     }
 
-    /// The consequences of the next view. `isFault` says that those who left did not do so in order, `othersRun` that they still run.
-    mutating func take(_ view: View, isFault: Bool, othersRun: Bool) -> [Consequence] {
+    /// The consequences of the next view. `isFault` says that those who left did not do so in order, `othersRun` that they still run, and
+    /// `isRestless` that they may still hear some nodes. Their ring may then never last until the votes are counted.
+    mutating func take(_ view: View, isFault: Bool, othersRun: Bool, isRestless: Bool) -> [Consequence] {
         var result: [Consequence] = []
         func note(_ kind: Consequence.Kind, _ hosts: [Host], _ text: String) {
             result.append(Consequence(kind: kind, moment: view.moment, hosts: hosts, text: text))
@@ -54,7 +56,8 @@ struct QuorumReckoning {
         let hadQuorum = !view.left.isEmpty && isQuorate(view.members + view.left, at: time) != false
         if !view.isLogged, ours == false, hadQuorum, view.members.contains(where: { verdicts[$0] != false }) {
             note(.quorumLost, view.members, "\(members) lost quorum, which needs \(expected / 2 + 1) of \(expected) votes")
-        } else if !view.isLogged, ours == true, view.members.contains(where: { verdicts[$0] == false }),
+            hasLostQuorum = true
+        } else if !view.isLogged, hasLostQuorum, ours == true, view.members.contains(where: { verdicts[$0] == false }),
             view.members.allSatisfy({ verdicts[$0] != true })
         {
             note(.quorumRegained, view.members, "\(members) have quorum")
@@ -71,7 +74,8 @@ struct QuorumReckoning {
                 let text = "\(members) is alone: without two_node it has lost quorum, and with it there is a split brain"
                 note(.quorumAtRisk, view.members, text + (othersRun ? "" : " if \(left) still runs"))
             } else if othersRun, theirs == false, !view.isLogged, view.left.contains(where: { verdicts[$0] != false }) {
-                note(.quorumLost, view.left, "\(left) lost quorum on the other side")
+                let text = isRestless ? "has too few votes for quorum on the other side" : "lost quorum on the other side"
+                note(isRestless ? .quorumAtRisk : .quorumLost, view.left, "\(left) \(text)")
             }
             if othersRun { for host in view.left { verdicts[host] = theirs } }
         }

@@ -14,6 +14,8 @@ enum Sign: Int, Comparable, CaseIterable {
     case halfConnected
     /// Both ends send, and neither answers.
     case ignored
+    /// It is gone, and the ring never had to wait for it.
+    case unmissed
     case workedBefore, hostAnswers, noPortError, noQueuedAnswers, logEnds, keepsReforming
     case hearsNobody, groupSilent, recorderSilent, silent
     /// It was missing from the start, and stayed so, or joined.
@@ -22,7 +24,11 @@ enum Sign: Int, Comparable, CaseIterable {
     case staysApart
     case linkSilent, quorumServerSilent, timersDiffer
     case tooBig, largeMessagesStuck, multicastStuck, messagesStuck, starved, pingsSlow, pingsErratic, pingsLost, heldToken
+    /// The same ring is formed again and again, although no token was lost.
+    case reformed
     case rotationsSlow, tokensLost, rotationsErratic, retransmissions, excluded, stalled
+    /// The ring waited for agreement on its members, and no lost token was seen.
+    case gathered
 
     /// Signs of one host at one time describe one fault only if they have the same topic.
     enum Topic {
@@ -62,6 +68,7 @@ enum Sign: Int, Comparable, CaseIterable {
             )
         case .halfConnected: (.presence, [.oneWay], Cause.network.subtracting([.nodeIsolated, .partition]))
         case .ignored: (.presence, [.configMismatch, .nodeIsolated], [.firewallReject, .partition, .duplicateAddress])
+        case .unmissed: (.presence, [.plannedLeave], Self.any)
         case .workedBefore: (.presence, [], Self.any.subtracting([.configMismatch]))
         case .hostAnswers: (.presence, [], Self.any.subtracting([.hostDown]))
         case .noPortError: (.presence, [], Self.any.subtracting([.daemonDied, .plannedLeave]))
@@ -88,7 +95,8 @@ enum Sign: Int, Comparable, CaseIterable {
         case .tokensLost, .retransmissions: (.symptom, [.packetLoss], Self.any)
         case .rotationsErratic: (.symptom, [.nodeOverloaded, .slowLink], Self.any)
         case .excluded: (.symptom, [.hostDown, .nodeIsolated, .daemonDied, .nodePaused, .oneWay], Self.any)
-        case .stalled: (.symptom, [.nodePaused, .packetLoss], Self.any)
+        case .reformed: (.symptom, [.oneWay, .configMismatch], Self.any)
+        case .stalled, .gathered: (.symptom, [.nodePaused, .packetLoss], Self.any)
         }
     }
 

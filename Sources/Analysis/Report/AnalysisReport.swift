@@ -175,6 +175,14 @@ extension CaptureAnalysis {
     /// Everything that was found.
     public func report() -> AnalysisReport { report(Diagnosis(self)) }
 
+    /// The report for programs, whose findings are followed by the symptoms that have a `kind` of their own.
+    public func reportWithSymptoms() -> AnalysisReport {
+        let diagnosis = Diagnosis(self)
+        var report = report(diagnosis)
+        report.findings += SymptomFindings(analysis: self, diagnosis: diagnosis).findings().map { entry($0, diagnosis) }
+        return report
+    }
+
     private func local(_ time: Int64) -> String? { usesLocalTime ? Wording.localTime(time, offset: Wording.zoneOffset(at: time)) : nil }
 
     private func entry(_ incident: Incident, _ diagnosis: Diagnosis) -> AnalysisReport.Entry {

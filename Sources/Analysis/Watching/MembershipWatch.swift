@@ -67,6 +67,8 @@ struct MembershipWatch {
         var joins: Spell?
         var proposal: [UInt32] = []
         var hasAccused = false
+        /// Whether it has been in no ring since corosync started there.
+        var isStarting = false
         var leave: Moment?
     }
 
@@ -83,6 +85,8 @@ struct MembershipWatch {
     private(set) var changes = Bounded<Change>(limit: 20_000)
     private(set) var accusations = Bounded<Accusation>(limit: 20_000)
     private(set) var leaves = Bounded<(node: UInt32, moment: Moment)>()
+    /// The joins that name only their sender. A member's join names all members, so these are the first after a start.
+    private(set) var starts = Bounded<(node: UInt32, moment: Moment)>()
     private(set) var interruptedCommits = Bounded<InterruptedCommit>()
     private(set) var standings: [UInt32: Standing] = [:]
     private(set) var rings: [RingID: Ring] = [:]
@@ -101,7 +105,7 @@ struct MembershipWatch {
     /// A node that gathers, or looks for other rings, sends more often than this.
     private static let recently = 700 * Span.millisecond
 
-    var omitted: Int { changes.omitted + accusations.omitted + leaves.omitted + interruptedCommits.omitted }
+    var omitted: Int { changes.omitted + accusations.omitted + leaves.omitted + starts.omitted + interruptedCommits.omitted }
 
     /// Takes a packet of Totem that `sender` sent.
     mutating func take(_ packet: Dissection, _ kind: PacketKind, from sender: UInt32, _ activities: [UInt32: NodeDirectory.Activity]) {
@@ -150,6 +154,12 @@ struct MembershipWatch {
             return widenFirst(by: [sender])
         }
         let failed = Set(facts.failed)
+        if facts.processors == [sender], failed.isEmpty, !standing.isStarting {
+            starts.append((sender, now))
+            // Its first ring has lost nobody.
+            standings[sender]?.ring = nil
+            standing.isStarting = true
+        }
         if standing.joins?.extend(to: now) == nil { standing.joins = Spell(now) }
         standing.proposal = facts.processors.filter { !failed.contains($0) }
         if gathering == nil { gathering = now }
@@ -240,7 +250,9 @@ struct MembershipWatch {
         }
         guard announced != nil else { return }
         // Without an earlier ring, the recording began while the nodes were gathering: those who were called failed had been members.
-        let old = previous.flatMap { rings[$0]?.members } ?? (accused.isEmpty ? [] : members.union(accused.keys))
+        let isStart = members == [sender] && standings[sender]?.isStarting == true
+        for node in members { standings[node]?.isStarting = false }
+        let old = previous.flatMap { rings[$0]?.members } ?? (accused.isEmpty || isStart ? [] : members.union(accused.keys))
         // A node that is in another part of a broken ring is gone from here too.
         let gone = old.subtracting(members).filter { node in
             standings[node]?.ring.map { $0 == previous || rings[$0]?.predecessor == previous } ?? true

@@ -45,6 +45,9 @@ struct NetworkWatch {
     private(set) var complaints: [Complaint: Bounded<Spell>] = [:]
     private(set) var pathMTUs: [Complaint: Int] = [:]
     private(set) var stations: [Place: Station] = [:]
+    /// Where the cluster packets went that the recording host took for its own, as long as it had sent none itself.
+    private(set) var addressees: Set<Place> = []
+    private var hasSent = false
     private(set) var quorumClients: [IPAddress: QuorumClient] = [:]
 
     private static let limit = 16_384
@@ -54,6 +57,7 @@ struct NetworkWatch {
 
     mutating func takeFrame(_ packet: Dissection, _ frame: CapturedPacket, isCluster: Bool) {
         let header = LinkHeader(frame)
+        if isCluster, !hasSent { takeDirection(header, packet) }
         let claim = packet.content.kind == .arp ? Self.claim(frame.bytes, at: packet.content.rest.start) : nil
         guard let address = claim?.address ?? packet.content.source, address != packet.content.destination else { return }
         let place = Place(input: packet.input, address: address)
@@ -65,6 +69,12 @@ struct NetworkWatch {
             isCluster: isCluster,
             at: Moment(packet)
         )
+    }
+
+    private mutating func takeDirection(_ header: LinkHeader, _ packet: Dissection) {
+        if header.isOutgoing == true { hasSent = true }
+        guard header.isForHost, addressees.count < Self.limit, let address = packet.content.destination else { return }
+        addressees.insert(Place(input: packet.input, address: address))
     }
 
     /// The sender of an ARP packet for IPv4 over Ethernet (RFC 826).
@@ -123,19 +133,22 @@ extension NetworkWatch.Station {
 
 /// What an Ethernet header or the pseudo header of Linux' `any` device says of a frame's origin.
 private struct LinkHeader {
-    var isOutgoing: Bool?
+    /// `sll_pkttype` of packet(7).
+    private var type: UInt8?
     var source: UInt64?
 
-    /// PACKET_OUTGOING of packet(7).
-    private static let outgoing: UInt8 = 4
+    /// PACKET_OUTGOING.
+    var isOutgoing: Bool? { type.map { $0 == 4 } }
+    /// PACKET_HOST.
+    var isForHost: Bool { type == 0 }
 
     init(_ frame: CapturedPacket) {
         let bytes = frame.bytes
         guard bytes.count >= 20 else { return }
         switch frame.linkType {
         case .ethernet: source = Self.hardware(bytes, at: 6)
-        case .linuxCooked: (isOutgoing, source) = (bytes[1] == Self.outgoing, bytes[5] == 6 ? Self.hardware(bytes, at: 6) : nil)
-        case .linuxCooked2: (isOutgoing, source) = (bytes[10] == Self.outgoing, bytes[11] == 6 ? Self.hardware(bytes, at: 12) : nil)
+        case .linuxCooked: (type, source) = (bytes[1], bytes[5] == 6 ? Self.hardware(bytes, at: 6) : nil)
+        case .linuxCooked2: (type, source) = (bytes[10], bytes[11] == 6 ? Self.hardware(bytes, at: 12) : nil)
         default: break
         }
         if source == 0 { source = nil }

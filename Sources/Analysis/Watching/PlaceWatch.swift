@@ -38,6 +38,9 @@ struct PlaceWatch {
         var passage: Passage
         /// Since when the two places are compared.
         var since: Moment?
+
+        /// A few packets may have been under way when one of the recordings began or ended.
+        var isSignificant: Bool { lost >= 3 && lost * 200 >= sent }
     }
 
     private(set) var flows: [Flow: Passage] = [:]

@@ -1,3 +1,4 @@
+import Captures
 import Dissection
 import TotemWire
 
@@ -23,9 +24,21 @@ struct RotationWatch {
         var lacking: UInt32
     }
 
+    /// The token of an idle ring stopped until a node timed out, although the representative was running and nobody was missing.
+    struct Timeout {
+        var representative: UInt32
+        var from: Moment
+        var to: Moment
+    }
+
     private(set) var delays = Bounded<Delay>()
     private(set) var closedStalls = Bounded<(from: Moment, to: Moment)>()
     private(set) var stuck = Bounded<StuckMessage>()
+    private(set) var idleTimeouts = Bounded<Timeout>()
+    /// For each node, how many messages it had to wait for.
+    private(set) var lackedMessages: [UInt32: Int] = [:]
+    /// The latest ring, and the ways that its token was seen to take.
+    private(set) var hops: (ring: RingID, routes: Set<TrafficWatch.Route>)?
     /// The number of members of the latest ring, from the hops between two visits of the token.
     private(set) var ringSize: Int?
 
@@ -33,14 +46,21 @@ struct RotationWatch {
     /// Whether the latest rotation carried messages. Otherwise the representative may hold the token (`seqno_unchanged_const`).
     private var hadMessages = false
     private var count = 0
+    private var hopCount = 0
     private var lastPass: Moment?
     private var lastResend: Moment?
+    private var lastHop: UInt32 = 0
+    /// The latest resend of the newest token. An older token has arrived already.
+    private var lastUsefulResend: Moment?
+    private var mergeDetects = 0
     private var lastHoldCancel = Moment(time: 0)
     /// The first hold cancel of this rotation: from then on the ring has work.
     private var wakeUp: Moment?
     private var joins: Spell?
     private var request: StuckMessage?
 
+    /// PROCESSOR_COUNT_MAX of corosync.
+    private static let nodeLimit = 384
     private static let slow = 100 * Span.millisecond
     private static let stall = 500 * Span.millisecond
 
@@ -57,6 +77,10 @@ struct RotationWatch {
 
     mutating func takeHoldCancel(at now: Moment) { (lastHoldCancel, wakeUp) = (now, wakeUp ?? now) }
 
+    mutating func takeMergeDetect(_ packet: Dissection) {
+        if packet.ring == start?.ring, packet.facts.repetition == nil { mergeDetects += 1 }
+    }
+
     /// After a leave, this vantage point may see no token for a long time.
     mutating func takeLeave() { (lastPass, start, joins) = (nil, nil, nil) }
 
@@ -70,14 +94,22 @@ struct RotationWatch {
         if let repetition = facts.repetition {
             // A hold cancel makes the representative send its token again, whether or not it still has it.
             let isCalledFor = sender == ring.representative && now.time - lastHoldCancel.time < Self.slow
-            if repetition.kind == .token, !isCalledFor { lastResend = now }
+            guard repetition.kind == .token, !isCalledFor else { return }
+            lastResend = now
+            if facts.tokenSequence == lastHop { lastUsefulResend = now }
             return
         }
         let isBusy = start?.ring == ring && hadMessages
         if let lastPass, now.time - lastPass.time >= Self.stall, isBusy || waitingUntil(after: lastPass) != nil {
             closedStalls.append((lastPass, now))
         }
-        (lastPass, joins) = (now, nil)
+        if let start, start.ring != ring, !hadMessages, mergeDetects >= 2, let lastPass, let joins,
+            joins.first.time - lastPass.time >= Self.stall, joins.duration < TrafficWatch.longGathering
+        {
+            idleTimeouts.append(Timeout(representative: start.ring.representative, from: lastPass, to: now))
+        }
+        (lastPass, joins, lastHop, mergeDetects) = (now, nil, facts.tokenSequence, 0)
+        takeHop(packet, in: ring)
         takeRequests(facts, at: now)
         if let start, start.ring == ring {
             guard start.node == sender else { return }
@@ -85,7 +117,7 @@ struct RotationWatch {
             let resend = lastResend.flatMap { $0.frame > start.moment.frame ? $0 : nil }
             if isBusy || resend != nil || wakeUp != nil {
                 count += 1
-                let isAnswer = resend.map { now.time - $0.time < Self.slow / 2 } ?? false
+                let isAnswer = lastUsefulResend.map { $0.frame > start.moment.frame && now.time - $0.time < Self.slow / 2 } ?? false
                 let delay = Delay(
                     from: isBusy || resend != nil ? start.moment : wakeUp ?? now,
                     to: now,
@@ -100,6 +132,16 @@ struct RotationWatch {
         start = (ring, sender, now, facts.tokenSequence, facts.sequence)
     }
 
+    private mutating func takeHop(_ packet: Dissection, in ring: RingID) {
+        if hops?.ring != ring { hops = (ring, []) }
+        // Two rotations show every way.
+        guard hopCount < 2 * Self.nodeLimit || hops?.routes.isEmpty == true, let source = packet.content.source,
+            let destination = packet.content.destination
+        else { return }
+        hopCount = hops?.routes.isEmpty == true ? 1 : hopCount + 1
+        hops?.routes.insert(TrafficWatch.Route(source: source, destination: destination))
+    }
+
     /// A lost message arrives after one retransmission or a few. One that cannot pass keeps the token's `aru` where it is.
     private mutating func takeRequests(_ facts: PacketFacts, at now: Moment) {
         guard facts.allReceivedUpTo != facts.sequence else { return request = nil }
@@ -109,6 +151,9 @@ struct RotationWatch {
         known.requests.extend(to: now)
         if facts.loweredBy != 0 { known.lacking = facts.loweredBy }
         request = known
+        if known.requests.count == 4, known.lacking != 0, lackedMessages.count < Self.nodeLimit {
+            lackedMessages[known.lacking, default: 0] += 1
+        }
         guard known.requests.count >= 40 else { return }
         if stuck.all.last?.requests.first == known.requests.first { stuck.changeLast { $0 = known } } else { stuck.append(known) }
     }

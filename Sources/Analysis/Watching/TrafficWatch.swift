@@ -37,11 +37,26 @@ struct TrafficWatch {
         var pings: Spell?
         /// How many more pongs it sent on its return than it was asked for then: answers to pings that had queued up.
         var queuedAnswers = 0
-        /// Whether it returned with a new socket. Only udpu sends from ports that the kernel chooses.
-        var hasNewSocket = false
         /// The sequence number of its ring before and after.
         var ringBefore: UInt64?
         var ringAfter: UInt64?
+    }
+
+    /// Counts the different sizes of packets in a time.
+    fileprivate struct Variety {
+        let within: Int64
+        let enough: Int
+        var since: Int64 = 0
+        var bits: UInt64 = 0
+
+        /// Returns whether there have been enough.
+        mutating func take(_ length: Int, at now: Moment) -> Bool {
+            if now.time - since > within { (since, bits) = (now.time, 0) }
+            bits |= 1 << UInt64(length / 16 % 61)
+            guard bits.nonzeroBitCount >= enough else { return false }
+            bits = 0
+            return true
+        }
     }
 
     struct Sender {
@@ -57,6 +72,8 @@ struct TrafficWatch {
         var bursts = Bounded<Spell>()
         /// Its latest unreadable packets for all nodes, as long as they have one length. A ring's representative sends merge detects so.
         var beacon: (length: Int, packets: Spell)?
+        /// The same for each short length, also between packets of other lengths, as in a busy ring.
+        var rhythms: [(length: Int, packets: Spell)] = []
         /// When it last sent a packet to itself from the token's socket, as a node does that is alone.
         var lastOwnToken: Int64?
         var closedGaps = Bounded<Gap>()
@@ -70,8 +87,10 @@ struct TrafficWatch {
         fileprivate var lastShort: (time: Int64, length: Int) = (0, 0)
         fileprivate var pingLength = 0
         fileprivate var returned: Int64?
-        fileprivate var run: (length: Int, spell: Spell)?
-        fileprivate var sizes: (since: Int64, bits: UInt64) = (0, 0)
+        fileprivate var run: (length: Int, spell: Spell, beats: Int)?
+        fileprivate var sizes = Variety(within: TrafficWatch.burst, enough: 7)
+        /// A busy host spreads a burst out.
+        fileprivate var slowSizes = Variety(within: Span.second, enough: 9)
 
         var gaps: [Gap] { closedGaps.all + [Gap(before: last, pings: pings, ringBefore: ring)] }
     }
@@ -86,13 +105,21 @@ struct TrafficWatch {
         let sender: Int
         let receiver: Int?
         var packets: Spell
-        fileprivate var sourcePort: UInt16?
+        /// The latest time in which its unreadable tokens stayed longer than usual, as they do while they ask for messages.
+        var longTokens: (tokens: Spell, followLargeMulticast: Bool)?
+        /// When it last carried an unreadable token, or over knet anything longer than a ping.
+        var lastData: Int64 = 0
+        fileprivate var shortestToken = Int.max
+        fileprivate var growingToken = 0
+        fileprivate var tokenRun: (tokens: Spell, followLargeMulticast: Bool)?
     }
 
     private(set) var senders: [Sender] = []
     private(set) var flows: [Flow] = []
     private(set) var routes: [Route: Int] = [:]
     private(set) var omittedPackets = 0
+    /// When an unreadable multicast was last large enough to fail at a usual MTU.
+    private var lastLargeMulticast: Int64 = 0
     private var indices: [IPAddress: Int] = [:]
     private var lastGathering = Int64.min
 
@@ -105,6 +132,8 @@ struct TrafficWatch {
     private static let burst = 300 * Span.millisecond
     /// A ping of knet with a salt, padding and SHA-512.
     private static let longestPing = 112
+    /// A merge detect of corosync 2 with a salt, padding and SHA-512.
+    private static let longestBeacon = 200
 
     subscript(address: IPAddress?) -> Sender? { address.flatMap { indices[$0] }.map { senders[$0] } }
 
@@ -153,21 +182,29 @@ struct TrafficWatch {
             && length == senders[index].profile?.shortest
         if let receiver = flows[flow].receiver, length > 1000 { senders[receiver].lastLarge = now.time }
         if mayBePing, let receiver = flows[flow].receiver { notePingLength(length, from: index, to: receiver, at: now) }
-        if Self.isFromOwnSocket(packet.content), flows[flow].receiver != nil {
-            if let port = flows[flow].sourcePort, port != packet.content.sourcePort, isJustBack(index, now) {
-                senders[index].closedGaps.changeLast { $0.hasNewSocket = true }
-            }
-            flows[flow].sourcePort = packet.content.sourcePort
-        }
         if kind == .pong || mayBePing, isJustBack(index, now) { senders[index].closedGaps.changeLast { $0.queuedAnswers += 1 } }
         if kind == .ping || mayBePing {
-            if let receiver = flows[flow].receiver { notePing(to: receiver, at: now) }
+            // An unreadable one that follows a packet of its receiver at once is a pong.
+            if let receiver = flows[flow].receiver {
+                notePing(to: receiver, at: now, mayBePong: mayBePing && now.time - (senders[receiver].last?.time ?? 0) < Self.burst)
+            }
         } else if kind == .join {
             noteJoins(Spell(now), of: index)
         } else if kind == .mcast {
             senders[index].hasSettled = true
-        } else if kind == .locked, route.source != route.destination {
-            noteSize(length, of: index, at: now)
+        } else if kind == .locked {
+            if route.source != route.destination { noteSize(length, of: index, at: now) }
+            if flows[flow].receiver == nil, length > 1000 { lastLargeMulticast = now.time }
+            // Only over knet do tokens and joins take the same way.
+            let isToken = flows[flow].receiver != nil && !Self.isFromOwnSocket(packet.content)
+            let isKnet = senders[index].profile?.transport == .knet
+            if isToken, !isKnet || length > Self.longestPing { flows[flow].lastData = now.time }
+            if isToken, packet.dialect == .corosync2 {
+                noteToken(length, of: flow, at: now)
+            } else {
+                noteRun(length, of: index, at: now, mayAlternate: !isKnet)
+            }
+            if isToken, isKnet, let ping = senders[index].profile?.shortest { noteGrowth(length, after: ping, of: flow, at: now) }
         }
         if route.source == route.destination {
             if !Self.isFromOwnSocket(packet.content) { senders[index].lastOwnToken = now.time }
@@ -212,8 +249,8 @@ struct TrafficWatch {
         senders[receiver].lastShort = (now.time, length)
     }
 
-    private mutating func notePing(to index: Int, at now: Moment) {
-        if senders[index].pings?.extend(to: now) == nil { senders[index].pings = Spell(now) }
+    private mutating func notePing(to index: Int, at now: Moment, mayBePong: Bool) {
+        if !mayBePong, senders[index].pings?.extend(to: now) == nil { senders[index].pings = Spell(now) }
         if let recent = senders[index].recentPings, now.time - recent.first.time <= Self.burst {
             senders[index].recentPings?.extend(to: now)
         } else {
@@ -226,17 +263,21 @@ struct TrafficWatch {
         let (now, content) = (Moment(packet), packet.content)
         var protection = kind == .locked ? Protection.locked : .none
         if let envelope = packet.envelope, envelope.scheme.needsKey { protection = .opened(envelope.scheme, key: envelope.keyName) }
+        // The answer to a probe of the path MTU is shorter than a ping, by one block of the cipher. With SHA-1 or MD5 no ping is so short.
+        let known = senders[index].profile?.shortest
+        let isProbeAnswer = kind == .locked && (content.length == 48 || content.length == 52 || (content.length == 64 && known == 80))
         let fresh = Profile(
             protection: protection,
             dialect: packet.dialect,
             port: content.destinationPort,
-            shortest: content.length,
+            shortest: isProbeAnswer ? .max : content.length,
             packets: Spell(now)
         )
         var profile = senders[index].profile ?? fresh
         // After a restart only the size of its first ping may show a new configuration.
         let hasNewPing =
             senders[index].returned == now.time && kind == .locked && profile.transport == .knet && content.length <= Self.longestPing
+            && !isProbeAnswer
         if profile.protection != protection || profile.port != fresh.port || (packet.dialect ?? profile.dialect) != profile.dialect
             || hasNewPing
         {
@@ -244,9 +285,8 @@ struct TrafficWatch {
         }
         profile.packets.extend(to: now)
         profile.dialect = packet.dialect ?? profile.dialect
-        // Only the answer to a probe of the path MTU is shorter than a ping, by one block of the cipher.
         let patience = content.length + 16 == senders[index].pingLength ? Self.longGap : Self.burst
-        if now.time - senders[index].lastLarge > patience {
+        if !isProbeAnswer, now.time - senders[index].lastLarge > patience {
             profile.shortest = min(profile.shortest, content.length)
         }
         if isMulticast {
@@ -263,7 +303,38 @@ struct TrafficWatch {
         senders[index].profile = profile
     }
 
+    private mutating func noteToken(_ length: Int, of flow: Int, at now: Moment) {
+        flows[flow].shortestToken = min(flows[flow].shortestToken, length)
+        guard length > flows[flow].shortestToken else { return flows[flow].tokenRun = nil }
+        if flows[flow].tokenRun?.tokens.extend(to: now) == nil {
+            flows[flow].tokenRun = (Spell(now), now.time - lastLargeMulticast < Self.longGap)
+        }
+        if let run = flows[flow].tokenRun, run.tokens.count >= 20 { flows[flow].longTokens = run }
+    }
+
+    /// Over knet, tokens are mixed with messages. But the shortest token is three blocks longer than a ping, and a retransmit list that is
+    /// never served lets it grow block by block.
+    private mutating func noteGrowth(_ length: Int, after ping: Int, of flow: Int, at now: Moment) {
+        guard length - 48 != ping else { return (flows[flow].growingToken, flows[flow].tokenRun) = (length, nil) }
+        let known = flows[flow].growingToken
+        guard known > 0, length == known || length == known + 16 || length == known + 32 else { return }
+        flows[flow].growingToken = length
+        if flows[flow].tokenRun?.tokens.extend(to: now) == nil { flows[flow].tokenRun = (Spell(now), false) }
+        if let run = flows[flow].tokenRun, run.tokens.count >= 20, length - 48 - 6 * 16 >= ping { flows[flow].longTokens = run }
+    }
+
+    private mutating func noteRhythm(_ length: Int, of index: Int, at now: Moment) {
+        senders[index].rhythms.removeAll { now.time - $0.packets.last.time >= Self.longGap }
+        guard let place = senders[index].rhythms.firstIndex(where: { $0.length == length }) else {
+            return senders[index].rhythms.append((length, Spell(now)))
+        }
+        if now.time - senders[index].rhythms[place].packets.last.time > 20 * Span.millisecond {
+            senders[index].rhythms[place].packets.extend(to: now)
+        }
+    }
+
     private mutating func noteBeacon(_ length: Int, of index: Int, at now: Moment) {
+        if length <= Self.longestBeacon { noteRhythm(length, of: index, at: now) }
         guard let beacon = senders[index].beacon, beacon.length == length, now.time - beacon.packets.last.time < Self.longGap else {
             return senders[index].beacon = (length, Spell(now))
         }
@@ -280,25 +351,29 @@ struct TrafficWatch {
         (lastGathering, senders[index].hasSettled) = (joins.last.time, false)
     }
 
-    /// A node that gathers sends nothing but joins, which all have one size, about every 50 ms.
     private mutating func noteSize(_ length: Int, of index: Int, at now: Moment) {
-        if now.time - senders[index].sizes.since > Self.burst { senders[index].sizes = (now.time, 0) }
-        senders[index].sizes.bits |= 1 << UInt64(length / 16 % 61)
-        if senders[index].sizes.bits.nonzeroBitCount >= 7 {
-            senders[index].bursts.note(now, pause: Span.second)
-            (senders[index].hasSettled, senders[index].sizes.bits) = (true, 0)
-        }
+        let (isQuick, isSlow) = (senders[index].sizes.take(length, at: now), senders[index].slowSizes.take(length, at: now))
+        guard isQuick || isSlow else { return }
+        senders[index].bursts.note(now, pause: Span.second)
+        senders[index].hasSettled = true
+    }
+
+    /// A node that gathers sends nothing but joins, which all have one size, every 50 or 60 ms. Tokens keep no such beat.
+    /// Redundant rings may take turns, so that each carries every other join.
+    private mutating func noteRun(_ length: Int, of index: Int, at now: Moment, mayAlternate: Bool) {
         guard var run = senders[index].run, run.length == length, now.time - run.spell.last.time <= 170 * Span.millisecond else {
-            return senders[index].run = (length, Spell(now))
+            return senders[index].run = (length, Spell(now), 0)
         }
         // Copies for other receivers count once. Tokens of a busy ring follow each other faster than that, and so never add up.
         guard now.time - run.spell.last.time >= 20 * Span.millisecond else {
             senders[index].run?.spell.last = now
             return
         }
+        let interval = (now.time - run.spell.last.time) / Span.millisecond
+        if (44...75).contains(interval) || (mayAlternate && (94...130).contains(interval)) { run.beats += 1 }
         run.spell.extend(to: now)
         senders[index].run = run
-        if run.spell.duration >= Self.longGathering, run.spell.duration <= Int64(run.spell.count) * 90 * Span.millisecond {
+        if run.spell.duration >= Self.longGathering, run.beats * 2 > run.spell.count {
             noteJoins(run.spell, of: index)
         }
     }

@@ -30,6 +30,7 @@ struct LogStream {
     var isOfCluster = false
     /// Events before this line were dropped for lack of memory.
     private(set) var firstKeptLine: Int?
+    private(set) var droppedEntries = 0
 
     init(place: FilePlace, modified: Int, hostName: String?, time: Timestamp) {
         (self.place, self.modified, self.hostName, first, last) = (place, modified, hostName, time, time)
@@ -39,6 +40,7 @@ struct LogStream {
     mutating func dropOlderHalf() -> Int {
         let count = entries.count / 2
         let freed = entries[..<count].reduce(0) { $0 + $1.cost }
+        droppedEntries += count
         entries = Array(entries[count...])
         (first, firstKeptLine) = (entries[0].time, entries[0].line)
         return freed

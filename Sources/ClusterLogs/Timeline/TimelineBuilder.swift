@@ -71,6 +71,7 @@ struct TimelineBuilder {
             log.configurations.append((residents.count == 1 ? names[residents[0]] : homes[home]?.hostName ?? home, text))
         }
         log.remarks = remarks
+        log.droppedEvents = streams.reduce(0) { $0 + $1.droppedEntries }
         return log
     }
 

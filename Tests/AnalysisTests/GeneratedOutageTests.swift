@@ -1,0 +1,84 @@
+import Testing
+import WireFormat
+
+@testable import Analysis
+
+/// Captures from one node (captures/outages/generated), each for a step of the reasoning that the others do not need.
+@Suite struct GeneratedOutageTests {
+    private static let keyed: Set = ["recorder-hangs", "lossy-multicast", "short-nodelist"]
+    /// For those that come with corosync.conf: the addresses of node 1 without their last number, that number, and the number of nodes.
+    private static let nodelists: [String: (networks: [String], first: UInt32, count: UInt32)] = [
+        "recorder-hangs": (["fd84:1::"], 11, 2), "token-skips-a-node": (["10.84.0."], 11, 5), "firewall-drops": (["10.84.0."], 11, 2),
+        "dead-ring": (["10.84.0.", "10.84.1."], 1, 3),
+    ]
+
+    private static func analysis(_ name: String) throws -> CaptureAnalysis {
+        let hasKey = keyed.contains(name)
+        var analysis = try RebuiltOutageTests.analysis(
+            "generated/\(name)",
+            hasKey: hasKey,
+            keyName: hasKey ? "generated/\(name).key" : "one-node/authkey.bin"
+        )
+        if let (networks, first, count) = nodelists[name] {
+            analysis.cluster = ClusterDescription(
+                nodes: (1...count).map { id in .init(id: id, name: nil, addresses: networks.map { IPAddress("\($0)\(first + id - 1)") }) }
+            )
+        }
+        return analysis
+    }
+
+    private static func alarms(_ name: String) throws -> [AnalysisReport.Entry] { RebuiltOutageTests.alarms(try analysis(name).report()) }
+
+    @Test(arguments: ["restart-alone-first", "restart-links-come-up", "idle-under-load", "rare-pings"])
+    func healthyClustersRaiseNoAlarm(_ name: String) throws { #expect(try Self.alarms(name).map(\.summary) == []) }
+
+    @Test(
+        arguments: [
+            ("resumed-and-accusing", "node-paused", [2]), ("recorder-hangs", "node-paused", [1]), ("lossy-knet", "packet-loss", [1]),
+            ("lossy-multicast", "packet-loss", [3]), ("firewall-drops", "one-way", [1]), ("dead-ring", "link-down", [3]),
+            ("long-token-timeout", "timeouts", [1]), ("short-nodelist", "nodelist", [3]),
+        ] as [(String, String, [UInt32])]
+    )
+    func oneFindingNamesCauseAndNode(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
+        let alarms = try Self.alarms(name)
+        #expect(alarms.map { $0.setting ?? $0.cause } == [cause] && alarms.first?.nodes == nodes, "\(alarms.map(\.summary))")
+    }
+
+    @Test(
+        arguments: [
+            ("signs-only", ["config-mismatch"], ["cipher"], "10.84.0.2"), ("no-multicast", ["mtu", "multicast-blocked"], [], "10.84.0.39"),
+            ("started-with-another-key", ["config-mismatch"], ["key", "cipher", "hash"], "10.84.0.4"),
+            ("busy-ring-other-key", ["config-mismatch"], ["key", "cipher", "nodelist"], "10.84.0.13"),
+            ("old-config-version", ["config-mismatch", "planned-leave"], ["config_version"], "10.84.0.2"),
+            ("reboot-of-two", ["host-down"], [], "10.84.0.37"),
+        ] as [(String, [String], [String], String)]
+    )
+    func sizesAndTimesAreEnough(_ name: String, _ causes: [String], _ settings: [String], _ address: String) throws {
+        let first = try #require(try Self.alarms(name).first)
+        #expect(first.candidates == causes && first.settings == settings && first.addresses.first == address, "\(first.summary)")
+    }
+
+    @Test func aRecorderThatIsAloneIsTheOddOne() throws {
+        #expect(try Self.alarms("alone-with-another-version").map(\.nodes) == [[2]])
+    }
+
+    @Test func severalSharedIDsAreAnotherCluster() throws {
+        let alarms = try Self.alarms("second-cluster-same-ids")
+        #expect(alarms.map(\.cause) == ["foreign-cluster"] && alarms.first?.addresses == ["10.84.0.121", "10.84.0.122"])
+    }
+
+    @Test func theWayOfTheTokenShowsWhoIsMissing() throws { #expect(try Self.alarms("token-skips-a-node").map(\.nodes) == [[2]]) }
+
+    @Test(arguments: [
+        ("generated/restart-alone-first", "nobody-listens"), ("generated/long-token-timeout", "unstable-ring"),
+        ("generated/resumed-and-accusing", "token-held"), ("generated/reboot-of-two", "host-unreachable"), ("frozen-node", "node-joined"),
+        ("closed-firewall", "link-down"), ("one-node/two-clusters", "separate-rings"),
+    ])
+    func programsStillFindSymptomsByKind(_ name: String, _ kind: String) throws {
+        let analysis = try RebuiltOutageTests.analysis(name)
+        let (incidents, all) = (analysis.report().findings, analysis.reportWithSymptoms().findings)
+        #expect(all.contains { $0.kind == kind })
+        #expect(all.prefix(incidents.count).map(\.summary) == incidents.map(\.summary))
+        #expect(all.dropFirst(incidents.count).allSatisfy { $0.severity == "notice" && $0.cause == "symptom" })
+    }
+}

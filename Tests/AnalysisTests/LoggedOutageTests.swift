@@ -1,0 +1,106 @@
+import ClusterLogs
+import Testing
+
+@testable import Analysis
+
+/// Outages as all nodes log them.
+@Suite struct LoggedOutageTests {
+    private typealias Line = (seconds: Double, node: UInt32, kind: LogEvent.Kind)
+
+    /// The alarms of a cluster that starts at 0 s, and then logs `lines`.
+    private static func alarms(of count: UInt32, over transport: String, _ lines: [Line]) -> [AnalysisReport.Entry] {
+        let nodes = Array(1...count)
+        var all: [Line] = []
+        for node in nodes {
+            let peers = nodes.filter { $0 != node }
+            all += [(0, node, .started(version: "3.1.7")), (0, node, .transport(transport)), (0.1, node, ring(node, 5, joined: [node]))]
+            if transport == "knet" { all += peers.map { (0.5, node, .link(peer: $0, link: 0, isUp: true)) } }
+            all += [(1, node, ring(1, 9, joined: peers)), (1, node, .members(nodes))]
+        }
+        var analysis = CaptureAnalysis(inputs: [])
+        analysis.log.events = (all + lines).sorted { $0.seconds < $1.seconds }.map {
+            let time = Int64(($0.seconds + 1000) * 1e9)
+            return LogEvent(time: time, host: "n\($0.node)", node: $0.node, file: "log", line: 1, text: "\($0.kind)", kind: $0.kind)
+        }
+        return RebuiltOutageTests.alarms(analysis.report())
+    }
+
+    private static func ring(_ representative: UInt32, _ sequence: UInt64, joined: [UInt32] = [], left: [UInt32] = []) -> LogEvent.Kind {
+        .membership(representative: representative, sequence: sequence, joined: joined, left: left)
+    }
+
+    private static func down(_ node: UInt32, _ peer: UInt32, at time: Double, until: Double? = nil) -> [Line] {
+        let lines: [Line] = [(time, node, .link(peer: peer, link: 0, isUp: false)), (time, node, .noActiveLinks(peer: peer))]
+        return lines + (until.map { [($0, node, .link(peer: peer, link: 0, isUp: true))] } ?? [])
+    }
+
+    private static func drop(_ node: UInt32, _ peers: [UInt32], at time: Double) -> [Line] {
+        [(time, node, ring(node, 13, left: peers)), (time, node, .failedToLeave(peers))]
+    }
+
+    @Test func twoNodesOverKnetCannotTellWhichIsAtFault() {
+        var lines = Self.down(1, 2, at: 60) + Self.down(2, 1, at: 61)
+        lines += Self.drop(1, [2], at: 67) + Self.drop(2, [1], at: 67)
+        let alarms = Self.alarms(of: 2, over: "knet", lines)
+        #expect(alarms.map(\.nodes) == [[1, 2]] && alarms.first?.cause == "undecided")
+    }
+
+    @Test func theNodeThatKeepsTryingHearsTheOther() {
+        var lines: [Line] = [(60, 1, .tokenLate(milliseconds: 2250)), (60, 2, .tokenLate(milliseconds: 2250)), (61, 2, .tokenLost)]
+        lines += [(63, 1, .tokenLate(milliseconds: 5300))] + Self.drop(2, [1], at: 64.5) + Self.drop(1, [2], at: 70)
+        let alarms = Self.alarms(of: 2, over: "udpu", lines)
+        #expect(alarms.map(\.nodes) == [[2]] && alarms.first?.candidates == ["one-way", "firewall-reject", "duplicate-address"])
+    }
+
+    @Test func theNodeThatAllLostFirstIsAtFault() {
+        let breaks: [(UInt32, UInt32, Double)] = [(1, 3, 60), (2, 3, 60), (3, 1, 61), (3, 2, 61), (2, 1, 62), (1, 2, 63)]
+        var lines = breaks.flatMap { Self.down($0.0, $0.1, at: $0.2) }
+        lines += Self.drop(1, [2, 3], at: 68) + Self.drop(2, [1, 3], at: 68) + Self.drop(3, [1, 2], at: 68)
+        #expect(Self.alarms(of: 3, over: "knet", lines).map(\.nodes) == [[3]])
+    }
+
+    @Test func linksThatFlapByTurnsPointToTheirCommonNode() {
+        let breaks: [(UInt32, UInt32, Double)] = [(1, 2, 60), (3, 1, 65), (2, 1, 70)]
+        let alarms = Self.alarms(of: 3, over: "knet", breaks.flatMap { Self.down($0.0, $0.1, at: $0.2, until: $0.2 + 3) })
+        #expect(alarms.map(\.nodes) == [[1]] && alarms.first?.candidates.contains("packet-loss") == true)
+    }
+
+    @Test func theFirstTimeoutShowsTheBrokenHop() {
+        var lines: [Line] = [(60, 1, .tokenLost)] + Self.drop(1, [3], at: 64) + Self.drop(2, [3], at: 64) + Self.drop(3, [1, 2], at: 69)
+        lines += [(73, 1, Self.ring(1, 17)), (73, 2, Self.ring(1, 17)), (78, 3, Self.ring(3, 17))]
+        let first = Self.alarms(of: 3, over: "udpu", lines).first
+        #expect(first?.cause == "pair-blocked" && first?.nodes == [1, 3])
+    }
+
+    @Test(arguments: [([1, 2, 3, 1, 2], "foreign-cluster"), ([1, 2, 3, 2], "duplicate-node-id")] as [([UInt32], String)])
+    func repeatedIDsAreACloneOrACluster(_ members: [UInt32], _ cause: String) {
+        #expect(Self.alarms(of: 3, over: "udp", [(60, 1, .members(members))]).map(\.cause) == [cause])
+    }
+
+    @Test func aRingThatFormsWithoutATimeoutHearsAnOutsider() {
+        let lines: [Line] = (0..<3).map { (60 + 4 * Double($0), 1, Self.ring(1, 13 + 4 * UInt64($0))) }
+        #expect(Self.alarms(of: 2, over: "udp", lines).map { $0.candidates.contains("foreign-cluster") } == [true])
+    }
+
+    @Test(arguments: [true, false]) func aLateTokenIsHarmlessOnlyWhileANodeJoins(_ joins: Bool) {
+        let lines: [Line] = [(60, 1, .tokenLate(milliseconds: 3100)), (61, 1, Self.ring(1, 13, joined: joins ? [3] : []))]
+        #expect(Self.alarms(of: 2, over: "udp", lines).isEmpty == joins)
+    }
+
+    @Test func aSkippedRingNumberLeavesDeafnessPossible() {
+        var lines: [Line] = [(60, 2, .tokenLost)] + Self.drop(2, [1], at: 64)
+        lines += [(70, 1, Self.ring(1, 21, left: [2])), (70, 1, .failedToLeave([2]))]
+        #expect(Self.alarms(of: 2, over: "udpu", lines).map { $0.nodes == [2] && $0.candidates.contains("one-way") } == [true])
+    }
+
+    @Test(arguments: [true, false]) func failedProbesShowAnMTUOnlyOnAWorkingLink(_ works: Bool) {
+        let lines: [Line] = (works ? [] : Self.down(1, 2, at: 57, until: 63)) + [(60, 1, .mtuProblem(peer: 2))]
+        #expect(Self.alarms(of: 3, over: "knet", lines).contains { $0.cause == "mtu" } == works)
+    }
+
+    @Test func droppedEventsAreAWarning() {
+        var analysis = CaptureAnalysis(inputs: [])
+        analysis.log.droppedEvents = 7
+        #expect(analysis.report().findings.contains { $0.kind == "limit" && $0.severity == "warning" && $0.summary.contains("7 early") })
+    }
+}
