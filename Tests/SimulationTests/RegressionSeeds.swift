@@ -97,6 +97,12 @@ import Testing
     @Test("Listeners on the ring were unknown while the proxies were on different rings, and a message for them was not carried")
     func listenersOfSplitProxies() throws { try check("bridge-kernel-cuts", [201288]) }
 
+    @Test("Messages were reported lost, or members disagreed about a ring, while the bridge's network failed")
+    func groupsAndRingsOfProxies() throws {
+        try check("bridge-kernel-cuts", [200389, 200693])
+        try check("bridge-kernel-everything", [200483, 201480, 202207])
+    }
+
     @Test("On corosync 1 what a program gave to cman while the services were synchronised overtook what it had given before")
     func programsOfCmanKeepTheirOrder() throws { try check("bridge-corosync-1-moves", [70]) }
 }

@@ -17,7 +17,7 @@ struct IncidentWriter {
             return signs[$0.sign] ?? 0 <= ($0.sign.meaning.topic == .symptom ? 1 : 2)
         }.prefix(Incident.listLimit)
         var details = shown.map(\.text)
-        if all.count > shown.count { details.append("and \(all.count - shown.count) more observations like these") }
+        if all.count > shown.count { details.append("and \(all.count - shown.count) more like these") }
         let frames: [Int] = episode.lead.frames + shown.flatMap { $0.frames }
         var incident = Incident(
             severity,
