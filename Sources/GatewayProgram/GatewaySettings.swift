@@ -111,7 +111,7 @@ public struct GatewaySettings {
             return try NodeConfiguration(contentsOf: path, name: try ring.text("node"), dialect: dialect)
         } catch var error {
             // The reader names the option of `ringbridge node`.
-            error.remedy = error.remedy.replacing("give --name with", with: "add the gateway to the nodelist, and set rings[].node to")
+            error.remedy = error.remedy.replacing("pass --name with", with: "add the gateway to the nodelist, and set rings[].node to")
             throw error
         }
     }
