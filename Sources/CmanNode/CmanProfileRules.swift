@@ -98,7 +98,7 @@ package struct CmanProfileRules: Sendable, Hashable {
     /// LEAVE goes to the master of a transition that is under way. The kernel has forgotten the transition by then
     /// (membership.c:471-473, 1015-1017@cman-kernel).
     package var saysLeaveToMaster = true
-    /// Membership stands still while one of its messages waits to be sent (`MembershipThread`).
+    /// The membership thread blocks while one of its messages waits to be sent (`MembershipThread`).
     package var blocksOnSend = false
     /// A master counts STARTACKs and VIEWACKs, whoever sends them, up to the number of members that it had when it asked
     /// (membership.c:1840, 1920@cman-kernel).

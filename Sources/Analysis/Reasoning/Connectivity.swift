@@ -180,7 +180,7 @@ struct Connectivity {
             // No host boots so fast, and a frozen one would have answered the old pings.
             if usesKnet, !isExplained, !result.isOpen, result.until - result.from <= 3 * Span.second { result.suggests = [.packetLoss] }
         }
-        // A path that comes back by itself may never have been closed.
+        // A link that recovers this soon may only have lost packets.
         let isPassing = usesKnet && !isExplained && !result.isOpen && result.until - result.from <= 15 * Span.second
         if isPassing { result.suggests.insert(.packetLoss) }
         return result.with { if usesMulticast { $0.admits.insert(.multicastBlocked) } }

@@ -80,7 +80,7 @@ final class PacemakerCluster {
 
     /// Waits until `condition` holds, and has every node send messages each time that it is asked.
     func wait(_ what: String, for concerned: [PacemakerNode], _ condition: () throws -> Bool) throws {
-        // An election that a busy host has disturbed is repeated only after minutes.
+        // On a busy host, Pacemaker can take more than a minute to bring all nodes online.
         let holds = try waitUntil(within: 240) {
             for node in nodes { try node.send() }
             return try condition()
