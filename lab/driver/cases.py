@@ -33,6 +33,8 @@ CASES = {
     "rollback-too-late": Plan(TWO, Ending.UPGRADED),
     "no-hooks": Plan(TWO, no_hooks=True),
     "second-driver": Plan(Layout(nodes=2), faults=(Fault(Mishap.SECOND_DRIVER, "after", "stop"),)),
+    "crash-before-standby": Plan(replace(TWO, knet=True), faults=(Fault(Mishap.CRASH, "after", "begin"),)),
+    "crash-in-standby": Plan(replace(TWO, knet=True), faults=(Fault(Mishap.CRASH, "after", "standby"),)),
     "pause": Plan(Layout(knet=True), faults=(Fault(Mishap.PAUSE, "after", "stop", 2),)),
     "remote-nodes": Plan(replace(TWO, knet=True, remote=True)),
     "remote-nodes-relay": Plan(replace(TWO, remote=True)),

@@ -1,12 +1,21 @@
 """Reads the files of a run: the laboratory's journal, the witnesses' logs, the fence log and the service's records."""
 
 import json
+import re
 from dataclasses import dataclass, field
+from datetime import datetime
 from enum import Enum
 from pathlib import Path
 from typing import Any, NamedTuple
 
 Event = dict[str, Any]
+
+STANDBY = re.compile(
+    r"^(\w+ +\d+ [\d:]+).*Forwarding cib_modify operation for section nodes.*\n"
+    r"(?:.*\n){0,6}?.*<nvpair .*name=\"standby\" value=\"on\"",
+    re.MULTILINE,
+)
+"""How Pacemaker logs a request for standby on the node that makes it. A node that only receives the CIB logs no request."""
 
 
 class Kind(Enum):
@@ -100,6 +109,8 @@ class Evidence:
     """When an agent reported success, on which node, and against which."""
     records: list[tuple[float, int, float]] = field(default_factory=list)
     """When the service wrote, on which node, and when that instance had started."""
+    standbys: list[float] = field(default_factory=list)
+    """When Pacemaker was asked to put a node into standby."""
 
     def events(self, name: str) -> list[Event]:
         """The journal's events of one kind."""
@@ -148,7 +159,15 @@ def read(directory: Path) -> Evidence:
         evidence.fence_log.append((float(time), _number(sender), _number(target)))
     for time, host, started in map(str.split, _lines(directory / "shared/records")):
         evidence.records.append((float(time), _number(host), float(started)))
+    for log in directory.glob("node*/var/log/pacemaker/pacemaker.log"):
+        evidence.standbys += parse_standbys(log.read_text(errors="replace"), evidence.journal[0]["time"])
     return evidence
+
+
+def parse_standbys(log: str, start: float) -> list[float]:
+    """Reads a pacemaker.log, whose times lack the year, of a run that began at `start`."""
+    year = datetime.fromtimestamp(start).year
+    return [datetime.strptime(f"{year} {time}", "%Y %b %d %H:%M:%S").timestamp() for time in STANDBY.findall(log)]
 
 
 def parse_witness(lines: list[str]) -> list[Life]:

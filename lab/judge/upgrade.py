@@ -15,6 +15,7 @@ def check(evidence: Evidence) -> Iterator[Finding]:
         if stop["was_healthy"]:
             yield from _second_absence(evidence, stop)
             yield from _unmoved(evidence, stop)
+    yield from _standbys(evidence)
     yield from _fenced(evidence)
     yield from _hooks(evidence)
 
@@ -50,6 +51,17 @@ def _second_absence(evidence: Evidence, stop: Event) -> Iterator[Finding]:
     if ring := _ring(evidence, node, time) | _ring(evidence, node, time - NOTICE):
         for other in sorted(set(map(int, evidence.latest("votes", time)["nodes"])) - ring):
             yield evidence.finding("two-nodes-down", Kind.HARM, time, f"the driver stopped node{node} while node{other} was missing")
+
+
+def _standbys(evidence: Evidence) -> Iterator[Finding]:
+    """A node in standby serves nobody, so it counts as down too."""
+    for time in evidence.standbys:
+        for fault in evidence.events("fault"):
+            if fault["mishap"] not in POWER_CUTS or fault["time"] > time - NOTICE:
+                continue
+            if not any(boot["node"] == fault["node"] and fault["time"] < boot["time"] < time for boot in evidence.events("boot")):
+                text = f"the driver put a node into standby {time - fault['time']:.0f} s after node{fault['node']} had lost power"
+                yield evidence.finding("two-nodes-down", Kind.HARM, time, text)
 
 
 def _unmoved(evidence: Evidence, stop: Event) -> Iterator[Finding]:

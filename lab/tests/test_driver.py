@@ -5,6 +5,7 @@ import random
 import struct
 import tempfile
 import unittest
+from datetime import datetime
 from pathlib import Path
 
 from lab.driver import cib, runbook, tree
@@ -70,6 +71,17 @@ class ProcedureTests(DriverCase):
         self.logs[2].insert(3, "9.2 ring 8 2,3")
         self.stop(25, 2, "corosync")
         self.assertIn("two-nodes-down", {finding.check for finding in self.verdict().findings})
+
+    def test_no_standby_while_another_node_has_long_been_off(self):
+        stamp = f"{datetime.fromtimestamp(25):%b %d %H:%M:%S}.500 node2 pacemaker-based"
+        change = f'{stamp} info: ++ <nvpair id="nodes-2-standby" name="standby" value="on"/>'
+        log = self.files["node2/var/log/pacemaker/pacemaker.log"] = [change]
+        self.event(12, "fault", mishap="crash", node=1)
+        self.assert_finds()
+        log.insert(0, f"{stamp} info: Forwarding cib_modify operation for section nodes to all (origin=local/crm_attribute/4)")
+        self.assert_finds("two-nodes-down")
+        self.event(20, "boot", node=1, upgraded=False)
+        self.assert_finds()
 
     def test_the_service_moves_first(self):
         self.stop(20, 3, "pacemaker")
