@@ -36,11 +36,13 @@ class Hooks:
         for mishap in mishaps:
             if mishap is not Mishap.OLD_SYSTEM:
                 self._faults.record(mishap, node)
+        release = threading.Event()
+        # The administrator must know of the hanging hook before a killed driver is started again.
+        self.hanging += [release] * (Mishap.HOOK_HANGS in mishaps)
         if Mishap.KILL_IN_HOOK in mishaps:
             self._kill_driver()
             time.sleep(OUTLIVING)
         if Mishap.HOOK_HANGS in mishaps:
-            self.hanging.append(release := threading.Event())
             release.wait()
         if not (fails := Mishap.HOOK_FAILS in mishaps):
             self._act(name, node, keeps_old_system=Mishap.OLD_SYSTEM in mishaps)
