@@ -43,6 +43,19 @@ import UpgradeEngine
         admin.expectRestored(isUpgraded: false)
     }
 
+    @Test(arguments: [UpgradeStep.begin, .standby])
+    func theSurvivorOfTwoNodesServesAgainAtOnce(after step: UpgradeStep) throws {
+        let admin = Administrator(size: 2)
+        var crash = 0.0
+        admin.cluster.listener = { event in
+            guard event.step == step, event.state == .done else { return }
+            (admin.cluster.nodes[0].isOn, admin.cluster.nodes[0].active, crash) = (false, [], admin.cluster.now)
+        }
+        let outcome = try admin.apply()
+        #expect(outcome.outcome == .failed && outcome.seen.contains { $0.node == "node1" }, "\(outcome.text)")
+        #expect(admin.cluster.harm.isEmpty && admin.cluster.serviceNode == "node2" && admin.cluster.now - crash < 5)
+    }
+
     @Test func aServiceThatNoOtherNodeMayRunIsNeverStopped() throws {
         let admin = Administrator(size: 2)
         admin.cluster.bans = ["node1"]

@@ -23,13 +23,22 @@ extension Gates {
         return changedFiles(besides: isBroken ? node : nil) + (faults.isEmpty ? margin(without: node) : faults)
     }
 
+    /// Once a visit has begun: why the others cannot do without `node`. If one of them is lost, the cluster needs `node` back at once.
+    func others(sparing node: Rollout.Node, isBroken: Bool) -> [Obstacle] {
+        // A node that has crashed does not answer, so in a cluster of two only `node` can tell that it has left the ring.
+        let ring = survey[node.name]?.observed.corosync.value?.members.map(\.id)
+        let lost = plan.clusterNodes.filter { ring?.contains(progress.id(of: $0)) == false }.map(\.name)
+        return health(excusing: node).filter { !isBroken || !$0.isOf(problem: .pacemakerFailure) }.map { obstacle in
+            let isLost = obstacle.isOf(.unreachable) && lost.contains { $0 == obstacle.node }
+            return isLost || obstacle.isOf(problem: .nodeMissing, .noQuorum, .corosyncStopped, .pacemakerStopped)
+                ? obstacle.final : obstacle
+        }
+    }
+
     /// Before the stack of `node` stops. `before` ran when it went into standby, and the resources in `expendable` need not run.
     func stopping(_ node: Rollout.Node, before: [ResourceInstance], expendable: [String], isBroken: Bool) -> [Obstacle] {
         guard let report = survey[node.name] else { return [silence(of: node)] }
-        var obstacles = health(excusing: node).filter { !isBroken || !$0.isOf(problem: .pacemakerFailure) }
-        // The cluster needs this node back at once.
-        obstacles = obstacles.map { $0.isOf(problem: .nodeMissing, .noQuorum, .corosyncStopped, .pacemakerStopped) ? $0.final : $0 }
-        obstacles += activity(on: node)
+        var obstacles = others(sparing: node, isBroken: isBroken) + activity(on: node)
         if plan.hasPacemaker { obstacles += moves(from: node, before: before.filter { !expendable.contains($0.resource) }) }
         if obstacles.isEmpty, let names = report.observed.dlm.value?.map(\.name), !names.isEmpty {
             let text = "still has the DLM lockspaces \(Problem.list(names)): unmount what Pacemaker does not manage"

@@ -146,7 +146,11 @@ package final class ModelCluster: UpgradeSite {
         case .examine: reply.checks = [AgentReply.Check(Finding(scheduler, about: "scheduler", "its verdict"))]
         case .simulateStandby(let name):
             reply.instances = able(besides: name).prefix(1).map { ResourceInstance("database", on: $0.name) }
-        case .change(let change): settings[change.setting] = change.value
+        case .change(let change):
+            if case .standby(let name) = change.setting, change.value == "on", nodes.contains(where: { $0.name != name && !$0.isOn }) {
+                harm.append("\(name) was put into standby while another node was down")
+            }
+            settings[change.setting] = change.value
         case .stop:
             if service == node.name { harm.append("\(node.name) was stopped with the service") }
             if node.runs(.corosync), ring.count < nodes.count { harm.append("\(node.name) was stopped while another node was down") }

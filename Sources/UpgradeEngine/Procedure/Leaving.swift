@@ -86,6 +86,8 @@ extension Driver {
         let wasOut = isDown && (visit.hasStarted(.stop) || visit.purpose == .rollback || gates.isPastPointOfNoReturn)
         if isPointOfNoReturn, !wasOut { try approachPointOfNoReturn(node, gates) }
         if plan.hasPacemaker, !visit.hasDone(.standby), !wasOut {
+            // The gate that began the visit may have opened long ago: before a slow survey, or for a driver that was killed.
+            gates = try pass(.leave, node) { $0.others(sparing: node, isBroken: visit.purpose == .rollback) }
             let keeper = try keeper(besides: node, in: gates)
             try take(.standby, node, "standby") { try make(CIBChange(.standby(node: node.name), "on"), for: node, on: keeper) }
         }
