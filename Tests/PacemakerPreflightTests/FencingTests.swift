@@ -134,6 +134,24 @@ import Testing
         #expect(findings.worst("two nodes: delay") == severity && found.contains(text), "\(found)")
     }
 
+    @Test func warnsOfDelaysThatOutlastTheFenceTimeout() throws {
+        func verdict(_ properties: [String: String], _ parameters: [String: String], version: String = "2.1.5") throws -> String {
+            let devices = device(1, parameters) + device(2)
+            let cluster = Cluster(size: 2, version: version, properties: properties, devices: devices, resources: Self.important)
+            let findings = try cluster.findings()
+            return findings.worst("two nodes: fencing") == .passed ? "passed" : findings.text("two nodes: fencing")
+        }
+        let (priority, random) = (["priority-fencing-delay": "30"], ["pcmk_delay_max": "30s"])
+        let found = try verdict(priority, random)
+        #expect(found.contains("node1 is fenced after 0 to 60 s") && found.contains("stonith-timeout is 60 s"), "\(found)")
+        #expect(!found.contains("node2 is fenced"))
+        #expect(try verdict(priority, [:]) == "passed")
+        #expect(try verdict(priority, random, version: "2.1.6") == "passed")
+        #expect(try verdict(["priority-fencing-delay": "30", "stonith-timeout": "2min"], random) == "passed")
+        #expect(try verdict(priority, ["pcmk_delay_max": "30s", "pcmk_reboot_timeout": "90"]) == "passed")
+        #expect(try verdict([:], ["pcmk_delay_base": "20", "pcmk_reboot_timeout": "20"]).contains("pcmk_reboot_timeout is 20 s"))
+    }
+
     @Test func namesTheChangesThatWinAFenceRace() throws {
         func changes(_ cluster: Cluster) throws -> [String] {
             let cib = try cluster.cib

@@ -26,6 +26,7 @@ struct Attributes: Sendable, Hashable {
         case maintenanceMode = "maintenance-mode"
         case haveWatchdog = "have-watchdog"
         case stonithEnabled = "stonith-enabled"
+        case stonithTimeout = "stonith-timeout"
         case stonithWatchdogTimeout = "stonith-watchdog-timeout"
         case priorityFencingDelay = "priority-fencing-delay"
         // Their names since Pacemaker 3.0.2.
@@ -54,6 +55,7 @@ struct Attributes: Sendable, Hashable {
         case hostCheck = "pcmk_host_check"
         case delayBase = "pcmk_delay_base"
         case delayMax = "pcmk_delay_max"
+        case rebootTimeout = "pcmk_reboot_timeout"
     }
 
     private struct Entry: Sendable, Hashable {

@@ -45,7 +45,8 @@ public struct PacemakerUpgrade {
         let isPair = members.count == 2
         let sections: [[Finding]] = [
             identity, versions.about("pacemaker"), schema.about("schema"), state.about("cluster state"), bans.about("constraints"),
-            stickiness.about("stickiness"), fencing.findings.about(isPair ? "two nodes: fencing" : "fencing"),
+            stickiness.about("stickiness"),
+            (fencing.findings + FenceTimeouts(fencing: fencing).findings).about(isPair ? "two nodes: fencing" : "fencing"),
             isPair ? FenceRace(fencing).findings.about("two nodes: delay") : [],
             compatibility(isSimulated: comparison.isComplete).about("resources"), agents.about("agents"),
             comparison.findings.about("scheduler"), sbd.about("sbd"), dlm.about("dlm"), untested.about("not tried"),
