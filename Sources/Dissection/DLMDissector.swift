@@ -93,7 +93,7 @@ struct DLMDissector {
                         return bytes.count
                     }
                     if stream.isSynchronised {
-                        result.problems.add { $0.append("no record begins where the one before ends") }
+                        result.problems.add { $0.append("no valid record follows the previous one") }
                         stream.isSynchronised = false
                     }
                     offset += 1
@@ -170,20 +170,23 @@ struct DLMDissector {
     // MARK: What is remarkable
 
     private func note(_ arrival: TCPArrival, isWaiting: Bool, into result: Dissection) {
-        if arrival.beginning == .middle { result.notes.add { $0.append("the stream begins inside the connection") } }
+        if arrival.beginning == .middle { result.notes.add { $0.append("the capture starts in the middle of the connection") } }
         if arrival.isRepeated { result.notes.add { $0.append("repeats bytes of the stream") } }
         if arrival.missing > 0, isWaiting {
             result.notes.add {
                 $0.append(arrival.missing)
-                $0.append(arrival.isRefused ? " bytes before it are missing, no room to keep it" : " bytes before it are missing so far")
+                $0.append(
+                    arrival.isRefused
+                        ? " bytes before it are missing, and the reassembly buffer is full" : " bytes before it are missing so far"
+                )
             }
         } else if arrival.isRefused {
-            result.notes.add { $0.append("no room to keep it") }
+            result.notes.add { $0.append("the reassembly buffer is full") }
         }
         if arrival.abandonedStreams > 0 {
             result.notes.add {
                 $0.append(arrival.abandonedStreams)
-                $0.append(" TCP streams given up")
+                $0.append(" TCP streams discarded")
             }
         }
     }
@@ -195,7 +198,7 @@ struct DLMDissector {
             if unused > 0 {
                 $0.append(", ")
                 $0.append(unused)
-                $0.append(" of an unfinished record given up")
+                $0.append(" of an incomplete record discarded")
             }
         }
     }
@@ -203,7 +206,7 @@ struct DLMDissector {
     private static func notePassedOver(_ count: Int, into result: Dissection) {
         result.notes.add {
             $0.append(count)
-            $0.append(" bytes before the first record passed over")
+            $0.append(" bytes before the first record skipped")
         }
     }
 }

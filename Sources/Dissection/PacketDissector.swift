@@ -88,14 +88,14 @@ public struct PacketDissector {
                 result.notes.add {
                     $0.append("link type ")
                     $0.append(number)
-                    $0.append(" is not taken apart")
+                    $0.append(" is not decoded")
                 }
             }
             if let layer = result.content.protocols.innermost, layer.isTunnel {
                 result.notes.add {
-                    $0.append("what is in ")
+                    $0.append("the payload of ")
                     $0.append(layer.name)
-                    $0.append(" is not taken apart")
+                    $0.append(" is not decoded")
                 }
             }
         }
@@ -143,8 +143,8 @@ public struct PacketDissector {
         if result.commentList != nil { Self.noteComments(of: result) }
         if let problem = result.content.problem { Self.note(problem, into: result) }
         let (fragments, abandoned) = (result.content.fragments, result.content.abandonedDatagrams)
-        if fragments > 1 { result.notes.add("put together from ", fragments, " IP fragments") }
-        if abandoned > 0 { result.notes.add("", abandoned, " unfinished IP datagrams given up") }
+        if fragments > 1 { result.notes.add("reassembled from ", fragments, " IP fragments") }
+        if abandoned > 0 { result.notes.add("", abandoned, " incomplete IP datagrams discarded") }
     }
 
     @inline(never)

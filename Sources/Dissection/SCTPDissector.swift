@@ -33,7 +33,7 @@ struct SCTPDissector {
             result.detail.append(" bytes")
         }
         if isRepeated { result.notes.add { $0.append("repeats an earlier chunk") } }
-        if messages.abandoned > abandoned { result.notes.add("", messages.abandoned - abandoned, " SCTP fragments given up") }
+        if messages.abandoned > abandoned { result.notes.add("", messages.abandoned - abandoned, " SCTP fragments discarded") }
     }
 
     private static func read(_ bytes: UnsafeRawBufferPointer, into result: Dissection) -> SCTPPacket {
@@ -68,7 +68,7 @@ struct SCTPDissector {
             guard case .record(_, let length) = DLMFraming(next: rest, in: generation), length <= rest.count else {
                 result.problems.add {
                     $0.append(rest.count)
-                    $0.append(" bytes of an SCTP message are no whole DLM record")
+                    $0.append(" bytes of an SCTP message are not a complete DLM record")
                 }
                 return false
             }

@@ -107,13 +107,13 @@ final class GatewayHalf {
         switch event {
         case .killed(let node): fail("node \(node) has expelled the gateway")
         case .outdatedConfiguration(let own, let newest):
-            fail("config_version is \(own), but the ring has \(newest): copy its corosync.conf")
-        case .seesDisallowed(let node): fail("node \(node) sees disallowed nodes: restart those first")
-        case .duplicateIdentity(let source): fail("\(source) also uses node id \(ring.node.id): give the gateway its own")
+            fail("config_version is \(own), but the ring has \(newest): copy corosync.conf from a ring member")
+        case .seesDisallowed(let node): fail("node \(node) sees disallowed nodes: restart the disallowed nodes first")
+        case .duplicateIdentity(let source): fail("\(source) also uses node id \(ring.node.id): give the gateway a unique node id")
         case .configuration(.reload, _): mustReload = true
         case .configuration(.reenableRings, _): mustReenable = true
         case .refused(let refusal):
-            if let others = refusals.admit(at: now) { logger.warning("\(name): refused \(refusal) (\(others) more since the last line)") }
+            if let others = refusals.admit(at: now) { logger.warning("\(name): refused \(refusal) (\(others) more suppressed)") }
         default: break
         }
     }
@@ -142,7 +142,7 @@ final class GatewayHalf {
 
     private func report(_ event: GatewayEvent) {
         switch event {
-        case .established: journal.add(.ring, .notice, side: name, "joined the groups")
+        case .established: journal.add(.ring, .notice, side: name, "joined the CPG groups")
         case .connected(let far): journal.add(.link, .notice, side: name, "connected to ring \(far.visible)")
         case .overflowing: journal.add(.alarm, .error, side: name, "the queue is full: dropping messages until it is half empty")
         case .gap(let reason, let isOutgoing, let lost):
@@ -150,7 +150,7 @@ final class GatewayHalf {
             let text = "gap in the messages \(isOutgoing ? "to" : "from") the far ring (\(reason))\(lost > 0 ? ": \(lost) dropped" : "")"
             journal.add(.gap, reason == .start ? .notice : .warning, side: name, text)
         case .rival(let node, let group):
-            fail("the gateway on node \(node) already carries group \(group.visible): stop that one first, or remove the group")
+            fail("the gateway on node \(node) already carries group \(group.visible): stop that gateway first, or remove the group")
         case .fencer(let program, let node):
             fail(
                 "\(program.rawValue) runs on node \(node), and its startup fencing would fence the gateway's node or wait for it: "

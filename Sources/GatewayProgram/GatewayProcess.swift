@@ -143,7 +143,7 @@ public struct GatewayProcess: LoopParticipant {
         case .failed(let reason):
             let text = "\(reason); check that the far gateway runs, and has the same key"
             if connection == nil { linkProblem = text }
-            if let others = failures.admit(at: now) { journal.logger.warning("\(text) (\(others) more since the last line)") }
+            if let others = failures.admit(at: now) { journal.logger.warning("\(text) (\(others) more suppressed)") }
         }
     }
 
@@ -164,7 +164,9 @@ public struct GatewayProcess: LoopParticipant {
         status.events = journal.events.list
         for ring in status.rings {
             if ring.members.count < 2 {
-                status.problems.append("the gateway is alone in ring \(ring.name): check its nodes, their nodelist and the network")
+                status.problems.append(
+                    "the gateway is alone in ring \(ring.name): check that the other nodes are up and list it, and check the network"
+                )
             } else if ring.quorum?.isQuorate == false {
                 status.problems.append("ring \(ring.name) is \(ring.quorumText); start its missing nodes")
             }

@@ -92,7 +92,7 @@ public struct GatewaySettings {
         guard name.utf8.count <= 32, name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }), name != other else {
             throw ConfigurationError(
                 ring.place(of: "name"),
-                "\(name.visible) cannot be the name of this ring",
+                "\(name.visible) is not a valid, unique ring name",
                 remedy: "give each ring its own name of up to 32 letters, digits and hyphens"
             )
         }

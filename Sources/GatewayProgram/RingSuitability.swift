@@ -30,7 +30,7 @@ extension NodeConfiguration {
         if let (feature, _) = counters.first(where: { $0.1 }) {
             throw refusal(
                 "the ring uses \(feature), which counts members instead of votes, so a gateway would change quorum",
-                "remove the gateway's node from the nodelist, or do without \(feature)"
+                "remove the gateway's node from the nodelist, or disable \(feature)"
             )
         }
         // two_node holds while at most two members are present (votequorum.c:974@ne): a survivor and one gateway.

@@ -45,11 +45,11 @@ public enum KnetRefusal: Error, Sendable, Equatable {
 extension KnetRefusal: CustomStringConvertible {
     public var description: String {
         switch self {
-        case .unconfirmed: "no key confirms it: every node needs the same key file, crypto_cipher and crypto_hash"
-        case .malformed(let error): "it is no knet packet: \(error)"
-        case .unknownHost(let host): "it is of node \(host), which is not configured here"
-        case .wrongLink(let host): "it comes from elsewhere than the links of node \(host)"
-        case .contradictoryFragment(let host): "it is a fragment of node \(host) that contradicts others"
+        case .unconfirmed: "authentication failed: every node needs the same key file, crypto_cipher and crypto_hash"
+        case .malformed(let error): "malformed knet packet: \(error)"
+        case .unknownHost(let host): "the sender, node \(host), is not in the nodelist"
+        case .wrongLink(let host): "the source address matches no link of node \(host)"
+        case .contradictoryFragment(let host): "inconsistent fragments from node \(host)"
         case .compressed(let host, let number):
             "node \(host) compresses with \(KnetCompression(rawValue: number).map { "\($0.name)" } ?? "method \(number)"), and it cannot be read: "
                 + "set knet_compression_model to zlib, zstd or none there"

@@ -109,7 +109,7 @@ final class LegacyMember: ClusterMember {
             guard port(of: channel) != nil else { return }
             waiting.add(WaitingMessages.Message(channel: channel, node: 0, payload: tag, count: count, size: size))
             sendWaiting(at: now)
-        case .measure: fail("a legacy member measures nothing")
+        case .measure: fail("measure is not supported by a legacy member")
         case .listen(let channel):
             if let port = port(of: channel) { engine.openPort(port) }
         case .close(let channel):
@@ -127,12 +127,12 @@ final class LegacyMember: ClusterMember {
         case .votes(let votes): reconfigure(.nodeVotes, to: votes, at: now)
         case .leave(let removed): engine.leave(removed: removed, at: now, into: &effects)
         case .start:
-            guard wasLeft else { return fail("the node has not left") }
+            guard wasLeft else { return fail("cannot start: the node has not left the cluster") }
             engine = Self.engine(configuration, legacy)
             waiting.removeAll()
             return start(at: now)
-        case .reenable: fail("a legacy member has no faulty networks")
-        case .reread: fail("a legacy member reads its configuration once")
+        case .reenable: fail("reenable is not supported by a legacy member")
+        case .reread: fail("reread is not supported by a legacy member: restart it instead")
         case .quit: break
         }
         carryOut(at: now)
@@ -140,13 +140,13 @@ final class LegacyMember: ClusterMember {
 
     private func reconfigure(_ parameter: CmanParameter, to value: UInt32, at now: Instant) {
         guard engine.reconfigure(parameter, value: value, at: now, into: &effects) else {
-            return fail("\(value) votes are refused: the node is no member, or quorum would not fit them")
+            return fail("cannot set the votes to \(value): the node is not a member, or the resulting quorum is out of range")
         }
     }
 
     private func port(of channel: NodeCommand.Channel) -> UInt8? {
         guard case .port(let port) = channel, port > 2 else {
-            fail("a legacy member has ports 3 to 255")
+            fail("a legacy member needs a port from 3 to 255")
             return nil
         }
         return port

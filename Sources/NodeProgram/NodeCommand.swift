@@ -123,7 +123,7 @@ enum NodeCommand: Equatable {
             throw Fault(text: "\(words[start + 1]) is neither a node id nor all")
         }
         guard let payload = MessagePayload.bytes(of: words[start + 2]) else {
-            throw Fault(text: "\(words[start + 2]) is no payload: write text, hex:0aff or size:100")
+            throw Fault(text: "\(words[start + 2]) is not a valid payload: use text, hex:0aff or size:100")
         }
         return .send(channel(words[start]), node: node, payload: payload, count: count)
     }

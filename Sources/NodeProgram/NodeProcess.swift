@@ -152,7 +152,7 @@ public struct NodeProcess: LoopParticipant {
             }
         }
         for _ in 0..<input.takeDropped() {
-            output.report(NodeReport("error").with("text", "a command of more than \(LineInput.limit >> 20) MiB is left out"))
+            output.report(NodeReport("error").with("text", "a command of more than \(LineInput.limit >> 20) MiB was ignored"))
         }
     }
 }

@@ -136,7 +136,7 @@ final class TotemMember: ClusterMember {
             waiting.add(WaitingMessages.Message(channel: channel, node: 0, payload: tag, count: count, size: size))
             sendWaiting(at: now)
         case .measure(let kind, let channel, let count, let size):
-            guard measurement == nil else { return fail("something is being measured already") }
+            guard measurement == nil else { return fail("a measurement is already running") }
             join(channel, at: now)
             measurements += 1
             measurement = Measurement(kind, number: measurements, group: name(of: channel), count: count, size: size, at: now)
@@ -144,12 +144,12 @@ final class TotemMember: ClusterMember {
         case .listen(let channel):
             let group = name(of: channel)
             guard joined.insert(group).inserted, engine.join(group: group, pid: pid, at: now, into: &effects) else {
-                return fail("\(group) is joined already, or no name of a group")
+                return fail("cannot join \(group): already joined, or not a valid group name")
             }
         case .close(let channel):
             let group = name(of: channel)
             guard joined.remove(group) != nil, engine.leave(group: group, pid: pid, at: now, into: &effects) else {
-                return fail("\(group) is not joined")
+                return fail("this node has not joined group \(group)")
             }
         case .probe(let node, let port):
             let isListening = engine.processes(in: name(of: .port(port))).contains { $0.node == node }
@@ -164,17 +164,17 @@ final class TotemMember: ClusterMember {
             } catch {
                 fail("\(error)")
             }
-        case .barrier: fail("barriers are cman's")
+        case .barrier: fail("barriers require cman")
         case .reread:
             // Before corosync 2 there is no order that tells the others.
             if !engine.orderReload(at: now, into: &effects) { takeChangedConfiguration(at: now) }
         case .expect(let votes):
-            if !engine.reconfigure(expectedVotes: votes, at: now, into: &effects) { fail("\(votes) expected votes are refused") }
+            if !engine.reconfigure(expectedVotes: votes, at: now, into: &effects) { fail("cannot set expected votes to \(votes)") }
         case .votes(let votes):
-            if !engine.reconfigure(votes: votes, of: configuration.id, at: now, into: &effects) { fail("\(votes) votes are refused") }
+            if !engine.reconfigure(votes: votes, of: configuration.id, at: now, into: &effects) { fail("cannot set votes to \(votes)") }
         case .leave(let removed): engine.leave(reason: removed ? 3 : 0, at: now, into: &effects)
         case .start:
-            guard wasLeft else { return fail("the node has not left") }
+            guard wasLeft else { return fail("cannot start: the node has not left the cluster") }
             // As a daemon that starts.
             guard takeChangedConfiguration(at: now) else { return }
             engine = Self.engine(configuration, totem, state, lastRing: engine.ring.sequence)
@@ -199,7 +199,7 @@ final class TotemMember: ClusterMember {
 
     private func accepts(_ channel: NodeCommand.Channel, _ node: UInt32) -> Bool {
         if case .group = channel, node != 0 {
-            fail("a group has no unicast; use a port number for the header of cman")
+            fail("a CPG group does not support unicast; send to a cman port number instead")
             return false
         }
         return true
@@ -441,10 +441,10 @@ final class TotemMember: ClusterMember {
             do throws(WireError) {
                 try header.visit(&reader)
             } catch {
-                return logger.warning("refused: a message of \(process.node) in \(group) without the header of cman: \(error)")
+                return logger.warning("refused: a message from node \(process.node) in \(group) without a cman header: \(error)")
             }
             guard header.srcid == Int32(bitPattern: process.node) else {
-                return logger.warning("refused: a message of \(process.node) in \(group) that claims to come from \(header.srcid)")
+                return logger.warning("refused: a message from node \(process.node) in \(group) with the wrong source id \(header.srcid)")
             }
             guard header.tgtid == 0 || header.tgtid == Int32(bitPattern: configuration.id) else { return }
             body = UnsafeRawBufferPointer(rebasing: payload[reader.offset...])

@@ -14,10 +14,10 @@ extension TotemMember {
     func performOnCman(_ command: NodeCommand, at now: Instant) -> Bool {
         switch command {
         case .listen(.port(let port)):
-            if !engine.open(port: port, at: now, into: &effects) { fail("port \(port) is open already, or cman's own") }
+            if !engine.open(port: port, at: now, into: &effects) { fail("port \(port) is already open, or reserved for cman") }
         case .close(.port(let port)):
             if !engine.close(port: port, at: now, into: &effects) { fail("port \(port) is not open") }
-        case .measure(_, .port, _, _): fail("only groups are measured")
+        case .measure(_, .port, _, _): fail("measure needs a CPG group, not a port")
         case .probe(let node, let port):
             switch engine.isListening(node, port: port, at: now, into: &effects) {
             case .asked: askedListeners.append((node, port))
@@ -31,19 +31,19 @@ extension TotemMember {
             )
         case .quorum: engine.cmanQuorum.map(report)
         case .kill(let node):
-            if !engine.cmanKill(node, at: now, into: &effects) { fail("node \(node) is no member") }
+            if !engine.cmanKill(node, at: now, into: &effects) { fail("node \(node) is not a member") }
         case .barrier(let name, let nodes):
             if !engine.register(barrier: name, nodes: nodes) || !engine.wait(barrier: name, at: now, into: &effects) {
                 fail("barrier \(name) is refused")
             }
         case .expect(let votes):
-            if !engine.cmanReconfigure(expectedVotes: votes, at: now, into: &effects) { fail("\(votes) expected votes are refused") }
+            if !engine.cmanReconfigure(expectedVotes: votes, at: now, into: &effects) { fail("cannot set expected votes to \(votes)") }
         case .votes(let votes):
             let node = totem.cman?.nodeID ?? configuration.id
-            if !engine.cmanReconfigure(votes: votes, of: node, at: now, into: &effects) { fail("\(votes) votes are refused") }
-        case .reread where totem.generation == .totem2005: fail("the first cman reads its configuration when it starts")
+            if !engine.cmanReconfigure(votes: votes, of: node, at: now, into: &effects) { fail("cannot set votes to \(votes)") }
+        case .reread where totem.generation == .totem2005: fail("totem-2005 does not support reread: restart the node")
         case .reread:
-            if !reread(announcing: true, at: now) { fail("config_version has not gone up") }
+            if !reread(announcing: true, at: now) { fail("config_version has not been increased") }
         default: return false
         }
         return true

@@ -22,7 +22,7 @@ extension TotemMember {
             return false
         }
         guard let ring = totem.reloaded(from: new, of: configuration.id, logger: logger) else {
-            fail("the configuration is that of another node")
+            fail("the reloaded configuration is for a different node")
             return false
         }
         configuration = new

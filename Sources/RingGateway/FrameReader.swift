@@ -12,7 +12,7 @@ public enum LinkFault: Error, Sendable, Equatable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .oversizeFrame(let length): "the far side announced a frame of \(length) bytes, but the limit is \(GatewayFrame.largestLength)"
-        case .malformed(let what): "the far side broke the protocol: \(what)"
+        case .malformed(let what): "protocol error from the far gateway: \(what)"
         case .version(let version):
             "the far side speaks version \(version) of the protocol, and this gateway version \(GatewayFrame.version): upgrade the older one"
         case .otherGroups(let groups): "the far side carries the groups \(groups): configure the same groups on both sides"

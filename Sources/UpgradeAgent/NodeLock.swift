@@ -49,7 +49,7 @@ struct NodeLock {
     private func holder() throws -> AgentProtocol.Owner? {
         guard access(ownerPath, F_OK) == 0 else { return nil }
         let bytes = try SmallFile.read(ownerPath)
-        return (try? JSON.read(AgentProtocol.Owner.self, from: bytes)) ?? AgentProtocol.Owner(plan: "", driver: "an unknown place")
+        return (try? JSON.read(AgentProtocol.Owner.self, from: bytes)) ?? AgentProtocol.Owner(plan: "", driver: "an unknown host")
     }
 
     private func exclusively(_ body: () throws -> Void) throws {

@@ -59,7 +59,7 @@ package struct NetworkFindings: Sendable {
             ]
         }
         return Dictionary(grouping: speech, by: \.value).sorted { "\($0.key)" < "\($1.key)" }.map { heard, nodes in
-            let finding = "\(heard) is heard from \(names(nodes.map(\.key)))"
+            let finding = "\(heard) detected on \(names(nodes.map(\.key)))"
             guard !understood.contains(heard) else { return .ok(finding, about: subject) }
             return .fail(
                 "\(finding), which the relay does not accept",

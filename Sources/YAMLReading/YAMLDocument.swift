@@ -51,7 +51,7 @@ private struct YAMLEvents: ~Copyable {
             _ = try next()
             let end = try next()
             guard end.type == YAML_STREAM_END_EVENT else {
-                throw YAMLProblem(reason: "has a second document", remedy: "keep one", line: end.line)
+                throw YAMLProblem(reason: "contains more than one YAML document", remedy: "remove all but one", line: end.line)
             }
             return root
         }
@@ -106,7 +106,7 @@ private struct YAMLEvents: ~Copyable {
         }
         return YAMLProblem(
             reason: "is not YAML: \(reason)",
-            remedy: "check the indentation, quotes and brackets from here on",
+            remedy: "check the indentation, quotes and brackets from this line on",
             line: line + 1
         )
     }
@@ -142,7 +142,11 @@ private struct YAMLEvents: ~Copyable {
     /// Refuses what is too deep.
     private mutating func enter(_ depth: Int, _ event: Event) throws(YAMLProblem) {
         guard depth <= YAMLNode.depthLimit else {
-            throw YAMLProblem(reason: "has more than \(YAMLNode.depthLimit) levels of nesting", remedy: "flatten it", line: event.line)
+            throw YAMLProblem(
+                reason: "has more than \(YAMLNode.depthLimit) levels of nesting",
+                remedy: "nest less deeply",
+                line: event.line
+            )
         }
         deepest = max(deepest, depth)
     }
@@ -164,7 +168,7 @@ private struct YAMLEvents: ~Copyable {
             if event.type == YAML_MAPPING_END_EVENT { return entries }
             let key = try node(event, depth: depth + 1)
             if let name = key.text, !names.insert(name).inserted {
-                throw YAMLProblem(reason: "the key \(name) is there twice", remedy: "remove one", line: key.line)
+                throw YAMLProblem(reason: "duplicate key \(name)", remedy: "remove one of the two", line: key.line)
             }
             entries.append(YAMLNode.Entry(key: key, value: try node(next(), depth: depth + 1)))
         }

@@ -10,7 +10,7 @@ struct RehearseCommand: ParsableCommand {
         commandName: "rehearse",
         abstract: "Simulate the upgrade and the rollback with your own files.",
         discussion: """
-            Plans the order of the nodes, then simulates every step and the rollback, without and with faults. It needs no root, sends no \
+            Plans the order of the nodes, then simulates every step and the rollback, also with injected faults. Needs no root, sends no \
             packets and changes nothing. Exit status: 0 no critical finding, 1 at least one, 2 a file or an argument cannot be used. See \
             docs/preparing.md.
             """

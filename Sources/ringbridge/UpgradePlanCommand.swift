@@ -70,7 +70,10 @@ struct UpgradePlanCommand: ParsableCommand {
     var program: String?
 
     @Option(
-        help: ArgumentHelp("The number of simulated upgrades with faults. (default: 2; above 8 nodes 1; above 16 none)", valueName: "count")
+        help: ArgumentHelp(
+            "The number of simulated upgrades with injected faults. (default: 2; above 8 nodes 1; above 16 none)",
+            valueName: "count"
+        )
     )
     var seeds: Int?
 

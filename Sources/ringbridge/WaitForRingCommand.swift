@@ -9,8 +9,8 @@ struct WaitForRingCommand: ParsableCommand {
         abstract: "Before the DLM or Pacemaker starts on an upgraded node: wait until corosync has joined the others.",
         discussion: """
             A DLM lockspace that is joined while the node is still alone never merges with the cluster's. \
-            Exit status: 0 the node is in a ring with others, no other node is heard for 10 s, or no relay carries the ring; \
-            1 other nodes are heard, but this one has not joined them. See docs/relay.md.
+            Exit status: 0 the node is in a ring with others, no other node sends packets for 10 s, or no relay carries the ring; \
+            1 other nodes are active, but this one has not joined them. See docs/relay.md.
             """
     )
 
@@ -23,7 +23,7 @@ struct WaitForRingCommand: ParsableCommand {
     func run() throws {
         switch RingWait.wait(socket: socket, patience: max(0, wait)) {
         case .go: break
-        case .first: print("no other node is heard, so this one starts alone")
+        case .first: print("no packets from other nodes, so this node starts alone")
         case .alone(let reason):
             print("this node has not joined the ring: \(reason.visible)")
             throw ExitCode(1)

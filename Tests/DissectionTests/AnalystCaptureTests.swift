@@ -61,7 +61,10 @@ import WireFormat
         let lines = try SmallCaptures.lines("encrypted-snap96.pcap")
         #expect(lines.count == 4)
         for line in lines {
-            #expect(line.contains("encrypted  80 bytes, cut: no key can be checked: ") && line.contains("knet") && line.contains("openais"))
+            #expect(
+                line.contains("encrypted  80 bytes, truncated: no key can be checked: ") && line.contains("knet")
+                    && line.contains("openais")
+            )
         }
         var messages: [String] = []
         try SmallCaptures.dissect(["encrypted-snap96.pcap"], keys: TotemCapture.keys) { messages.append($0.message.description) }

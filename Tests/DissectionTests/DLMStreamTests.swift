@@ -113,7 +113,9 @@ import WireFormat
                     Seen(
                         message: "dlm.lock-request",
                         carried: ["dlm.lock-request"],
-                        notes: ["\(94 - start) bytes before the first record passed over", "the stream begins inside the connection"]
+                        notes: [
+                            "\(94 - start) bytes before the first record skipped", "the capture starts in the middle of the connection",
+                        ]
                     ), Seen(message: "dlm.lock-request", carried: ["dlm.lock-request"]),
                 ],
                 "from \(start)"
@@ -137,8 +139,8 @@ import WireFormat
         #expect(seen[3].carried == ["dlm.lock-request", "dlm.lock-request"])
         #expect(
             seen[3].notes == [
-                "50 bytes of the stream are not recorded, 56 of an unfinished record given up",
-                "82 bytes before the first record passed over",
+                "50 bytes of the stream are not recorded, 56 of an incomplete record discarded",
+                "82 bytes before the first record skipped",
             ]
         )
     }
@@ -166,7 +168,7 @@ import WireFormat
         let seen = Self.seen([Self.frame([], 99, flags: 2), Self.frame(wrong, 100)])
         #expect(seen[1].carried == ["dlm.lock-request", "dlm.lock-reply", "dlm.lock-reply"])
         #expect(
-            seen[1].problems == ["truncated: lvb at byte 40 needs 32 bytes, 30 are left", "no record begins where the one before ends"]
+            seen[1].problems == ["truncated: lvb at byte 40 needs 32 bytes, 30 are left", "no valid record follows the previous one"]
         )
     }
 

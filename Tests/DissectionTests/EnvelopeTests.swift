@@ -21,7 +21,7 @@ import TotemSecurity
             #expect(packet.problems.isEmpty, "frame \(packet.frame)")
             #expect(packet.envelope?.scheme == SecurityScheme(.corosync23, cipher: .none, hash: .sha256))
             #expect(packet.envelope?.keyName == nil)
-            noted += packet.notes.strings.contains("corosync-2 none/sha256, which no key confirms") ? 1 : 0
+            noted += packet.notes.strings.contains("corosync-2 none/sha256, not authenticated by any key") ? 1 : 0
         }
         #expect(without.count == 388)
         #expect(without == withKey)
@@ -41,7 +41,7 @@ import TotemSecurity
             last = (packet.message.description, packet.dialect, packet.problems.strings, fields)
         }
         #expect(last?.message == "encrypted" && last?.dialect == .corosync3)
-        let problem = "bad digest: the key corosync/keys/authkey-256.bin fitted before, and does not fit this packet"
+        let problem = "bad digest: the key corosync/keys/authkey-256.bin matched earlier packets, but not this one"
         #expect(last?.problems == [problem])
         for name in ["salt", "data", "hmac"] { #expect(last?.fields.contains(name) == true) }
     }

@@ -41,7 +41,7 @@ import WireFormat
             carriedTwice += frame.carries.map(\.bytes)
             let isCopy = packet.content.sourceEndpoint?.description.hasPrefix("10.77.3.") == true
             guard isCopy, !["ping", "pong", "pmtud", "pmtud-reply"].contains(frame.message) else { return }
-            if frame.notes.contains(where: { $0.hasPrefix("copy of ") }) { copies += 1 } else { untold += 1 }
+            if frame.notes.contains(where: { $0.hasPrefix("duplicate knet ") }) { copies += 1 } else { untold += 1 }
         }
         #expect(carriedTwice == carried && carried.count > 50)
         // Until the nodes have been heard on both links, nobody knows that two addresses are one node.

@@ -34,7 +34,7 @@ import WireFormat
         #expect(lines.count == 6)
         for (index, line) in lines.enumerated() {
             #expect(line.contains("[recorded twice: is frame \(index)]") == (index % 2 == 1), "frame \(index + 1): \(line)")
-            #expect(!line.contains("copy of knet"))
+            #expect(!line.contains("duplicate knet"))
         }
         #expect(try SmallCaptures.lines("token-again-knet.pcap").last?.hasSuffix("[token sent again, first in frame 1]") == true)
     }

@@ -107,7 +107,7 @@ import WireFormat
             source.decoded().map { ([$0.summary] + $0.notes + $0.problems).joined(separator: "; ") }.dropLast() == [
                 "other SCTP 36864→21064 COOKIE_ECHO,SACK", request, "dlm.segment 89 bytes; repeats an earlier chunk",
                 "dlm.segment 50 bytes",
-                "dlm.segment 50 bytes; 50 bytes of an SCTP message are no whole DLM record", "other SCTP 36864→5405 DATA", request,
+                "dlm.segment 50 bytes; 50 bytes of an SCTP message are not a complete DLM record", "other SCTP 36864→5405 DATA", request,
             ]
         )
         #expect(source.decoded().last?.problems.count == 1)
@@ -120,7 +120,7 @@ import WireFormat
 
     @Test func memoryIsBounded() {
         let unfinished = (0..<100).map { Self.frame(Self.data([1], UInt32(2 * $0), ends: false)) }
-        #expect(DLMStreamTests.seen(unfinished).count { $0.notes == ["1 SCTP fragments given up"] } == 100 - 64)
+        #expect(DLMStreamTests.seen(unfinished).count { $0.notes == ["1 SCTP fragments discarded"] } == 100 - 64)
         let associations = (0..<300).map { Self.frame(Self.data([1], 1, ends: false), tag: UInt32($0)) }
         #expect(DLMStreamTests.seen(associations).count { !$0.notes.isEmpty } == 300 - 256)
     }

@@ -54,7 +54,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("stock", "a, a", "each once"), ("stock", "\"\"", "1 to 128"), ("name: east", "name: ../x", "cannot be the name"),
+        ("stock", "a, a", "each once"), ("stock", "\"\"", "1 to 128"), ("name: east", "name: ../x", "not a valid, unique ring name"),
         ("listen", "connect: x, listen", "either listen or connect"), (":5420", "", "with a port"), ("peer: ", "#", "list two rings"),
         ("keyFile: key", "keyFile: short", "needs 32 to 256"), ("keyFile: key", "keyFile: none", "cannot read the key"),
         ("groups", "queueMiB: 1\ngroups", "from 2 to 4095"), ("keyFile", "timeout: 5, keyFile", "2 s or more"),

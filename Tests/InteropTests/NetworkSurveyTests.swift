@@ -107,7 +107,7 @@ struct NetworkSurveyTests {
             found = try? cluster.check(and: ["generation"])["generation"]
             return found?.verdict == "fail"
         }
-        #expect(found?.finding.hasPrefix("openais or corosync 1 is heard from node2") == true, "\(String(describing: found))")
+        #expect(found?.finding.hasPrefix("openais or corosync 1 detected on node2") == true, "\(String(describing: found))")
     }
 
     @Test func beforeABridge() throws {

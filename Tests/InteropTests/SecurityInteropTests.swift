@@ -174,7 +174,7 @@ struct SecurityInteropTests {
         try send(to: 5405, from: member)
         #expect(waitUntil(within: 10) { relay.errorLines.contains { $0.contains("authentication with the key of the old nodes") } })
         try send(to: 5408, from: stranger)
-        #expect(waitUntil(within: 10) { relay.errorLines.contains { $0.contains("refused: a packet: it names 10.77.1.9") } })
+        #expect(waitUntil(within: 10) { relay.errorLines.contains { $0.contains("refused: a packet: it contains the address 10.77.1.9") } })
         let status = try run([Ringbridge.program, "status", "--socket", "\(testbed.folder)/relay.sock"], mayFail: true)
         #expect(status.contains("relay of node1"))
 

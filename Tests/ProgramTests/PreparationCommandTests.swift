@@ -110,7 +110,7 @@ import Testing
     @Test(
         arguments: [
             ([1, 1, 1, 1, 1], "", 0, "ok margin every step keeps quorum, even if one more node fails"),
-            ([1, 1, 1], "", 0, "ok margin every step keeps quorum; while n3 is away, n1, n2 must stay up"),
+            ([1, 1, 1], "", 0, "ok margin every step keeps quorum; while n3 is offline, n1, n2 must stay up"),
             ([3, 1, 1], "", 1, "step 3 loses quorum: without n1, the others have 2 of the 3 votes"),
             ([1, 1], #"<cman two_node="1" expected_votes="1"/>"#, 1, "fail two nodes"),
             ([1, 1, 1], #"<fence_devices><device name="apc"/></fence_devices>"#, 1, "fail fencing"),

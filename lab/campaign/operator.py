@@ -15,7 +15,7 @@ PATIENCE = 15
 """For how many seconds the operator repeats `status` while it reports only problems that pass by themselves."""
 NO_COMMAND = ("unknown", "no-quorum", "node-missing", "pacemaker-busy", "no-margin")
 """The kinds of problems for which `status` names no command."""
-WAIT = re.compile(r"^the bypass is waiting|is not heard, although")
+WAIT = re.compile(r"^the bypass is waiting|sends no keepalives, although")
 """The relay's problems whose remedy lies with another node."""
 REPAIR = re.compile(
     r"^(UDP port \d+ is blocked|no token reaches|the ring is stalled|no interface|the state of the upgrade would not"

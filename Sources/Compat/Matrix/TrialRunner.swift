@@ -86,7 +86,7 @@ struct TrialRunner: Sendable {
         settings.provenance.when = Date().formatted(.iso8601.year().month().day())
         settings.provenance.versions = [trial.old, trial.new].map { "\($0.build.name) \($0.build.version)" }.joined(separator: "; ")
         for check in malformed > 0 ? ["problems", "bytes", "roundtrip"] : [] { settings.skips[check] = "a build sends malformed packets" }
-        if dialects.isEmpty { settings.skips["dialect"] = "no packet tells the dialect" }
+        if dialects.isEmpty { settings.skips["dialect"] = "no packet identifies the dialect" }
         var expected = Expectations()
         expected.source = "the daemons' CPG clients and corosync-quorumtool (steps.log)"
         expected.behaviour.rings = run.rings

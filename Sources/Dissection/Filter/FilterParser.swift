@@ -25,7 +25,7 @@ struct FilterParser {
     mutating func parse() throws(FilterError) -> Int {
         let root = try expression()
         scanner.skipSpace()
-        guard scanner.isAtEnd else { throw scanner.failure("and, or, or the end of the filter is expected here", scanner.here) }
+        guard scanner.isAtEnd else { throw scanner.failure("expected `and`, `or` or the end of the filter", scanner.here) }
         return root
     }
 

@@ -24,7 +24,7 @@ struct FilterValues {
         }
         if constant.number == nil, !names.isEmpty, names.contains(where: { $0.lowercased() == literal.string.lowercased() }) {
             guard comparison == .equal || comparison == .notEqual else {
-                throw scanner.failure("a name has no order: only == and != compare with one", literal.range)
+                throw scanner.failure("a symbolic name can be compared only with == or !=", literal.range)
             }
             constant.text = literal.bytes
         }
@@ -39,7 +39,7 @@ struct FilterValues {
     func searched(_ literal: FilterLiteral) throws(FilterError) -> [UInt8] {
         try requireValues("contains nothing")
         guard field.kinds.contains(.text) || field.kinds.contains(.bytes) else {
-            throw scanner.failure("contains looks into text and bytes; \(field.name) is neither", nameRange)
+            throw scanner.failure("contains needs a text or bytes field; \(field.name) is neither", nameRange)
         }
         if literal.isQuoted || !field.kinds.contains(.bytes) { return literal.bytes }
         return Self.bytes(literal.string) ?? literal.bytes
@@ -48,7 +48,7 @@ struct FilterValues {
     /// The bits that `literal` asks for.
     func bits(_ literal: FilterLiteral) throws(FilterError) -> FilterTest.Relation {
         guard field.kinds.contains(.unsigned) || field.kinds.contains(.signed) else {
-            throw scanner.failure("& asks for bits of a number; \(field.name) is none", nameRange)
+            throw scanner.failure("& needs a numeric field; \(field.name) is not a number", nameRange)
         }
         if let number = Self.number(literal.string), let mask = UInt64(exactly: number) { return .hasBits(mask) }
         for case .flags(let labels) in field.formats {
@@ -59,7 +59,7 @@ struct FilterValues {
 
     private func requireValues(_ verb: String) throws(FilterError) {
         guard field.kinds != [.presence] else {
-            throw scanner.failure("\(field.name) has no value of its own: it is there or not", nameRange)
+            throw scanner.failure("\(field.name) has no value: it can only be tested for presence", nameRange)
         }
     }
 
@@ -89,7 +89,7 @@ struct FilterValues {
         let advice =
             like.isEmpty ? "`ringbridge dialects` lists all" : "did you mean \(like.map { "\"\($0)\"" }.joined(separator: ", or "))?"
         throw scanner.failure(
-            "no \(key == .dialect || key == .alternatives ? "dialect" : "message") is called so; \(advice)",
+            "unknown \(key == .dialect || key == .alternatives ? "dialect" : "message") name; \(advice)",
             literal.range
         )
     }

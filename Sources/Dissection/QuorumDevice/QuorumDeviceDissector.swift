@@ -66,7 +66,7 @@ struct QuorumDeviceDissector {
         let median = connections.values.map(\.lastFrame).sorted()[connections.count / 2]
         let before = connections.count
         connections = connections.filter { $0.value.lastFrame > median }
-        result.notes.add("", before - connections.count, " idle connections of quorum devices forgotten")
+        result.notes.add("", before - connections.count, " idle quorum device connections no longer tracked")
     }
 
     // MARK: Messages
@@ -86,7 +86,7 @@ struct QuorumDeviceDissector {
         if arrival.beginning == .connection { synchronised.insert(stream) }
         if arrival.beginning == .middle { synchronised.remove(stream) }
         // Abandoned streams get no note: they are those of refused and of encrypted connections, which hold no bytes.
-        if arrival.isRefused { result.notes.add { $0.append("no room to keep it") } }
+        if arrival.isRefused { result.notes.add { $0.append("the reassembly buffer is full") } }
         if missing > 0 {
             connection.isEncrypted = Self.recordType(ofTLS: payload) != nil
             synchronised.remove(stream)
@@ -113,7 +113,7 @@ struct QuorumDeviceDissector {
                 guard let size, size <= rest.count else {
                     if size != nil, isSynchronised { return offset }
                     if isSynchronised {
-                        result.problems.add { $0.append("no message of the quorum device begins where the one before ends") }
+                        result.problems.add { $0.append("no valid quorum device message follows the previous one") }
                     } else {
                         result.notes.add("", rest.count, " bytes skipped in search of a message")
                     }

@@ -82,9 +82,9 @@ extension TotemDissector {
             dissectMessage(payload, data, isCopy: false, into: result)
         case .complete(let fragments):
             result.notes.add {
-                $0.append("put together from ")
+                $0.append("reassembled from ")
                 $0.append(fragments)
-                $0.append(" fragments of knet")
+                $0.append(" knet fragments")
             }
             let message = knet.message
             message.withUnsafeBytes { dissectMessage($0, data, isCopy: false, into: result) }
@@ -98,12 +98,12 @@ extension TotemDissector {
                 dissectMessage(payload, data, isCopy: true, into: result)
             }
             result.notes.add {
-                $0.append("copy of knet: repeats frame ")
+                $0.append("duplicate knet packet: repeats frame ")
                 $0.append(frame)
             }
         case .repeatedFragment:
             append(data, into: result)
-            result.notes.add { $0.append("copy of a fragment of knet") }
+            result.notes.add { $0.append("duplicate knet fragment") }
         case .invalid:
             append(data, into: result)
             result.problems.add {
@@ -111,13 +111,13 @@ extension TotemDissector {
                 $0.append(data.fragmentSequence)
                 $0.append(" of ")
                 $0.append(data.fragmentCount)
-                $0.append(" contradicts itself or others of the message")
+                $0.append(" is invalid, or inconsistent with the other fragments")
             }
         }
         if knet.abandoned > abandoned {
             result.notes.add {
                 $0.append(knet.abandoned - abandoned)
-                $0.append(" unfinished messages of knet given up")
+                $0.append(" incomplete knet messages discarded")
             }
         }
     }
@@ -147,7 +147,7 @@ extension TotemDissector {
         }
         guard Corosync3.byteOrder(of: message) != nil else {
             append(data, into: result)
-            result.notes.add { $0.append("carries nothing of corosync") }
+            result.notes.add { $0.append("carries no corosync data") }
             return
         }
         if result.wantsFields { result.tree.takeApartLastField() }
@@ -163,15 +163,15 @@ extension TotemDissector {
             result.notes.add {
                 $0.append("compressed with ")
                 if let name { $0.append(name) } else { $0.append(data.compression) }
-                $0.append(", which is not read")
+                $0.append(", which is not supported")
             }
             return nil
         }
         if let inflated = inflater.inflate(message, method) { return inflated }
         result.problems.add {
-            $0.append("is not what ")
-            $0.append(name ?? "it says")
-            $0.append(" compressed, or too long")
+            $0.append("cannot be decompressed with ")
+            $0.append(name ?? "the stated method")
+            $0.append(", or is too long")
         }
         return nil
     }

@@ -85,7 +85,7 @@ struct TotemDissector {
         }
         result.message = Self.encryptedMessage
         result.detail.append(result.content.length)
-        result.detail.append(result.content.problem == nil ? " bytes, no key fits: " : " bytes, cut: no key can be checked: ")
+        result.detail.append(result.content.problem == nil ? " bytes, no key fits: " : " bytes, truncated: no key can be checked: ")
         result.detail.append(suspicion.description)
         for envelope in suspicion.envelopes {
             for dialect in envelope.dialects where !result.alternatives.contains(dialect) { result.alternatives.append(dialect) }
@@ -187,7 +187,7 @@ struct TotemDissector {
             result.problems.add {
                 $0.append("bad digest: the key ")
                 $0.append(foreign: keyName)
-                $0.append(" fitted before, and does not fit this packet")
+                $0.append(" matched earlier packets, but not this one")
             }
         case .unsupported(let scheme, let keyName):
             describe(scheme, keyName, payload, into: result)
@@ -197,7 +197,7 @@ struct TotemDissector {
                     $0.append(foreign: keyName)
                     $0.append("; ")
                 }
-                $0.append("what is inside is no packet of Totem")
+                $0.append("the content is not a Totem packet")
             }
         }
         return .recognised
@@ -304,7 +304,7 @@ struct TotemDissector {
             result.notes.add {
                 $0.append("decrypted with the key ")
                 $0.append(foreign: keyName)
-                $0.append("; cut, so that its digest cannot be checked")
+                $0.append("; truncated, so its digest cannot be checked")
             }
         } else if let keyName = content.keyName {
             result.notes.add {
@@ -315,7 +315,7 @@ struct TotemDissector {
         } else if content.scheme.hash != .none, !content.isAuthentic {
             result.notes.add {
                 $0.append(content.scheme.description)
-                $0.append(", which no key confirms")
+                $0.append(", not authenticated by any key")
             }
         }
         var conversation = arrival.conversation

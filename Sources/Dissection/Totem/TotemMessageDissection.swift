@@ -332,7 +332,7 @@ extension TotemDissector {
         guard result.interest.contains(.text) else { return }
         appendCarried(into: result)
         if assembler.abandoned > abandoned {
-            result.notes.add("", assembler.abandoned - abandoned, " unfinished messages given up for want of room")
+            result.notes.add("", assembler.abandoned - abandoned, " incomplete messages discarded: the reassembly buffer is full")
         }
     }
 

@@ -103,7 +103,7 @@ public struct FixtureVerifier: Sendable {
             guard let requirement = catalogue[id] else { return .failed("\(id) is not in docs/protocol/requirements.md") }
             // Whether a replay shows it is known only where replays are run.
             if replay == nil, requirement.evidence.contains(.check("replay")) { continue }
-            if !requirement.evidence.isEmpty, !exercised.contains(id) { return .failed("the capture does not show what \(id) asks for") }
+            if !requirement.evidence.isEmpty, !exercised.contains(id) { return .failed("the capture does not exercise requirement \(id)") }
         }
         return named.isEmpty ? .skipped("no requirement is named") : .passed("\(named.count) requirements")
     }

@@ -30,7 +30,7 @@ struct SummaryCheck {
 
     /// Every line is as it was.
     var outcome: CheckOutcome {
-        guard hasSummary else { return .skipped("no summary is kept") }
+        guard hasSummary else { return .skipped("the fixture has no summary") }
         if let difference { return .failed(difference) }
         if lines < expected.count { return .failed("line \(lines + 1) «\(expected[lines])» is missing") }
         return .passed("\(lines) lines")

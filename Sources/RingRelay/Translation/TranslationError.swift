@@ -27,9 +27,9 @@ extension TranslationError: CustomStringConvertible {
     public var description: String {
         switch self {
         case .unreadable(let error): "\(error)"
-        case .unknownAddress(let address?): "it names \(address), which no node of the configuration has"
-        case .unknownAddress(nil): "it names a node without an address"
-        case .unknownNode(let id): "it names node \(id), which the configuration does not have"
+        case .unknownAddress(let address?): "it contains the address \(address), which is not in the nodelist"
+        case .unknownAddress(nil): "it contains a node without an address"
+        case .unknownNode(let id): "it contains node id \(id), which is not in the nodelist"
         case .notOld: "it has the old format, but that node is upgraded: it is forged or replayed"
         }
     }

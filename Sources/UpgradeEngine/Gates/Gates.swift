@@ -83,7 +83,7 @@ struct Gates {
     private func connection(of node: Rollout.Node) -> [Obstacle] {
         let state = state(of: node)
         guard state != .online, state != .standby else { return [] }
-        return [Obstacle(Problem(.pacemakerNode, "Pacemaker has \(node.name) as \(state?.rawValue ?? "unknown"): bring it online"))]
+        return [Obstacle(Problem(.pacemakerNode, "Pacemaker reports \(node.name) as \(state?.rawValue ?? "unknown"): bring it online"))]
     }
 
     /// Daemons that systemd has not started cannot be stopped and started through it.

@@ -36,7 +36,7 @@ extension Gates {
             obstacles.append(Obstacle(.wrongSystem, node: node.name, "lacks the address \(Problem.list(absent)): restore its network"))
         }
         if state(of: node) == .unclean {
-            obstacles.append(Obstacle(Problem(.pacemakerNode, "Pacemaker has \(node.name) as unclean: wait until it is fenced")))
+            obstacles.append(Obstacle(Problem(.pacemakerNode, "Pacemaker reports \(node.name) as unclean: wait until it is fenced")))
         }
         return obstacles
     }
@@ -88,7 +88,7 @@ extension Gates {
     func accepted(_ node: Rollout.Node) -> [Obstacle] {
         let state = state(of: node) ?? survey[node.name]?.observed.pacemaker.value?.nodes.first { $0.name == node.name }?.state
         guard state != .standby, state != .online else { return [] }
-        let text = "Pacemaker has \(node.name) as \(state?.rawValue ?? "unknown"): read its log there and on the DC if that persists"
+        let text = "Pacemaker reports \(node.name) as \(state?.rawValue ?? "unknown"): read its log there and on the DC if that persists"
         return [Obstacle(Problem(.pacemakerNode, text), node: node.name)]
     }
 

@@ -49,7 +49,7 @@ extension Driver {
             outcome.reason = reason
             return outcome
         }
-        let again = "Run `ringbridge upgrade apply` again to go on."
+        let again = "Run `ringbridge upgrade apply` again to continue."
         if let first = progress.upgraded.first, !progress.hasDone(.hold) {
             try record(.hold, .done, nil, "")
             return held(.firstNode, "Move your services to \(first) and test them, while a rollback is easy. \(again)")

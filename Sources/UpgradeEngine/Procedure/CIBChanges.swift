@@ -35,7 +35,7 @@ extension Driver {
             let own = findings.filter { $0.subject == subject }
             let isUnproven = required.contains(subject) && !own.contains { $0.severity == .passed }
             var texts = own.filter { $0.severity == .critical || isUnproven }.map { ([$0.sentence] + $0.details).joined(separator: "; ") }
-            if isUnproven, texts.isEmpty { texts = ["the check `\(subject)` gave no verdict: run `ringbridge check` there"] }
+            if isUnproven, texts.isEmpty { texts = ["the check `\(subject)` returned no result: run `ringbridge check` there"] }
             return texts.map { Obstacle(.preflight, node: node.name, "\(subject): \($0)").final }
         }
     }

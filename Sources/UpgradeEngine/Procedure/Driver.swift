@@ -83,7 +83,7 @@ package final class Driver {
             }
             lock.node = name
             var outcome = DriverOutcome(.unusable, "Another driver has locked this cluster.", node: name)
-            (outcome.seen, outcome.remedy) = ([lock], "Use that plan, or pass --take-over if that driver is gone for good.")
+            (outcome.seen, outcome.remedy) = ([lock], "Use that plan, or pass --take-over if that driver is no longer running.")
             throw outcome
         }
     }
@@ -137,7 +137,7 @@ package final class Driver {
         let summary = gate.map { "The gate \($0.purpose) has failed" } ?? "A step has failed"
         var outcome = DriverOutcome(.failed, "\(summary)\(node.map { " for \($0.name)" } ?? ""):", node: node?.name)
         let isAway = progress.visit.map { $0.hasStarted(.stop) && $0.purpose == .upgrade } == true
-        let alternative = isAway ? " To bring the node back as it was, run `ringbridge upgrade rollback` with its name." : ""
+        let alternative = isAway ? " To roll the node back, run `ringbridge upgrade rollback` with its name." : ""
         (outcome.gate, outcome.seen, outcome.remedy) = (gate, seen, "Fix the cause, then repeat the command.\(alternative)")
         return outcome
     }

@@ -97,8 +97,8 @@ extension Driver {
                 try completeVisit()
             }
             guard let name else { return try conclude(.rollback) }
-            let remedy = "Run `ringbridge upgrade apply` to go on, or `rollback` without a node to end the upgrade."
-            return DriverOutcome(.rolledBack, "\(name) is as it was before the upgrade.", node: name, remedy: remedy)
+            let remedy = "Run `ringbridge upgrade apply` to continue, or `rollback` without a node to end the upgrade."
+            return DriverOutcome(.rolledBack, "\(name) is rolled back to its state before the upgrade.", node: name, remedy: remedy)
         }
     }
 

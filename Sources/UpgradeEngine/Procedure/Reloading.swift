@@ -11,7 +11,7 @@ extension Driver {
             let heading = target > verified ? 1 : target < verified ? -1 : 0
             let index = isSettled ? verified + heading : (written - verified).signum() == heading ? written : verified
             if isSettled, progress.hasDone(.verify), site.isPauseRequested {
-                var outcome = DriverOutcome(.held, "The reload is paused.", remedy: "Repeat the command to go on.")
+                var outcome = DriverOutcome(.held, "The reload is paused.", remedy: "Repeat the command to continue.")
                 outcome.reason = .paused
                 return outcome
             }
@@ -54,7 +54,7 @@ extension Driver {
         }
         let (old, new) = (gates.survey[nodes[0].name]?.ringID, after.survey[nodes[0].name]?.ringID)
         guard isSettled, old != new else { return }
-        let change = "the ring \(old ?? "?") was replaced by \(new ?? "?") during the reload: read corosync's log before you go on"
+        let change = "the ring \(old ?? "?") was replaced by \(new ?? "?") during the reload: read corosync's log before you continue"
         throw failure(at: .wire, nil, [Obstacle(.ringChanged, change)])
     }
 

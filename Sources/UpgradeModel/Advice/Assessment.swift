@@ -98,7 +98,7 @@ public struct Assessment: Sendable, Equatable {
                 advise(.stopRelays, "the relays are bypassed: \(stop)")
             }
         } else if !silent.isEmpty {
-            let text = "the relay of \(Problem.list(silent.map(\.name))) is not heard, although that node is in the ring"
+            let text = "the relay of \(Problem.list(silent.map(\.name))) sends no keepalives, although that node is in the ring"
             problems.append(Problem(.relay, "\(text): wait a few seconds, then run `ringbridge status` there"))
         } else if old.isEmpty {
             advise(.wait, "wait: every node is upgraded, and the relays are testing the direct paths")

@@ -56,7 +56,9 @@ extension PacemakerState {
         ]
         for (state, remedy) in remedies {
             let names = nodes.filter { $0.state == state && (state == .unclean || $0.id.map(running.contains) == true) }.map(\.name)
-            if !names.isEmpty { problems.append(Problem(.pacemakerNode, "Pacemaker has \(Problem.list(names)) as \(state): \(remedy)")) }
+            if !names.isEmpty {
+                problems.append(Problem(.pacemakerNode, "Pacemaker reports \(Problem.list(names)) as \(state): \(remedy)"))
+            }
         }
         if isInMaintenance {
             let text = "Pacemaker is in maintenance-mode, and would not move resources off a node: set maintenance-mode=false"

@@ -18,7 +18,7 @@ extension UpgradeSchedule {
             return .ok("every step keeps quorum, even if one more node fails", about: "margin")
         }
         let names = Problem.list(step.indispensable.map { nodes[$0].name })
-        return .ok("every step keeps quorum; while \(nodes[step.node].name) is away, \(names) must stay up", about: "margin")
+        return .ok("every step keeps quorum; while \(nodes[step.node].name) is offline, \(names) must stay up", about: "margin")
     }
 
     /// Why the step at `index` costs quorum; nil if it does not.

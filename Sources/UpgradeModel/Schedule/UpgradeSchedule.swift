@@ -84,7 +84,7 @@ public struct UpgradeSchedule: Sendable {
                 ? "you chose it"
                 : spared == nil
                     ? "no node can be spared; this is the highest id"
-                    : node == last ? "highest id that is still old" : "the others can spare its votes"
+                    : node == last ? "highest id that is still old" : "quorum holds without its votes"
             let final = kind == .relay ? "the last old node: the point of no return with a newer Pacemaker" : "the last old node"
             let isHalfWay = UpgradeOrder.isHalfWay(upgraded: steps.count + 1, of: nodes.count)
             steps.append(

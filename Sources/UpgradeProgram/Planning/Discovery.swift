@@ -125,11 +125,11 @@ extension Planner {
         }
         if plan.hooks != nil, found.isEmpty {
             let known = Hook.allCases.map(\.rawValue).joined(separator: ", ")
-            fail("hooks", "\(plan.hooks ?? "") holds no hook", remedy: "name the files \(known)")
+            fail("hooks", "\(plan.hooks ?? "") contains no hooks", remedy: "name the files \(known)")
         }
         guard let system = plan.system else { return }
         if !found.contains(Hook.upgradeSystem.rawValue) {
-            note("hooks", "without a hook upgrade-system, `apply` stops at each node for you")
+            note("hooks", "without an upgrade-system hook, `apply` waits for you to upgrade each node")
         }
         if system.release == nil, plan.method == .relay {
             note("release", "any release is accepted after the reboot", remedy: "pass --release, so that a failed upgrade is noticed")

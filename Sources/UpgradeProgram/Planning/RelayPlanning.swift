@@ -123,14 +123,14 @@ extension Planner {
         let report = rehearsal.run(seeds: (0..<seeds).map { UInt64($0 + 1) }, command: command) { _, _ in }
         try directory.write(Array(report.page.utf8), as: "rehearsal.html")
         let failures = report.findings.map(\.finding).filter { $0.severity == .critical }.map { $0.about("rehearsal") }
-        let success = "the simulated upgrade and rollback succeeded, \(seeds == 0 ? "without" : "with") faults; see rehearsal.html"
+        let success = "the simulated upgrade and rollback passed\(seeds == 0 ? "" : ", even with injected faults"); see rehearsal.html"
         findings += failures.isEmpty ? [.ok(success, about: "rehearsal")] : failures
     }
 
     private func noteAlternatives(isCorosync3: Bool) {
         guard isCorosync3 else { return }
         if plan.system != nil {
-            note("method", "the new systems may still have udpu", remedy: "to keep it, and need no relay, plan with --method rolling")
+            note("method", "the new systems may still have udpu", remedy: "to keep udpu and avoid the relay, plan with --method rolling")
         } else if plan.hasPacemaker, cib?.whereDLMIs == nil, cib?.remoteNodes.isEmpty == true {
             let text = "Pacemaker's maintenance-mode would do this more simply, if services may go without failover for some minutes"
             note("method", text, remedy: "see docs/overview.md")

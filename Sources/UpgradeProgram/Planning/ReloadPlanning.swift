@@ -47,7 +47,7 @@ extension Planner {
         }
         let changed = request.encrypts ? ConfigurationEdit.encrypting(text, conf) : text
         let key = try directory.store(Self.randomBytes(256), as: "authkey", for: conf.keyPath, isSecret: true)
-        try addStage(isEncrypted ? "replace the key" : "switch on encryption (aes256, sha256) with a new key", changed) { stage in
+        try addStage(isEncrypted ? "replace the key" : "enable encryption (aes256, sha256) with a new key", changed) { stage in
             (stage.files, stage.isEncrypted) = (stage.files.filter { !$0.isSecret } + [key], true)
         }
         return changed
@@ -100,7 +100,7 @@ extension Planner {
 
     /// What else may depend on the old network. Nothing here changes it.
     private func noteOtherUsers(of conf: CorosyncConf) {
-        let remedy = "before you take the old addresses away, make sure that every node reaches it without them"
+        let remedy = "before you remove the old addresses, make sure that every node reaches it without them"
         if let host = conf["quorum.device.net.host"] {
             note("quorum device", "corosync-qdevice keeps connecting to \(host.value)", remedy: remedy)
         }

@@ -36,7 +36,7 @@ package final class PlanDirectory {
         guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw SystemCallError("create \(path)", code: errno) }
         let names = try FileManager.default.contentsOfDirectory(atPath: path)
         guard names.isEmpty || (names.contains("lock") && !names.contains("journal.ndjson")) else {
-            let what = names.contains("journal.ndjson") ? "holds an upgrade that has begun" : "is not empty"
+            let what = names.contains("journal.ndjson") ? "contains an upgrade that has already started" : "is not empty"
             throw error(path, what, "pass a new directory with --output")
         }
         guard chmod(path, 0o700) == 0 else { throw SystemCallError("protect \(path)", code: errno) }

@@ -126,7 +126,7 @@ final class SSHSession: @unchecked Sendable {
     private func connect(_ script: String) throws {
         guard let ssh = ClusterTool.path(of: "ssh") else { throw Obstacle(.stepFailed, "ssh is not installed on this host: install it") }
         guard Self.isDestination(destination) else {
-            throw Obstacle(.stepFailed, "`\(destination)` is no destination for ssh: name one with --ssh-node")
+            throw Obstacle(.stepFailed, "`\(destination)` is not a valid ssh destination: pass one with --ssh-node")
         }
         guard let file = tmpfile() else { throw SystemCallError("create a temporary file", code: errno) }
         errors = file

@@ -50,7 +50,7 @@ local function take_knet(conclusion, values, content, pinfo)
   path.has_data = true
   local before = knet_look_up(path, number)
   if before then
-    conclusion.knet, conclusion.repeats = "copy", "copy of knet: repeats frame " .. before
+    conclusion.knet, conclusion.repeats = "copy", "duplicate knet packet: repeats frame " .. before
     return
   end
   if values.frag_num > 1 then

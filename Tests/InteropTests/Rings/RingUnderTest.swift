@@ -344,7 +344,7 @@ final class RingUnderTest {
 
     private func note(_ complaints: [String], of member: any RingMember) {
         // Who was elsewhere when a message began cannot have it.
-        var complaints = complaints.filter { !scenario.mayLoseBeginnings || !$0.contains("do not fit together") }
+        var complaints = complaints.filter { !scenario.mayLoseBeginnings || !$0.contains("inconsistent message fragments") }
         // The next relay on that node rightly warns of what the guard has done.
         if scenario.steps.contains(.loseRelay(Int(member.node))) { complaints.removeAll { $0.contains("ready, but the guard killed") } }
         if !complaints.isEmpty { fail("\(member.node) complains: \(complaints.prefix(5).joined(separator: "; "))") }
