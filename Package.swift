@@ -348,7 +348,7 @@ let package = Package(
         tests("Captures", ["TestSupport", "Captures", "CPcap", "CLZ4", "CZstd", "WireFormat"]),
         tests(
             "Simulation",
-            ["Simulation", "VirtualNetworking", "CmanNode", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat"]
+            ["Simulation", "VirtualNetworking", "CmanNode", "TotemNode", "TotemWire", "Captures", "EngineKit", "WireFormat", "CmanWire"]
         ),
         // Plays the daemons of the recordings with our engines.
         .target(
@@ -426,7 +426,7 @@ let package = Package(
             [
                 "TestSupport", "BridgeProgram", "Configuration", "Sides", "Bridging", "TotemNode", "TotemWire", "Captures", "CmanWire",
                 "TotemSecurity", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI", "Reporting",
-                "UpgradePreparation", .product(name: "Logging", package: "swift-log"),
+                "UpgradePreparation", "CmanNode", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         tests(

@@ -196,6 +196,7 @@ public struct CmanNode: NodeEngine {
     mutating func settle(into effects: inout CmanEffects) {
         if rules.blocksOnSend { runThread(into: &effects) } else { processDeferred(into: &effects) }
         sendQueued(into: &effects)
+        if finishRollCall(into: &effects) { return settle(into: &effects) }
         if pendingLeave != nil, canLeave { leaveNow(into: &effects) }
     }
 

@@ -13,6 +13,9 @@ public enum BridgeDestination: Sendable, Hashable {
     case legacy(proxy: UInt32, to: CmanDestination)
     /// The Totem proxy of node `proxy` sends; from that node's Totem address.
     case totem(proxy: UInt32, to: TotemDestination)
+
+    /// In place of a legacy proxy: the bridge's host sends to an endpoint, from its own address. No answer is expected.
+    public static let host: UInt32 = 0
 }
 
 /// How a datagram reached the bridge.

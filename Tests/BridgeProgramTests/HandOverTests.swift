@@ -1,5 +1,6 @@
 import Bridging
 import Captures
+import CmanNode
 import EngineKit
 import Glibc
 import LinuxRuntime
@@ -123,6 +124,21 @@ import WireFormat
         message.header.type = TotemMessageKind.token.rawValue
         let range = try effects.keep(&message)
         token = effects.bytes(range)
+    }
+
+    /// The NOMINATE that frees deadlocked kernels must go out when there is no legacy proxy.
+    @Test func theHostItselfSendsToALegacyNode() throws {
+        let loopback = try NetworkInterface.holding(site.address(3)).interface
+        let node = try DatagramSocket.node(at: Endpoint(site.address(3), site.legacyPort), on: loopback, hops: 1)
+        let destination = BridgeDestination.legacy(proxy: BridgeDestination.host, to: .endpoint(node.local, interface: 0))
+        Array("nominate".utf8).withUnsafeBytes { sockets.send($0, to: destination) { _ in nil } }
+        sockets.flush()
+        var descriptor = pollfd(fd: node.descriptor.number, events: Int16(POLLIN), revents: 0)
+        try #require(poll(&descriptor, 1, 30_000) == 1)
+        var batch = ReceiveBatch()
+        batch.receive(from: node)
+        let (text, source) = (String(decoding: batch.bytes(0), as: UTF8.self), batch.source(0))
+        #expect(text == "nominate" && source.port == site.legacyPort && source.address.ipv4Number.map { $0 & 0xFF } != 0xFF)
     }
 
     private func send(_ bytes: [UInt8], from proxy: UInt32, to target: TotemDestination) {

@@ -79,6 +79,18 @@ import WireFormat
         #expect(kill.packet.header.acknowledgement == 0)
     }
 
+    /// The sender may have restarted since, and one of these numbers is that of its ENDTRANS.
+    @Test func aRestoredNumberHidesNoMessageOfTheJoin() throws {
+        for sequence in 1...20 as ClosedRange<UInt16> {
+            let network = TestNetwork(2)
+            network.join(0)
+            try #require(network.run(until: { $0.nodes[0].state == .member }, atMost: .seconds(60)))
+            network.with(1) { node, _, _ in node.restoreLastReliableSequences([1: sequence]) }
+            network.join(1)
+            #expect(network.run(until: { $0.agree([0, 1]) }, atMost: .seconds(10)), "\(sequence): \(network.description)")
+        }
+    }
+
     @Test func aHeldMessageIsAcknowledgedWhenToldAndReportedOnce() throws {
         let network = try cluster(2) { index, configuration in
             if index == 1 { configuration.heldPorts = [11] }

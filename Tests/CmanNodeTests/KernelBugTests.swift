@@ -52,6 +52,24 @@ import Testing
         #expect(!network.agree((0..<4).filter { $0 != victim }), "\(network.description)")
     }
 
+    /// Node 2 has restarted unnoticed when two members lose power. One survivor is still removing it when the other admits it
+    /// (docs/protocol/cman-membership.md#b6). Whether they overlap depends on the phases of their HELLOs.
+    @Test func aKernelThatRejoinsWhileTwoAreDeadCostsAnother() throws {
+        let outcomes = try (0..<5).map { phase in
+            let network = TestNetwork(5, profile: .kernel)
+            try #require(network.formCluster())
+            network.run(.seconds(10 + Int64(phase)))
+            network.replace(2, with: CmanNode(configuration: network.nodes[2].configuration, seed: 9))
+            network.run(.seconds(5))
+            network.join(2)
+            network.run(.seconds(7))
+            for index in [3, 4] { network.stop(index) }
+            network.run(.seconds(300))
+            return network.nodes.prefix(3).contains { $0.state == .left }
+        }
+        #expect(outcomes.contains(true))
+    }
+
     /// A bridge that is killed while a proxy joins, and stays away, does to the master what any joining node does that dies at that moment
     /// (docs/protocol/cman-membership.md#b6).
     @Test func aJoiningKernelThatDiesAfterItsConfirmationHangsTheMaster() throws {

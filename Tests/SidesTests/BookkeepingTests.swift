@@ -73,6 +73,17 @@ import WireFormat
         #expect(received.receive(message(sequence, held: nil), by: 3, at: pause) == .new(nil))
     }
 
+    @Test func oldNumbersEndWithAJoin() {
+        var received = ReceivedMessages(restoring: [1: 500])
+        received.forgetOldMessages(at: .zero)
+        #expect(received.receive(message(500, held: 1), by: 3, at: .zero) == .new(Receipt(1)))
+        _ = received.release(Receipt(1))
+        received.forgetOldMessages(at: .zero + .seconds(1))
+        #expect(received.receive(message(500, held: 2), by: 4, at: .zero + .seconds(1)) == .released)
+        received.forgetOldMessages(at: .zero + .seconds(60))
+        #expect(received.receive(message(500, held: 3), by: 3, at: .zero + .seconds(60)) == .new(Receipt(2)))
+    }
+
     @Test func whatAnEarlierProcessTookIsNotTakenAgain() {
         var received = ReceivedMessages(restoring: [1: 500])
         received.forget(1, keepRestored: true)

@@ -68,19 +68,45 @@ import WireFormat
 
     @Test func aNodeDownIsNotRetransmittedOnceTheNodeCanBeBack() throws {
         let lab = KilledBridgeTests.joined(.kernel)
-        lab.cutLegacy(true, Self.natives, toBridge: false)
         let left = lab.now
         lab.leaveLegacy(2)
+        // The proxy's ping is under way by then, and its NODEDOWN is not.
+        lab.run(for: .microseconds(150))
+        lab.cutLegacy(true, Self.natives, toBridge: false)
         lab.run(for: .seconds(20))
         let last = try #require(lab.proxyMessages.last { if case .nodeDown = $0.packet.body { true } else { false } })
         #expect(last.time - left <= .seconds(4))
     }
 
+    /// A NODEDOWN that reached only one of the two would cost the other its membership.
+    @Test(arguments: [true, false]) func aDepartureIsNotPassedOnWhileAMemberIsOutOfReach(isKilled: Bool) {
+        let lab = KilledBridgeTests.joined(.kernel)
+        lab.cutLegacy(true, [2], toBridge: false)
+        if isKilled { lab.kill(3, fromTotem: 4) } else { lab.leaveLegacy(3) }
+        lab.run(for: .seconds(60))
+        #expect(!lab.proxyMessages.contains { if case .nodeDown = $0.packet.body { true } else { false } })
+        #expect([1, 2].allSatisfy { lab.legacyMembers($0) == [1, 2] && lab.node($0)?.state == .member }, "\(lab.description)")
+        #expect(!isKilled || lab.legacy[3]?.ended == true)
+    }
+
+    /// Silence would take more than 21 s to show, and a failure of the bridge in that time can cost a healthy kernel (`KernelBugTests`).
+    @Test func aRestartedMemberIsDroppedByAKernelWhenItAsksToJoin() {
+        let lab = KilledBridgeTests.joined(.kernel)
+        lab.crash(3)
+        lab.run(for: .seconds(2))
+        lab.startLegacy(3)
+        #expect(lab.run(atMost: .seconds(10)) { $0.legacy[1]?.lost == [3] }, "\(lab.description)")
+        expectRecovery(lab)
+        #expect(!lab.hasAccused(Self.natives))
+    }
+
     /// Members do not watch for silence during a transition, so somebody else has to master it.
     @Test(arguments: KilledBridgeTests.profiles) func aProxyHandsOverATransitionThatADeadNodeHoldsUp(profile: CmanConfiguration.Profile) {
         let lab = KilledBridgeTests.joined(profile)
-        lab.crash(3)
         lab.leaveLegacy(2)
+        // Node 3 answers the proxy's ping, and nothing after it.
+        lab.run(for: .microseconds(250))
+        lab.crash(3)
         #expect(lab.run(atMost: .seconds(60)) { $0.agree(on: [1, 4, 5]) }, "\(lab.description)")
         #expect(!lab.hasAccused([1, 3]))
         #expect(lab.legacy[1]?.lost.sorted() == [2, 3], "\(lab.description)")
@@ -120,6 +146,18 @@ import WireFormat
         expectRecovery(lab)
     }
 
+    /// Silence proves nothing, also before any node has answered.
+    @Test func proxiesDoNotAskToJoinUntilAPingIsAnswered() {
+        let lab = KilledBridgeTests.divided(.kernel)
+        lab.cutLegacy(true, Self.natives, toBridge: false)
+        lab.startBridge()
+        lab.run(for: .seconds(80))
+        #expect(lab.proxyMessages.isEmpty)
+        #expect(lab.alarms.contains { "\($0)".contains("only 0 of 3 members answer reliably") }, "\(lab.description)")
+        lab.cutLegacy(false)
+        expectRecovery(lab)
+    }
+
     /// Starts the bridge, and returns the master of the first proxy's join during the second that a kernel's vote takes.
     private func beginJoin(_ lab: Lab) throws -> UInt32 {
         lab.startBridge()
@@ -142,6 +180,28 @@ import WireFormat
         let master = try beginJoin(lab)
         lab.crash(master)
         expectRecovery(lab, of: lab.nodes.filter { $0 != master })
+    }
+
+    /// The next process learns of the join from the master's copies of JOINCONF.
+    @Test func theMasterDiesWhileItWaitsForTheProxyOfAKilledBridge() throws {
+        let lab = KilledBridgeTests.divided(.kernel)
+        let master = try beginJoin(lab)
+        lab.killBridge()
+        lab.run(for: .milliseconds(1200))
+        lab.startBridge(seed: 99)
+        lab.run(for: .seconds(11))
+        lab.crash(master)
+        expectRecovery(lab, of: lab.nodes.filter { $0 != master })
+    }
+
+    /// The master would otherwise wait 15 s for a confirmation.
+    @Test func aProxyThatIsWithdrawnFinishesItsJoinFirst() throws {
+        let lab = KilledBridgeTests.divided(.kernel)
+        _ = try beginJoin(lab)
+        lab.stopBridge()
+        lab.run(for: .seconds(5))
+        #expect(Self.natives.allSatisfy { lab.legacyMembers($0) == Self.natives && lab.node($0)?.state == .member }, "\(lab.description)")
+        #expect(lab.bridge?.isStopped == true)
     }
 
     /// The new node and the proxies could not finish the barrier of its join.
@@ -267,8 +327,9 @@ import WireFormat
     }
 
     /// As in capture 13: node 1 checks, node 2 removes a node, and their second STARTTRANS messages cross.
-    @Test func twoMastersThatGaveWayToEachOtherAreFreed() throws {
+    @Test(arguments: [true, false]) func twoMastersThatGaveWayToEachOtherAreFreed(hasRing: Bool) throws {
         let lab = KilledBridgeTests.divided(.kernel)
+        if !hasRing { for id in [4, 5] as [UInt32] { lab.crash(id) } }
         var start = CmanTransitionStart()
         for (id, reason) in [(1, .check), (2, .removeNode)] as [(UInt32, CmanTransitionReason)] {
             start.reason = reason.rawValue
@@ -280,7 +341,7 @@ import WireFormat
         lab.run(for: .seconds(200))
         try #require(Self.natives.allSatisfy { lab.node($0)?.state == .transition }, "\(lab.description)")
         lab.startBridge()
-        #expect(lab.run(atMost: .seconds(45)) { $0.agree(on: $0.nodes) }, "\(lab.description)")
+        #expect(lab.run(atMost: .seconds(45)) { $0.agree(on: hasRing ? $0.nodes : Self.natives) }, "\(lab.description)")
         #expect(lab.legacy.values.allSatisfy { !$0.ended && $0.lost.isEmpty })
     }
 

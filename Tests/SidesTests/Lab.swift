@@ -120,6 +120,7 @@ final class Lab {
             }
         }
         bridgeHost.sendObserver = { [unowned self] proxy, side in
+            guard proxy != BridgeDestination.host else { return }
             if !held[side].contains(proxy) { addressClashes.append("proxy \(proxy) sends on \(side) without its address") }
         }
         bridgeHost.legacyObserver = { [unowned self] datagram in

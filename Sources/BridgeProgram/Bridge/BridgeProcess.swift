@@ -456,7 +456,7 @@ public struct BridgeProcess: LoopParticipant {
             let text =
                 """
                 the \(side.name) proxy of node \(proxy) refused \
-                \(reason)\(others > 0 ? "; \(others) more since the last such message" : "")
+                \(reason)\(others > 0 ? "; \(others) more suppressed" : "")
                 """
             logger.warning("\(text)", metadata: BridgeWords.fields(node: proxy, side: side))
             events.add(.refused, side: side.name, text, at: WallClock.now())

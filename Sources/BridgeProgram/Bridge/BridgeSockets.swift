@@ -10,7 +10,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// The sockets of a bridge: a receive-only one per group address, and one per proxy that sends everything of it from its own address
+/// The sockets of a bridge: one that listens on each group address, and one per proxy that sends everything of it from its own address
 /// and receives what is addressed to it. What one Totem proxy sends to another does not go through them (`HandOver`). With knet, Totem proxies
 /// have links instead (`KnetProxies`).
 final class BridgeSockets {
@@ -335,6 +335,8 @@ final class BridgeSockets {
     /// Sends a datagram of a proxy. `members` tells the members of a Totem proxy's ring, nil while it changes.
     func send(_ datagram: UnsafeRawBufferPointer, to destination: BridgeDestination, members: (UInt32) -> [UInt32]?) {
         switch destination {
+        // Linux gives what a group socket sends the source address of its route.
+        case .legacy(BridgeDestination.host, .endpoint(let target, _)): send(datagram, through: legacyGroup, to: target)
         case .legacy(let proxy, .group): send(datagram, proxy, .legacy, to: legacyGroup.local)
         case .legacy(let proxy, .endpoint(let target, _)): send(datagram, proxy, .legacy, to: target)
         case .totem(let proxy, .node(let node)):
@@ -391,7 +393,10 @@ final class BridgeSockets {
     }
 
     private func send(_ datagram: UnsafeRawBufferPointer, _ node: UInt32, _ side: SideID, to target: Endpoint) {
-        guard let socket = proxies[side][node] else { return }
+        if let socket = proxies[side][node] { send(datagram, through: socket, to: target) }
+    }
+
+    private func send(_ datagram: UnsafeRawBufferPointer, through socket: DatagramSocket, to target: Endpoint) {
         if sender !== socket {
             flush()
             sender = socket

@@ -20,6 +20,8 @@ enum MessageExpiry: Sendable {
     case withMastership
     /// When the listener probe with this tag has ended.
     case withProbe(UInt16)
+    /// When the `RollCall` for this node has ended.
+    case withRollCall(UInt32)
 }
 
 /// A reliable message that waits for its turn or for acknowledgements. Its bytes lie in a slot of `DatagramSlots`, with room for the

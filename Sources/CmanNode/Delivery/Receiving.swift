@@ -86,7 +86,7 @@ extension CmanNode {
             }
             if header.acknowledgement != 0 { takeAcknowledgement(header.acknowledgement, from: index, into: &effects) }
             if hasAddress, header.sourceID != 0 { table[index].lastHeard = now }
-            if !header.flags.contains(.noAck), header.sequence == table[index].lastReceived {
+            if isCopy(header, from: index) {
                 acknowledgeDuplicate(header, from: index, sender, into: &effects)
                 return
             }
@@ -150,6 +150,13 @@ extension CmanNode {
         return index
     }
 
+    /// Whether a message is the last reliable one again. A sender that has restarted can reuse a restored number, and to miss its ENDTRANS or its
+    /// WAIT would break this node's join, so such a number counts only for messages of programs.
+    private func isCopy(_ header: CmanHeader, from index: Int) -> Bool {
+        !header.flags.contains(.noAck) && header.sequence == table[index].lastReceived
+            && (!table[index].isRestored || header.targetPort > CmanPort.serviceManager)
+    }
+
     /// A message that was received before is acknowledged again, unless its acknowledgement is being held.
     private mutating func acknowledgeDuplicate(_ header: CmanHeader, from index: Int, _ sender: Sender, into effects: inout CmanEffects) {
         if let held = table[index].held, held.sequence == header.sequence { return }
@@ -169,7 +176,7 @@ extension CmanNode {
     /// Whether a reliable message is older than the last one from the same node: the network let a newer one overtake a copy. A sender
     /// that began to count anew is no case of this: it joins first, which takes longer than a copy can be late.
     private func isLateCopy(_ header: CmanHeader, from index: Int) -> Bool {
-        guard !header.flags.contains(.noAck), table[index].lastReceived != 0 else { return false }
+        guard !header.flags.contains(.noAck), table[index].lastReceived != 0, !table[index].isRestored else { return false }
         let lifetime = configuration.timers.acknowledgementTimeout
         return table[index].lastReceived &- header.sequence <= Self.lateCopyWindow && now - table[index].lastReceivedAt < lifetime
     }
@@ -178,6 +185,7 @@ extension CmanNode {
     private mutating func remember(_ header: CmanHeader, index: Int?, isHeld: Bool = false) {
         guard let index, !header.flags.contains(.noAck) else { return }
         table[index].lastReceived = header.sequence
+        table[index].isRestored = false
         table[index].lastReceivedAt = now
         if !isHeld {
             table[index].lastAcknowledgeable = header.sequence

@@ -23,6 +23,7 @@ extension CmanNode {
         flags: CmanFlags = [],
         sourcePort: UInt8? = nil,
         isQuestion: Bool = false,
+        expiry: MessageExpiry? = nil,
         into effects: inout CmanEffects
     ) -> Bool {
         guard let kind = body.kind else { return false }
@@ -48,7 +49,7 @@ extension CmanNode {
             tag: nil,
             isQuestion: isQuestion,
             blocksThread: blocksThread(body),
-            expiry: expiry(of: body)
+            expiry: expiry ?? self.expiry(of: body)
         )
         guard flags.contains(.noAck) else { return sendOrQueue(message, into: &effects) }
         launch(message, into: &effects)
@@ -109,7 +110,7 @@ extension CmanNode {
             if message.slot != scratchSlot { slots.giveBack(message.slot) }
             return
         }
-        let expected = markReceivers(of: message.target)
+        let expected = markReceivers(of: message)
         guard expected > 0 else {
             complete(message, into: &effects)
             return
@@ -177,20 +178,20 @@ extension CmanNode {
     }
 
     /// Notes who has to acknowledge the message that was just numbered, and returns how many that are.
-    private mutating func markReceivers(of target: MessageTarget) -> Int {
-        switch target {
+    private mutating func markReceivers(of message: OutgoingMessage) -> Int {
+        switch message.target {
         case .everyone:
             var count = 0
-            let sequence = sequence
-            table.forEach { record in
-                guard record.state == .member, !record.isSelf else { return }
-                record.lastSent = sequence
+            for index in table.records.indices where table[index].state == .member && !table[index].isSelf {
+                if isDeparting(table[index].id) { continue }
+                if case .withRollCall = message.expiry, !hasOwnLink(table[index].id) { continue }
+                table[index].lastSent = sequence
                 count += 1
             }
             return count
         case .node(let node):
             guard let index = table.index(ofID: node) else { return rules.forgetsDeadNodes ? 0 : 1 }
-            guard !rules.forgetsDeadNodes || table[index].state != .dead else { return 0 }
+            guard !rules.forgetsDeadNodes || table[index].state != .dead, !isDeparting(node) else { return 0 }
             table[index].lastSent = sequence
             return 1
         case .address:
@@ -202,6 +203,7 @@ extension CmanNode {
     mutating func complete(_ message: OutgoingMessage, into effects: inout CmanEffects) {
         slots.giveBack(message.slot)
         if let tag = message.tag { effects.report(.sent(tag)) }
+        if case .withRollCall(let node) = message.expiry { noteRollCallAnswered(for: node) }
     }
 
     // MARK: Missing acknowledgements

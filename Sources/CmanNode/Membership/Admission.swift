@@ -5,6 +5,7 @@ import WireFormat
 /// Letting a node in: the answer to JOINREQ (docs/protocol/cman-membership.md#joining and #refusals).
 extension CmanNode {
     mutating func receiveJoinRequest(_ request: CmanJoinRequest, from sender: Sender, into effects: inout CmanEffects) {
+        noteRestart(of: sender, into: &effects)
         switch role {
         // The last native member gets this answer too if it restarts: its proxies leave, and a kernel would wait for another one forever.
         case .member where leavesAdmissionToOthers, .master, .client:

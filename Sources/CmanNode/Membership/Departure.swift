@@ -51,6 +51,7 @@ extension CmanNode {
         releaseJoiners(into: &effects)
         timers.removeAll()
         pendingLeave = nil
+        sharedLink?.rollCalls.removeAll()
         discardOutgoing(into: &effects)
         abortServices(into: &effects)
         pendingDeaths.removeAll()
@@ -64,7 +65,7 @@ extension CmanNode {
 
     /// LEAVE goes to one node, which becomes master: told to all, everybody would want to be.
     private mutating func sendLeave(_ reason: CmanLeaveReason, into effects: inout CmanEffects) {
-        var target = witness
+        var target = witness()
         if rules.saysLeaveToMaster, case .client(let master?, _) = role { target = master }
         if target == nil {
             let records = table.positions(newestFirst: rules.listsNewestFirst).map { table[$0] }
@@ -91,21 +92,31 @@ extension CmanNode {
             effects.report(.refused(.unexpected(message: "leave", detail: "it may be out of date", from: sender.endpoint)))
             return
         }
-        table[index].leaveReason = message.reason
+        guard sharedLink == nil else { return callRoll(for: index, .leave(reason: message.reason), into: &effects) }
+        takeLeave(of: index, reason: message.reason, into: &effects)
+    }
+
+    /// Tells the others that the node at `index` has left.
+    mutating func takeLeave(of index: Int, reason: UInt8, into effects: inout CmanEffects) {
+        table[index].leaveReason = reason
         transition.allowsDecrease =
-            message.reason == CmanLeaveReason.removed.rawValue
-            && (!rules.guardsDecrease || calculateQuorum(allowDecrease: false).isQuorate)
-        if rules.blocksOnSend { announceDeath(index, into: &effects) } else { nodeDied(sender.id, into: &effects) }
+            reason == CmanLeaveReason.removed.rawValue && (!rules.guardsDecrease || calculateQuorum(allowDecrease: false).isQuorate)
+        if rules.blocksOnSend { announceDeath(index, into: &effects) } else { nodeDied(table[index].id, into: &effects) }
     }
 
     /// Makes `node` leave: tells it, and the others that it is dead.
     public mutating func kill(node: UInt32, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         guard role.takesPart, node != id, let index = table.index(ofID: node), table[index].state == .member else { return }
-        send(.kill, to: .node(node), into: &effects)
-        table[index].leaveReason = CmanLeaveReason.killed.rawValue
-        nodeDied(node, into: &effects)
+        if sharedLink == nil { expel(index, into: &effects) } else { callRoll(for: index, .kill, into: &effects) }
         settle(into: &effects)
+    }
+
+    /// Sends KILL to the node at `index`, and NODEDOWN to the others.
+    mutating func expel(_ index: Int, into effects: inout CmanEffects) {
+        send(.kill, to: .node(table[index].id), into: &effects)
+        table[index].leaveReason = CmanLeaveReason.killed.rawValue
+        nodeDied(table[index].id, into: &effects)
     }
 
     mutating func receiveKill(from sender: Sender, into effects: inout CmanEffects) {

@@ -286,6 +286,7 @@ extension CmanNode {
                 endpoints: addresses.map(\.endpoint),
                 lastHello: now,
                 lastReceived: restoredSequences[entry.nodeID] ?? 0,
+                isRestored: restoredSequences[entry.nodeID] != nil,
                 lastAcknowledgeable: restoredSequences[entry.nodeID] ?? 0,
                 // Whoever restored it acknowledged it in the life before.
                 lastAnswered: restoredSequences[entry.nodeID] ?? 0

@@ -25,6 +25,8 @@ struct NodeRecord: Sendable {
     var isAsked = false
     /// Sequence number of the last reliable message from it; 0 before the first.
     var lastReceived: UInt16 = 0
+    /// That number is from an earlier run of this node.
+    var isRestored = false
     /// When that message came.
     var lastReceivedAt = Instant.zero
     /// The same without a message whose acknowledgement is still held: what messages to it acknowledge.

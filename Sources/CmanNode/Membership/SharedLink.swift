@@ -8,7 +8,7 @@ import WireFormat
 /// dead peer from a fault of its own link, so a bridge that followed the protocol could end a healthy cluster. A node on a shared link therefore
 ///
 /// - never declares a member dead, and never kills one by its own decision. It waits for the verdict of a member with a link of its own;
-/// - passes on a LEAVE or an administrator's kill only while the node cannot have rejoined yet;
+/// - passes on a LEAVE or an administrator's kill only while the node cannot have rejoined yet, and all members hear it (`RollCall`);
 /// - hands over a transition that it cannot finish, and any transition while a quorum device has votes;
 /// - admits no node while another member can, and votes only for a view that all of those have accepted;
 /// - leaves when its view differs from that of a member with a link of its own.
@@ -19,6 +19,8 @@ struct SharedLink: Sendable {
     var resumed: Instant?
     /// Votes that the last master with a link of its own counted beyond those of the members: its quorum device's.
     var deviceVotes: UInt32 = 0
+    /// At most one for each member.
+    var rollCalls: [RollCall] = []
 }
 
 /// A cluster that a member's HELLOs describe, and that is not this node's.
@@ -52,10 +54,11 @@ extension CmanNode {
     func hasOwnLink(_ node: UInt32) -> Bool { sharedLink.map { !$0.companions.contains(node) } ?? true }
 
     /// The member with a link of its own that was heard last, if that was within a HELLO period and it owes no acknowledgement.
-    var witness: UInt32? {
+    func witness(except suspect: UInt32? = nil) -> UInt32? {
         guard sharedLink != nil else { return nil }
         var best: (id: UInt32, heard: Instant)?
         for record in table.records where record.state == .member && !record.isSelf && hasOwnLink(record.id) {
+            guard record.id != suspect, !isDeparting(record.id) else { continue }
             guard let heard = record.lastHeard, !isQuiet(record), best.map({ heard > $0.heard }) ?? true else { continue }
             if let outstanding, record.lastSent == outstanding.sequence, record.lastAcknowledged != outstanding.sequence { continue }
             best = (record.id, heard)
@@ -100,6 +103,7 @@ extension CmanNode {
         case .at(let deadline): now >= deadline
         case .withMastership: if case .client = role { true } else { false }
         case .withProbe(let tag): !probes.contains { $0.tag == tag }
+        case .withRollCall(let node): !isDeparting(node)
         }
     }
 
@@ -114,7 +118,7 @@ extension CmanNode {
             become(.left, reason: .inconsistent, into: &effects)
             return false
         }
-        if age >= timers.acknowledgementTimeout, case .master = role, let witness { handOver(to: witness, into: &effects) }
+        if age >= timers.acknowledgementTimeout, case .master = role, let master = witness() { handOver(to: master, into: &effects) }
         // A kernel that has dropped this node answers every copy of a LISTENREQ, waits for each answer to be acknowledged, and meanwhile cannot
         // take part in a transition (docs/protocol/cman-membership.md#b12).
         if case .withProbe = current.message.expiry, age >= timers.retransmit { forgetProbes(into: &effects) }
@@ -136,6 +140,23 @@ extension CmanNode {
         send(.nominate(Self.check), to: .node(master), flags: .noAck, into: &effects)
     }
 
+    /// Asks a member with a link of its own for a CHECK transition, which drops `suspect` unless it answers. A transition under way does the same.
+    ///
+    /// That is safer than to wait for its silence. A kernel that notices silence sends NODEDOWN first, and if another member is out of reach by
+    /// then, STARTTRANS only 4 s later. In between, a second master can admit the restarted node (docs/protocol/cman-membership.md#b6).
+    mutating func requestCheck(of suspect: UInt32, into effects: inout CmanEffects) {
+        guard case .member = role, let master = witness(except: suspect) else { return }
+        send(.nominate(Self.check), to: .node(master), flags: .noAck, into: &effects)
+    }
+
+    /// A member that asks to join has restarted, unless the request is a late copy.
+    mutating func noteRestart(of sender: Sender, into effects: inout CmanEffects) {
+        guard sharedLink != nil, let node = sender.node, hasOwnLink(node), !isStale(sender), let index = table.index(ofID: node),
+            table[index].state == .member, table[index].lastHeard.map({ now - $0 > configuration.timers.retransmit }) ?? true
+        else { return }
+        requestCheck(of: node, into: &effects)
+    }
+
     /// The body of a NOMINATE that asks for a CHECK transition. The receiver reads only the reason.
     private static var check: CmanTransitionStart {
         var message = CmanTransitionStart()
@@ -153,8 +174,9 @@ extension CmanNode {
 
     /// Makes the member at `endpoint`, which has taken over from a dead master, forget that this node was joining. A kernel would count it as a
     /// member that the others do not know, and wait for it forever. It drops a joining node that NODEDOWN names (membership.c:1730-1733@cman-kernel).
-    package mutating func withdrawJoin(from endpoint: Endpoint, at now: Instant, into effects: inout CmanEffects) {
-        guard isAdmitted, id == 0 else { return }
+    /// - Parameter isInherited: whether the members were admitting an earlier process of this node.
+    package mutating func withdrawJoin(from endpoint: Endpoint, isInherited: Bool, at now: Instant, into effects: inout CmanEffects) {
+        guard isAdmitted || isInherited, id == 0 else { return }
         self.now = now
         var message = CmanNodeDown()
         message.nodeID = configuration.wantedNodeID
@@ -244,12 +266,6 @@ extension CmanNode {
         for record in table.records where record.state == .member && !record.isSelf && hasOwnLink(record.id) && isQuiet(record) {
             if let endpoint = record.endpoints.first { send(.joinAck(message), to: .address(endpoint), flags: .noAck, into: &effects) }
         }
-    }
-
-    /// Makes the member at `endpoint` master of a new transition. The originals obey a non-member too (docs/protocol/cman-membership.md#election).
-    package mutating func nominate(_ endpoint: Endpoint, at now: Instant, into effects: inout CmanEffects) {
-        self.now = now
-        send(.nominate(Self.check), to: .address(endpoint), flags: .noAck, into: &effects)
     }
 
     // MARK: Quorum devices

@@ -30,7 +30,9 @@ extension CmanOnTotemSide {
             // Its sighting has told more.
             ring.all[index].end = ring.all[index].end ?? .killed
         case .seesDisallowed(let node):
-            ring.all[index].end = .expelled("node \(node) sees disallowed nodes: start those again (`cman_tool nodes` tells which)")
+            ring.all[index].end = .expelled(
+                "node \(node) sees disallowed nodes: restart the disallowed nodes (`cman_tool nodes` tells which)"
+            )
         case .duplicateIdentity(let source): reports.append(.doubleIdentity(proxy, holder: "\(source)"))
         case .storeRingSequence(let sequence):
             ring.ringSequences[proxy] = sequence
@@ -110,7 +112,7 @@ extension CmanOnTotemSide {
         case .killed(let reason, let killer):
             // Members also tell a node to exit that they do not let in: that is about the proxy, and not about its node.
             guard ring.natives[killer] != nil, reason ?? .cmanTool == .cmanTool, ring.all[index].isMember else {
-                ring.all[index].end = .expelled("node \(killer) would not have it")
+                ring.all[index].end = .expelled("killed by node \(killer)")
                 return
             }
             reports.append(.killed(proxy: ring.all[index].id, by: killer))

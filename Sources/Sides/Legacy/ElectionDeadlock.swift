@@ -1,6 +1,7 @@
 import CmanNode
 import CmanWire
 import EngineKit
+import WireFormat
 
 /// Detects members that wait for each other as master.
 ///
@@ -39,16 +40,25 @@ struct ElectionDeadlock: Sendable {
 }
 
 extension LegacySide {
-    /// A native member asks whether its master is alive. Proxies that are members resolve a deadlock by taking over; until there is one, a proxy
-    /// that waits to join nominates a master.
+    /// A native member asks whether its master is alive. Proxies that are members resolve a deadlock by taking over. Without one, the bridge's host
+    /// nominates a master, since there may be no proxy at all. The originals obey a stranger (docs/protocol/cman-membership.md#election).
     mutating func hearWaitingClient(_ hello: CmanHello, _ header: CmanHeader, at now: Instant, into effects: inout BridgeEffects) {
         let memory = configuration.legacy.timers.transition * 2
         guard let client = UInt32(exactly: header.sourceID), let master = UInt32(exactly: header.targetID), master != client,
             let nominee = deadlock.note(client, waitsFor: master, generation: hello.generation, at: now, memory: memory),
-            authority == nil, let endpoint = observer.addresses[nominee]?.first,
-            let index = proxies.firstIndex(where: { $0.end == nil && !$0.hasLostAddress })
+            authority == nil, let endpoint = observer.addresses[nominee]?.first
         else { return }
         deadlock.reset()
-        run(index, at: now, into: &effects) { $0.nominate(endpoint, at: now, into: &$1) }
+        var check = CmanTransitionStart()
+        check.reason = CmanTransitionReason.check.rawValue
+        var packet = CmanPacket()
+        (packet.header.sourcePort, packet.header.targetPort) = (CmanPort.membership, CmanPort.membership)
+        packet.header.cluster = clusterNumber
+        packet.header.sequence = 1
+        packet.header.flags = .noAck
+        packet.body = .nominate(check)
+        guard let datagram = try? packet.bytes() else { return }
+        let bytes = datagram.withUnsafeBytes { effects.keep($0) }
+        effects.transmit(bytes, to: .legacy(proxy: BridgeDestination.host, to: .endpoint(endpoint, interface: 0)))
     }
 }

@@ -45,9 +45,9 @@ extension LegacySide {
         }
     }
 
-    /// When a proxy may leave, as things stand; nil if it is not to, or while another one is leaving.
+    /// When a proxy may leave, as things stand; nil if it is not to, while it finishes its join, or while another one is leaving.
     private func turn(of index: Int) -> Instant? {
-        guard let notBefore = proxies[index].farewell?.notBefore else { return nil }
+        guard let notBefore = proxies[index].farewell?.notBefore, !proxies[index].isBeingAdmitted else { return nil }
         guard proxies[index].isMember, !proxies[index].hasLostAddress else { return notBefore }
         guard !proxies.contains(where: { $0.isDeparting && $0.end == nil }) else { return nil }
         guard let latest = farewells.latest else { return notBefore }

@@ -46,6 +46,9 @@ package struct LegacyObserver: Sendable {
         return true
     }
 
+    /// A proxy knows that `node` is no member.
+    package mutating func forget(_ node: UInt32) { lastHello[node] = nil }
+
     /// Forgets who has been silent for too long; whether there was anybody.
     package mutating func advance(to now: Instant) -> Bool {
         guard let nextDeadline, nextDeadline <= now else { return false }

@@ -49,15 +49,17 @@ struct LegacyProxy: Sendable {
     func isLingering(at now: Instant) -> Bool { lingersUntil.map { now < $0 } ?? false }
 
     /// Whether it would ask to be let in if it heard a HELLO.
-    var isWaitingForHello: Bool {
-        switch node.state {
-        case .starting, .joining, .joinWait: !isLeaving && end == nil
-        default: false
-        }
-    }
+    var answersHello: Bool { [.starting, .joining, .joinWait].contains(node.state) }
+
+    /// Whether it would do so, and is still wanted.
+    var isWaitingForHello: Bool { answersHello && !isLeaving && end == nil }
 
     /// Whether it has asked to be let in, and has not confirmed the list of members yet.
     var isAsking: Bool { [.joining, .joinWait, .joinAck].contains(node.state) }
+
+    /// Whether a master is admitting it. If it left now, that master would hold up the cluster for 15 s, and its death in that time would hang the
+    /// next one (docs/protocol/cman-membership.md#b6).
+    var isBeingAdmitted: Bool { !isMember && !hasLostAddress && (node.state == .joinAck || node.isInTransition) }
 
     /// Calls `body` with the engine, in place.
     mutating func call(_ effects: inout CmanEffects, _ body: (inout CmanNode, inout CmanEffects) -> Void) {

@@ -34,6 +34,8 @@ struct LegacySide: EngineSide {
     /// The last join of a proxy, until all proxies have answered its ENDTRANS.
     var join: UnfinishedJoin?
     var succession: Succession?
+    /// The node that the members were last seen to admit, until their transition ends. Its proxy may be newer than that join.
+    var joiner: UInt32?
     /// How members went, as the proxies' engines said it, until it is reported.
     var departures: [UInt32: Departure] = [:]
     /// Whether members or the state of proxies may differ from what was reported.
@@ -76,6 +78,9 @@ struct LegacySide: EngineSide {
 
     func index(of node: UInt32) -> Int? { proxies.firstIndex { $0.id == node } }
 
+    /// Whether `source` is the legacy address of a configured node.
+    func isConfigured(_ source: Endpoint) -> Bool { observer.addresses.values.contains { $0.contains(source) } }
+
     mutating func receive(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -87,6 +92,7 @@ struct LegacySide: EngineSide {
         let arrival = Arrival(interface: interface, viaGroup: proxy == nil)
         if let proxy {
             guard let index = index(of: proxy) else { return }
+            if case .joinConf = CmanPacket(shapeOf: datagram).body, proxies[index].answersHello, isConfigured(source) { joiner = proxy }
             if !takeForLinkTest(datagram, from: source, arrival, for: index, at: now) {
                 hand(datagram, from: source, arrival, to: index, at: now, into: &effects)
             }
@@ -102,7 +108,7 @@ struct LegacySide: EngineSide {
             if leadsIntoDeadEnd(datagram, at: now) { invitation = Invitation() }
             for index in proxies.indices where !proxies[index].addresses.contains(source) {
                 // It would ask to join; `inviteNext` decides when.
-                if case .hello = shape, proxies[index].isWaitingForHello { continue }
+                if case .hello = shape, proxies[index].answersHello { continue }
                 hand(datagram, from: source, arrival, to: index, at: now, into: &effects)
                 tellsRefusals = false
             }
@@ -171,9 +177,10 @@ struct LegacySide: EngineSide {
         case .startTrans(let start):
             deadlock.reset()
             dropConfirmation()
-            guard start.reason == CmanTransitionReason.deadMaster.rawValue else { return }
-            for index in proxies.indices { run(index, at: now, into: &effects) { $0.withdrawJoin(from: source, at: now, into: &$1) } }
-        case .endTrans: deadlock.reset()
+            followJoin(start, of: sender, from: source, at: now, into: &effects)
+        case .endTrans:
+            deadlock.reset()
+            joiner = nil
         default:
             if observer.receive(packet.body, from: sender, at: now) { isStale = true }
             guard case .hello(let hello) = packet.body else { return }
@@ -182,6 +189,27 @@ struct LegacySide: EngineSide {
             }
             if natives[sender] == nil { hearOutsider(hello, at: now, into: &effects) }
             if hello.flags & CmanHello.masterFlag != 0 { hearWaitingClient(hello, packet.header, at: now, into: &effects) }
+        }
+    }
+
+    /// Notes whom a transition admits. If its master has died, withdraws the join of a proxy.
+    private mutating func followJoin(
+        _ start: CmanTransitionStart,
+        of master: UInt32,
+        from source: Endpoint,
+        at now: Instant,
+        into effects: inout BridgeEffects
+    ) {
+        switch CmanTransitionReason(rawValue: start.reason) {
+        case .newNode, .restart:
+            // RESTART names the joining node, or else the master.
+            if let node = UInt32(exactly: start.nodeID), node != master { joiner = node }
+        case .deadMaster:
+            for index in proxies.indices where proxies[index].end == nil && !proxies[index].hasLostAddress {
+                let isInherited = proxies[index].id == joiner
+                run(index, at: now, into: &effects) { $0.withdrawJoin(from: source, isInherited: isInherited, at: now, into: &$1) }
+            }
+        default: break
         }
     }
 
@@ -369,6 +397,7 @@ struct LegacySide: EngineSide {
             natives[id] = nil
             received.forget(id, keepRestored: false)
             prober.forget(id)
+            observer.forget(id)
             reports.append(.memberDown(id, departures[id] ?? observer.departures[id] ?? .died))
         }
         for id in now.keys.sorted() {

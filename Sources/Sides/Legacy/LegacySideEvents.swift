@@ -16,6 +16,7 @@ extension LegacySide {
                 proxies[index].farewell = (.down, now)
                 return
             }
+            received.forgetOldMessages(at: now)
             reports.append(.proxy(proxy, .member))
             if authority == index { prober.hurry(at: now) }
         case .left(let reason):

@@ -19,7 +19,11 @@ extension LegacySide {
             run(index, at: now, into: &effects) { $0.stopHolding(at: now, into: &$1) }
         case .drop(let node):
             // A member's turn comes, and its engine limits the wait for a transition. To vanish would cost the others a timeout.
-            if let index = index(of: node), proxies[index].isMember, proxies[index].isLeaving, !proxies[index].hasLostAddress { return }
+            if let proxy = proxies.first(where: { $0.id == node }), proxy.isLeaving, !proxy.hasLostAddress,
+                proxy.isMember || proxy.node.isInTransition
+            {
+                return
+            }
             removeProxies(at: now) { $0.id == node }
             gone(node)
         case .send(let message, let tag):

@@ -52,9 +52,6 @@ struct LinkTest: Sendable {
         return true
     }
 
-    /// Whether no node has answered.
-    var isUnanswered: Bool { answers.isEmpty }
-
     /// The pings that the node at `addresses` has answered.
     func answered(at addresses: [Endpoint]) -> UInt32 { addresses.reduce(0) { $0 | (answers[$1]?.pings ?? 0) } }
 
@@ -72,8 +69,6 @@ struct LinkTest: Sendable {
 
 /// What the tests have shown so far.
 struct LinkVerdict: Sendable {
-    /// Whether any node has ever answered. Until then silence passes: either these nodes ignore pings, or they hear nothing that a proxy says.
-    var wasAnswered = false
     /// When the last test ended.
     var tested: Instant?
     /// When the first of the tests that have failed since ended.
@@ -105,7 +100,7 @@ extension LegacySide {
             guard let header = try? CmanHeader(reading: datagram), header.cluster == clusterNumber else { return false }
             let limit = 2 * configuration.legacy.timers.maxNodes
             return linkTest?.take(header, from: source, limit: limit) ?? false
-        case .joinConf where proxies[index].isAsking && observer.addresses.values.contains { $0.contains(source) }:
+        case .joinConf where proxies[index].isAsking && isConfigured(source):
             guard let packet = try? CmanPacket(reading: datagram), packet.header.cluster == clusterNumber,
                 case .joinConf(let list) = packet.body
             else { return false }
@@ -152,8 +147,7 @@ extension LegacySide {
         let objection = objection(of: test, index)
         guard objection == nil || test.deadline <= now else { return }
         linkTest = nil
-        if !test.isUnanswered { linkVerdict.wasAnswered = true }
-        finish(test, index, objection: linkVerdict.wasAnswered ? objection : nil, at: now, into: &effects)
+        finish(test, index, objection: objection, at: now, into: &effects)
     }
 
     private func isStillWanted(_ test: LinkTest) -> Bool {

@@ -52,6 +52,12 @@ package struct ReceivedMessages: Sendable {
     /// Of the numbers that an earlier process took, those of senders that have sent nothing since.
     package var restored: [UInt32: UInt16] { reliable.compactMapValues { $0.arrival == nil ? $0.sequence : nil } }
 
+    /// A proxy has joined, so no copy of an old message can come: its sender has since passed the barrier of that join. A sender may have restarted
+    /// while no proxy was a member, and a new message could have the old one's number.
+    package mutating func forgetOldMessages(at now: Instant) {
+        reliable = reliable.filter { _, last in last.receipt != nil || last.arrival.map { now - $0 < Self.longestDelay } ?? false }
+    }
+
     /// Proxy `proxy` received `message` of a native member at `now`.
     package mutating func receive(_ message: CmanUserMessage, by proxy: UInt32, at now: Instant) -> Verdict {
         guard let tag = message.heldAcknowledgement else { return receiveUnreliable(message, at: now) }

@@ -1,0 +1,64 @@
+import CmanWire
+import EngineKit
+
+/// A LEAVE or an administrator's kill that a node on a shared link has yet to pass on.
+///
+/// If a NODEDOWN reaches only some members, they disagree in the next view vote, and a healthy one has to leave. So every other member with a link
+/// of its own must first acknowledge a ping. If one does not, a member with a link of its own is left to find out that the node is gone.
+struct RollCall: Sendable {
+    enum Cause: Sendable, Equatable {
+        case leave(reason: UInt8)
+        case kill
+    }
+
+    var node: UInt32
+    var cause: Cause
+    var deadline: Instant
+    var isAnswered = false
+}
+
+extension CmanNode {
+    /// Whether `node` is about to be reported as gone, so that no message waits for it.
+    func isDeparting(_ node: UInt32) -> Bool { sharedLink?.rollCalls.contains { $0.node == node } ?? false }
+
+    /// Pings the members before the departure of the node at `index` is passed on. The ping is the one of `ping`, but it is retransmitted.
+    mutating func callRoll(for index: Int, _ cause: RollCall.Cause, into effects: inout CmanEffects) {
+        let node = table[index].id
+        guard !isDeparting(node) else { return }
+        sharedLink?.rollCalls.append(RollCall(node: node, cause: cause, deadline: now + configuration.timers.retransmit))
+        forgiveAcknowledgement(of: index, into: &effects)
+        send(.listenResp(CmanListenQuery()), to: .everyone, expiry: .withRollCall(node), into: &effects)
+        queues.hurry()
+    }
+
+    /// Every member has acknowledged the ping for `node`.
+    mutating func noteRollCallAnswered(for node: UInt32) {
+        guard let position = sharedLink?.rollCalls.firstIndex(where: { $0.node == node }) else { return }
+        sharedLink?.rollCalls[position].isAnswered = true
+    }
+
+    /// Acts on the first roll call that is answered or overdue; false if there is none.
+    mutating func finishRollCall(into effects: inout CmanEffects) -> Bool {
+        let now = now
+        guard let position = sharedLink?.rollCalls.firstIndex(where: { $0.isAnswered || $0.deadline <= now }),
+            let call = sharedLink?.rollCalls.remove(at: position)
+        else { return false }
+        guard role.takesPart, let index = table.index(ofID: call.node), table[index].state == .member else { return true }
+        guard now < call.deadline else {
+            let (detail, source) = (
+                "not passed on, because a member did not answer in time", table[index].endpoints.first ?? configuration.ownEndpoint
+            )
+            effects.report(.refused(.unexpected(message: call.cause == .kill ? "kill" : "leave", detail: detail, from: source)))
+            // After a stall of this process, the node may have rejoined.
+            guard now - call.deadline <= configuration.timers.retransmit else { return true }
+            if call.cause == .kill { send(.kill, to: .node(call.node), into: &effects) }
+            requestCheck(of: call.node, into: &effects)
+            return true
+        }
+        switch call.cause {
+        case .leave(let reason): takeLeave(of: index, reason: reason, into: &effects)
+        case .kill: expel(index, into: &effects)
+        }
+        return true
+    }
+}
