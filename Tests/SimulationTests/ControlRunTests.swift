@@ -1,10 +1,11 @@
 import CmanNode
+import CmanWire
 import EngineKit
 import Testing
 
 @testable import Simulation
 
-/// A healthy kernel that is lost after a join is excused only if it is lost without the bridge too.
+/// A healthy kernel that is lost is excused only by a control run, or by evidence in the datagrams.
 @Suite struct ControlRunTests {
     private static let restart = Instant.zero + .seconds(150)
 
@@ -25,13 +26,35 @@ import Testing
         cluster.run(for: .seconds(20))
         let join = try #require(cluster.lastJoin)
         try #require(join.began > Self.restart && cluster.losses.isEmpty)
-        let loss = Loss(node: 1, manner: .hangs, violation: Violation("", ""), join: join)
-        #expect(scenario.stockBug(behind: loss, seed: 1, script: rejoin()) == nil)
+        let loss = Loss(node: 1, manner: .hangs(isMaster: true), time: cluster.network.now, detail: "", join: join)
+        #expect(scenario.excuse(for: loss, outages: [Self.restart], seed: 1, script: rejoin()) == nil)
     }
 
-    /// The master of a proxy's join dies while the bridge is cut off.
-    @Test func aLossThatItRepeatsIsExcused() throws {
-        let result = try scenario().run(seed: 210155)
-        #expect(result.violations.isEmpty && result.exceptions == [.countedJoiner])
+    /// 300125: a kernel rejoins while the bridge is stopped. 210155: the master of a proxy's join dies while the bridge is cut off.
+    /// 404201: a kernel drops a node whose acknowledgement it has overwritten.
+    @Test(arguments: [(300125, .withoutBridge), (210155, .interruptedJoin), (404201, .staleAcknowledgement)] as [(UInt64, KernelLoss)])
+    func aLossWithEvidenceIsExcused(seed: UInt64, loss: KernelLoss) throws {
+        let result = try scenario().run(seed: seed)
+        #expect(result.violations.isEmpty && result.kernelLoss == loss)
+    }
+
+    /// Node 1 broadcasts message 7, node 2 sends `acknowledgements`, and node 1 sends `copies` of a message for node 3.
+    @Test(
+        arguments: [([7, 6], 4, true), ([7, 6], 3, false), ([6, 7], 4, false), ([6], 4, false), ([], 4, false)] as [([UInt16], Int, Bool)]
+    )
+    func aStaleAcknowledgementNeedsEvidence(acknowledgements: [UInt16], copies: Int, isShown: Bool) {
+        var watch = StaleAcknowledgements(nodes: [1, 2, 3])
+        var (message, answer) = (CmanHeader(), CmanHeader())
+        message.sequence = 7
+        watch.note(message, from: 1, to: 0, at: .zero)
+        answer.flags = .noAck
+        for (number, acknowledgement) in acknowledgements.enumerated() {
+            answer.acknowledgement = acknowledgement
+            watch.note(answer, from: 2, to: 1, at: .zero + .seconds(Int64(number)))
+        }
+        message.sequence = 8
+        for copy in 0..<copies { watch.note(message, from: 1, to: 3, at: .zero + .seconds(10 + Int64(copy))) }
+        #expect(watch.explainsLoss(of: 2, by: 1) == isShown)
+        #expect(!watch.explainsLoss(of: 3, by: 1))
     }
 }

@@ -50,7 +50,7 @@ import Testing
         let script = scenario.script(seed: seed)
         #expect(scenario.run(seed: seed).violations.allSatisfy { $0.invariant == "nobody else loses its membership" })
         (scenario.legacy, scenario.totem) = (0, scenario.legacy + scenario.totem)
-        let control = scenario.play(seed: seed, script: script, tap: nil, standIns: .zero)
+        let control = scenario.play(seed: seed, script: script, tap: nil, control: (.powerFailure, .zero))
         control.run(for: .seconds(60))
         let healthy = control.nodeIDs.filter { !control.disturbed.contains($0) }
         #expect(healthy.contains { node in control.history.trace.contains { $0.hasSuffix("disallows node \(node)") } })

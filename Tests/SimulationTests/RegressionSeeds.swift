@@ -7,8 +7,8 @@ import Testing
     private func check(_ family: String, _ seeds: [UInt64]) throws {
         let scenario = try #require(Families.all.first { $0.name == family })
         for seed in seeds {
-            let violations = scenario.run(seed: seed).violations
-            #expect(violations.isEmpty, "\(family) \(seed)")
+            let result = scenario.run(seed: seed)
+            #expect(result.violations.isEmpty && result.kernelLoss == nil, "\(family) \(seed)")
         }
     }
 
@@ -93,6 +93,27 @@ import Testing
 
     @Test("Copies of LISTENREQ from dropped proxies kept a kernel from its transition, and it killed another one")
     func probesOfDroppedProxies() throws { try check("bridge-kernel-everything", [210284]) }
+
+    @Test("A proxy's NODEDOWN for a node that had left reached only one of two kernels, and the master lost the next view vote")
+    func leavesOverABadLink() throws { try check("bridge-kernel-everything", [301226]) }
+
+    @Test("A kernel had restarted unnoticed when the bridge failed, and one member admitted it while another was still removing it")
+    func restartedMembers() throws { try check("bridge-kernel-everything", [301202, 301488, 301795]) }
+
+    @Test("A joining proxy took the ENDTRANS of a restarted kernel for a copy of a message from before the bridge's own restart")
+    func restoredSequenceNumbers() throws { try check("bridge-kernel-everything", [300137, 301007, 301276, 301757]) }
+
+    @Test("A proxy that was being withdrawn asked to join, or gave up its join, and the master died while it waited for that proxy")
+    func joinsOfWithdrawnProxies() throws { try check("bridge-kernel-everything", [301338, 401221, 401914]) }
+
+    @Test("Two kernel masters had given way to each other, and the bridge had no proxy to send NOMINATE from")
+    func deadlocksWithoutAProxy() throws { try check("bridge-kernel-everything", [301803, 400045, 402729]) }
+
+    @Test("A kernel restarted while the bridge was stalled, and its first message was taken for a copy of its last one")
+    func numbersOfRestartedSenders() throws { try check("bridge-kernel-everything", [400514]) }
+
+    @Test("When the last proxy left, an old HELLO made a node that had moved a legacy member again, and the bridge took its Totem address")
+    func hellosOfFormerMembers() throws { try check("bridge-kernel-everything", [401368]) }
 
     @Test("Listeners on the ring were unknown while the proxies were on different rings, and a message for them was not carried")
     func listenersOfSplitProxies() throws { try check("bridge-kernel-cuts", [201288]) }

@@ -25,6 +25,7 @@ for scenario in Families.all where arguments[1] == "all" || scenario.name == arg
                 let result = scenario.run(seed: seed)
                 deliveries += result.deliveries
                 for exception in result.exceptions { exceptions[exception, default: []].append(seed) }
+                if let loss = result.kernelLoss { print("\(scenario.name) \(seed): \(loss)") }
                 guard !result.violations.isEmpty else { continue }
                 failures += 1
                 print("\(scenario.name) \(seed): \(result.violations.map(\.description).joined(separator: "; "))")

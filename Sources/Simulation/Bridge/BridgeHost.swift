@@ -63,9 +63,9 @@ package final class BridgeHost: SimulatedHost {
         command { engine, now, effects in engine.start(at: now, into: &effects) }
     }
 
-    /// Ends the bridge, and lets kernels go on where its legacy proxies are.
-    func replaceProxies(isAccusation: @escaping (UnsafeRawBufferPointer) -> Bool) {
-        standIns = StandIns(for: engine?.legacyEngines ?? [], host: number, on: network, isAccusation: isAccusation)
+    /// Ends the bridge, and lets kernels go on where `proxies` are.
+    func replace(with proxies: [CmanNode], isAccusation: @escaping (UnsafeRawBufferPointer) -> Bool) {
+        standIns = StandIns(for: proxies, host: number, on: network, isAccusation: isAccusation)
         (engine, engineDeadline) = (nil, nil)
         network.rearm(number)
     }

@@ -33,7 +33,7 @@ package final class BridgedCluster {
     private enum Task {
         case script(Script<BridgedCommand>.Action)
         case finishProbing(UInt32, SideID)
-        case replaceProxies
+        case control(Control)
         case startNode(Int, wasLegacy: Bool, since: Instant)
     }
 
@@ -48,6 +48,15 @@ package final class BridgedCluster {
     var losses: [Loss] = []
     /// The last join that a native member has mastered.
     var lastJoin: Join?
+    var staleAcknowledgements: StaleAcknowledgements
+    /// Nodes whose latest JOINREQ came from a proxy.
+    var proxied: Set<UInt32> = []
+    /// Machines that nothing from the bridge reaches, because of a fault of their link to it.
+    var outOfReach: Set<Int> = []
+    /// When a fault left the bridge unable to reach any native legacy member.
+    var outages: [Instant] = []
+    /// Whether the legacy side was settled when the bridge was replaced.
+    private(set) var wasSettledAtControl = false
     /// When each client on a ring without cman learned that it is in its group.
     var groupJoins: [ProcessID: Instant] = [:]
     /// The nodes that such a client saw in the group when it sent a message.
@@ -89,6 +98,7 @@ package final class BridgedCluster {
         isLegacy = (0..<count).map { $0 < legacy }
         history = LegacyHistory(nodeIDs: nodeIDs, profiles: ids.map { _ in profile } + ids.map { _ in .ringbridge })
         ringHistory = RingHistory(nodeIDs: nodeIDs)
+        staleAcknowledgements = StaleAcknowledgements(nodes: ids)
         let transport = RingTransport(kind: kind, nodeIDs: ids)
         let parts = (legacy: LegacyPart(cluster: self), totem: TotemPart(cluster: self, transport: transport, generation: generation))
         self.parts = parts
@@ -159,8 +169,8 @@ package final class BridgedCluster {
         scheduleStart(of: machine, at: network.now + Self.reboot)
     }
 
-    /// Makes this a control run: from `time` on there is no bridge, and kernels stand in for its legacy proxies.
-    func scheduleStandIns(at time: Instant) { schedule(.replaceProxies, at: time) }
+    /// Makes this a control run: from `time` on there is no bridge.
+    func schedule(_ control: Control, at time: Instant) { schedule(Task.control(control), at: time) }
 
     /// Whether the address that `node` has on the ring is its own host's, and not the bridge's.
     func livesOnRing(_ node: UInt32) -> Bool {
@@ -193,7 +203,14 @@ package final class BridgedCluster {
         case .script(.fault(let fault)): apply(fault)
         case .script(.command(.send(let node, let target, let length))): send(length, from: node, to: target)
         case .script(.command(.move(let node))): move(node)
-        case .replaceProxies: bridgeHost?.replaceProxies { [unowned self] in accusation(in: $0) != nil }
+        case .control(let control):
+            wasSettledAtControl = isSettled
+            let proxies = bridge?.legacyEngines ?? []
+            switch control {
+            case .powerFailure: bridgeHost?.replace(with: []) { _ in false }
+            case .kernels: bridgeHost?.replace(with: proxies.filter { $0.state == .member }) { _ in false }
+            case .restrainedKernels: bridgeHost?.replace(with: proxies) { [unowned self] in accusation(in: $0) != nil }
+            }
         case .finishProbing(let node, let side): bridgeHost?.finishProbing(node, side)
         case .startNode(let node, let wasLegacy, let since): startMoved(node, wasLegacy: wasLegacy, since: since)
         }
@@ -208,6 +225,7 @@ package final class BridgedCluster {
 
     /// Faults name machines: nodes from 0, and behind them the bridge.
     private func apply(_ fault: Fault) {
+        noteOutage(by: fault)
         switch fault {
         case .links(let profile) where profile.loss <= Self.bearableLoss: break
         case .isolate, .block, .link, .links: disturbed.formUnion(nodeIDs)
@@ -250,6 +268,7 @@ package final class BridgedCluster {
             let host = legacyHosts[machine]
             take(Self.legacyEndpoint(node), for: host.number)
             parts.legacy.forget(machine)
+            staleAcknowledgements.forget(node)
             host.start(parts.legacy.engine(of: node, profile: profile, seed: random.next()))
             note(.state("started"), of: host.process)
             host.command { engine, now, effects in engine.join(at: now, into: &effects) }

@@ -8,8 +8,6 @@ import WireFormat
 struct Join {
     var began: Instant
     var ended: Instant?
-    /// The form that the bug would take.
-    var bug = HistoricalException.forgottenJoiner
 }
 
 /// A native legacy member that ran, and lost its membership.
@@ -17,21 +15,20 @@ struct Loss {
     enum Manner: Equatable {
         case dropped(CmanLeaveReason)
         case left(CmanLeaveReason)
-        case hangs
+        case hangs(isMaster: Bool)
     }
 
     var node: UInt32
     var manner: Manner
-    var violation: Violation
-    /// The join that may have caused it.
+    var time: Instant
+    var detail: String
+    /// The last join before it.
     var join: Join?
+    var hasStaleAcknowledgement = false
 }
 
 /// Watches for native legacy members that lose their membership while they run.
 extension BridgedCluster {
-    /// A disagreement about a new node shows at the next HELLO, and costs a node in the transition that follows.
-    private static let wakeOfJoin = Interval.seconds(60)
-
     private func isRunningMember(_ node: UInt32) -> Bool {
         guard let host = legacyHosts.first(where: { nodeIDs[$0.number] == node }), let engine = host.engine else { return false }
         return engine.id == node && (engine.state == .member || engine.isInTransition)
@@ -53,34 +50,34 @@ extension BridgedCluster {
     /// No scenario has an administrator kill a node, so a proxy has no reason to accuse one that runs, whatever the faults.
     func checkProxy(sending datagram: UnsafeRawBufferPointer) {
         if let detail = accusation(in: datagram) { violations.append(Violation("a proxy expels no native member", detail)) }
+        guard case .joinReq = CmanPacket(shapeOf: datagram).body, case .joinReq(let request)? = try? CmanPacket(reading: datagram).body
+        else { return }
+        proxied.insert(request.wantedNodeID)
     }
 
-    /// Follows joins in what a native member sends.
-    func noteJoin(in datagram: UnsafeRawBufferPointer) {
-        guard datagram[0] == CmanPort.membership, let packet = try? CmanPacket(reading: datagram) else { return }
+    /// Follows joins and acknowledgements in what the native member `source` sends.
+    func note(_ datagram: UnsafeRawBufferPointer, from source: UInt32, to destination: Endpoint) {
+        guard let packet = try? CmanPacket(reading: datagram) else { return }
+        let target = nodeIDs.first { Self.legacyEndpoint($0) == destination } ?? UInt32(bitPattern: packet.header.targetID)
+        staleAcknowledgements.note(packet.header, from: source, to: target, at: network.now)
         let isOpen = lastJoin != nil && lastJoin?.ended == nil
         switch packet.body {
+        case .joinReq: proxied.remove(source)
         case .joinAck(let answer) where answer.type == CmanJoinAnswer.ok.rawValue && !isOpen: lastJoin = Join(began: network.now)
-        case .startTrans(let start) where start.reason == CmanTransitionReason.deadMaster.rawValue && isOpen: lastJoin?.bug = .countedJoiner
         case .endTrans where isOpen: lastJoin?.ended = network.now
         default: break
         }
     }
 
-    private func lose(_ node: UInt32, _ manner: Loss.Manner, _ detail: String, exception: HistoricalException? = nil) {
-        let isRecent = lastJoin?.ended.map { network.now - $0 < Self.wakeOfJoin } ?? true
-        let violation = Violation("no healthy native member is lost", detail, exception: exception)
-        losses.append(Loss(node: node, manner: manner, violation: violation, join: isRecent || manner == .hangs ? lastJoin : nil))
+    private func lose(_ node: UInt32, _ manner: Loss.Manner, _ detail: String, isStale: Bool = false) {
+        losses.append(Loss(node: node, manner: manner, time: network.now, detail: detail, join: lastJoin, hasStaleAcknowledgement: isStale))
     }
 
     /// The native member on `host` holds `node` for dead.
     func noteLoss(of node: UInt32, by host: Int, _ reason: CmanLeaveReason) {
         guard isRunningMember(node) else { return }
-        // A member that runs acknowledges everything. Unless their link loses packets, a kernel that misses an acknowledgement has overwritten it
-        // with a stale one (docs/protocol/cman.md#resending).
-        let isKernelsFault = reason == .noResponse && history.profiles[host] == .kernel
-        let detail = "node \(nodeIDs[host]) drops node \(node) at \(network.now.seconds): \(reason)"
-        lose(node, .dropped(reason), detail, exception: isKernelsFault ? .staleAcknowledgement : nil)
+        let isStale = reason == .noResponse && staleAcknowledgements.explainsLoss(of: node, by: nodeIDs[host])
+        lose(node, .dropped(reason), "node \(nodeIDs[host]) drops node \(node) at \(network.now.seconds): \(reason)", isStale: isStale)
     }
 
     /// The native member on `host` has left the cluster, or given up joining it.
@@ -90,10 +87,13 @@ extension BridgedCluster {
         lose(nodeIDs[host], .left(reason), "node \(nodeIDs[host]) leaves at \(network.now.seconds): \(reason)")
     }
 
-    /// A member that is still in a transition long after the faults have ended has to be rebooted.
+    /// A member that is still in a transition long after the faults have ended has to be rebooted. A master holds up the rest, so it counts first.
     func noteHangingMembers() {
-        for host in legacyHosts where host.engine?.isInTransition == true {
-            lose(nodeIDs[host.number], .hangs, "node \(nodeIDs[host.number]) hangs in a transition at \(network.now.seconds)")
+        for isMaster in [true, false] {
+            for host in legacyHosts where host.engine?.isInTransition == true && (host.engine?.state == .master) == isMaster {
+                let node = nodeIDs[host.number]
+                lose(node, .hangs(isMaster: isMaster), "node \(node) hangs in a transition at \(network.now.seconds)")
+            }
         }
     }
 }

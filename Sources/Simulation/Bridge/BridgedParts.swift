@@ -63,7 +63,7 @@ final class LegacyPart: EngineEnvironment {
             case .group: BridgedCluster.legacyGroup
             case .endpoint(let endpoint, _): endpoint
             }
-        cluster.noteJoin(in: datagram)
+        cluster.note(datagram, from: cluster.nodeIDs[host.number], to: target)
         let source = BridgedCluster.legacyEndpoint(cluster.nodeIDs[host.number])
         cluster.network.transmit(datagram, from: source, host: host.number, to: target)
     }

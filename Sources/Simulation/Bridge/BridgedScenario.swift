@@ -31,13 +31,13 @@ public struct BridgedScenario: Scenario {
     public var messages: Int
 
     /// All members have found each other by then.
-    private static let formation = Interval.seconds(180)
+    static let formation = Interval.seconds(180)
     /// How long what is left of faults may take until the operator looks.
-    private static let aftermath = Interval.seconds(120)
+    static let aftermath = Interval.seconds(120)
     /// The longest time that the cluster may take to become whole again.
     private static let convergenceLimit = Interval.seconds(400)
     /// How long a cluster that is whole again has to stay so.
-    private static let stability = Interval.seconds(30)
+    static let stability = Interval.seconds(30)
     /// Datagrams that a whole run may take; the busiest healthy one takes a fifth of it.
     private static let deliveryLimit = 2_000_000
 
@@ -66,7 +66,7 @@ public struct BridgedScenario: Scenario {
         self.messages = messages
     }
 
-    private var nodes: Int { legacy + totem }
+    var nodes: Int { legacy + totem }
 
     public func script(seed: UInt64) -> Script<BridgedCommand> {
         var random = RandomSource(seed: seed)
@@ -96,8 +96,9 @@ public struct BridgedScenario: Scenario {
         return script.sorted()
     }
 
-    /// Runs `script` to its last step, and ends the faults. With `standIns`, kernels replace the proxies at that time.
-    func play(seed: UInt64, script: Script<BridgedCommand>, tap: VirtualNetwork.Tap?, standIns: Instant? = nil) -> BridgedCluster {
+    /// Runs `script` to its last step, and ends the faults. With `control`, the bridge is replaced at that time.
+    func play(seed: UInt64, script: Script<BridgedCommand>, tap: VirtualNetwork.Tap?, control: (Control, Instant)? = nil) -> BridgedCluster
+    {
         let cluster = BridgedCluster(
             legacy: legacy,
             totem: totem,
@@ -108,28 +109,11 @@ public struct BridgedScenario: Scenario {
         )
         cluster.network.tap = tap
         if bridgeFaults != nil { cluster.quietenRing() }
-        if let standIns { cluster.scheduleStandIns(at: standIns) }
+        if let (control, time) = control { cluster.schedule(control, at: time) }
         cluster.schedule(script)
         cluster.network.run(until: script.steps.last?.time ?? cluster.network.now, perform: cluster.perform)
         cluster.repair()
         return cluster
-    }
-
-    /// The kernel's bug that caused `loss`, if a control run shows that it needs no bridge: the same seed and script lose the same node in the
-    /// same way when kernels replace the proxies at the start of the preceding join, or at a fault during it.
-    func stockBug(behind loss: Loss, seed: UInt64, script: Script<BridgedCommand>) -> HistoricalException? {
-        guard let join = loss.join else { return nil }
-        // The barrier takes a few round trips after ENDTRANS.
-        let span = join.began...(join.ended.map { $0 + .milliseconds(50) } ?? join.began + Self.stability)
-        let faults = script.steps.filter { if case .fault = $0.action { span.contains($0.time) } else { false } }
-        let isReproduced = Set([join.began] + faults.map(\.time)).sorted().contains { time in
-            let control = play(seed: seed, script: script, tap: nil, standIns: time)
-            control.run(atMost: Self.stability + Self.aftermath * 2) { !$0.losses.isEmpty }
-            control.noteHangingMembers()
-            guard let first = control.losses.first else { return false }
-            return first.node == loss.node && first.manner == loss.manner && first.join?.began == join.began
-        }
-        return isReproduced ? join.bug : nil
     }
 
     public func run(seed: UInt64, script: Script<BridgedCommand>, tap: VirtualNetwork.Tap?) -> RunResult {
@@ -155,21 +139,24 @@ public struct BridgedScenario: Scenario {
         violations += cluster.messageViolations(expectsDelivery: isWhole && !cluster.hasBridgeCrashed)
         violations += cluster.membershipViolations()
         // Later losses follow from the first.
-        if bridgeFaults != nil, var first = cluster.losses.first {
-            if first.violation.exception == nil { first.violation.exception = stockBug(behind: first, seed: seed, script: script) }
-            violations.append(first.violation)
+        var kernelLoss: KernelLoss?
+        if bridgeFaults != nil, let first = cluster.losses.first {
+            kernelLoss = excuse(for: first, outages: cluster.outages, seed: seed, script: script)
+            if kernelLoss == nil { violations.append(Violation("no healthy native member is lost", first.detail)) }
         }
         let exceptions = Set(violations.compactMap(\.exception))
         violations.removeAll { $0.exception != nil }
         if let status = cluster.bridge?.status(at: cluster.network.now), !violations.isEmpty {
             cluster.note(.state("bridge: \(status.counters)"), of: ProcessID(host: 2 * nodes, incarnation: 1))
         }
-        return RunResult(
+        var result = RunResult(
             violations: violations,
             exceptions: HistoricalException.allCases.filter(exceptions.contains),
             digest: cluster.network.digest,
             deliveries: cluster.network.deliveries,
             trace: violations.isEmpty ? [] : cluster.history.trace
         )
+        result.kernelLoss = kernelLoss
+        return result
     }
 }

@@ -4,14 +4,12 @@ import VirtualNetworking
 import WireFormat
 
 /// Kernel nodes that take the places of the legacy proxies in a control run. They live on the bridge's host, and so suffer its faults.
-///
-/// A kernel behind a bad link declares healthy members dead, which would make every control run lose a node. So one that is about to is fenced.
 struct StandIns {
     private var nodes: [CmanNode]
     private let host: Int
     private let isAccusation: (UnsafeRawBufferPointer) -> Bool
 
-    /// Kernels with the views of `proxies`.
+    /// Kernels with the views of `proxies`. One that is about to send an accusation is stopped.
     init(for proxies: [CmanNode], host: Int, on network: VirtualNetwork, isAccusation: @escaping (UnsafeRawBufferPointer) -> Bool) {
         nodes = proxies
         self.host = host
