@@ -1,0 +1,336 @@
+import ClusterLogs
+import Reporting
+import TotemWire
+
+/// Reads one node's log, event by event.
+struct CourseReader {
+    private let roster: Roster
+    private let wording: Wording
+    private let quotes: LogQuotes
+    /// When any node lost the token.
+    private let tokenLosses: [Moment]
+
+    init(_ log: ClusterLog, _ roster: Roster, _ wording: Wording) {
+        (self.roster, self.wording, quotes) = (roster, wording, LogQuotes(roster: roster, wording: wording))
+        tokenLosses = log.events.filter { $0.kind == .tokenLost }.map { Moment(time: $0.time) }
+    }
+
+    func read(_ events: [LogEvent], of host: Host, into evidence: inout Evidence) -> NodeCourse {
+        var course = NodeCourse(host: host, usesKnet: events.contains { if case .link = $0.kind { true } else { false } })
+        for index in events.indices { take(events[index], following: events[(index + 1)...], &course, &evidence) }
+        finish(&course, &evidence)
+        return course
+    }
+
+    private static func span(milliseconds: Int) -> Int64 { Int64(min(max(milliseconds, 0), 1 << 30)) * Span.millisecond }
+
+    private func take(_ event: LogEvent, following: ArraySlice<LogEvent>, _ course: inout NodeCourse, _ evidence: inout Evidence) {
+        let (host, now) = (course.host, Moment(time: event.time))
+        func note(_ sign: Sign, about hosts: [Host]? = nil, before: Int64 = 0, after: Int64 = 0, settings: [Setting] = []) {
+            evidence.observations.append(
+                quotes.observation(sign, event, about: hosts, before: before, after: after).with { $0.settings = settings }
+            )
+        }
+        func follow(_ kind: Consequence.Kind, _ hosts: [Host], _ text: String) {
+            evidence.consequences.append(Consequence(kind: kind, moment: now, hosts: hosts, text: text))
+        }
+        func stall(before: Int64) -> Observation {
+            var stall = quotes.observation(.stalled, event, about: [], before: before)
+            // The message gives no reason.
+            stall.suggests = [.nodePaused, .nodeOverloaded, .packetLoss, .slowLink, .configMismatch]
+            stall.settings = [.timeouts]
+            return stall
+        }
+        defer { course.last = event }
+        switch event.kind {
+        case .started(let version):
+            note(course.isRunning == true ? .restarted : .appeared, after: 3 * Span.second)
+            stop(&course, at: now, &evidence)
+            (course.isRunning, course.started, course.members, course.met, course.settings) = (true, event, [], [], [:])
+            if let major = version?.first(where: \.isNumber) { course.settings[.version] = String(major) }
+            (course.listed, course.rejections) = ([], [])
+        case .stopping:
+            if course.isRunning != false { note(.saidGoodbye, after: 5 * Span.second) }
+            stop(&course, at: now, &evidence)
+        case .shutDownByAdministrator(let node): note(.saidGoodbye, about: [.node(node)], after: 5 * Span.second)
+        case .crashed, .exited, .corosyncGone:
+            if course.isRunning != false, event.kind != .exited(status: 0) { note(.crashed, after: 8 * Span.second) }
+            stop(&course, at: now, &evidence)
+        case .booted:
+            note(.booted, before: 2 * Span.second, after: 3 * Span.second)
+            if course.isRunning == true { note(.restarted, after: 3 * Span.second) }
+            stop(&course, at: now, &evidence)
+        case .killed: note(.toldToExit, after: 5 * Span.second)
+        case .configVersion: note(.settingDiffers, before: Span.second, after: 5 * Span.second, settings: [.configVersion])
+        case .transport(let name): course.settings[.transport] = name
+        case .crypto(let cipher, let hash):
+            course.settings[.cipher] = cipher
+            course.settings[.hash] = hash
+        case .localAddress(_, let port?): if course.settings[.port] == nil { course.settings[.port] = "\(port)" }
+        case .timeouts(let token?, _): course.settings[.timeouts] = "\(token) ms"
+        case .peerAddress(let address): course.listed.insert(address)
+        case .membership: takeMembership(event, following: following, &course, &evidence)
+        case .members(let nodes):
+            let sorted = nodes.sorted()
+            let shared = Set(zip(sorted, sorted.dropFirst()).filter { $0 == $1 }.map { Host.node($0.0) })
+            // A cloned node has one id, and a second cluster has its own set.
+            if shared.count > 1 {
+                note(.foreignRing, about: [], before: 5 * Span.second, after: 10 * Span.second)
+            } else if !shared.isEmpty {
+                note(.sharedNodeID, about: Array(shared), before: 5 * Span.second, after: 10 * Span.second)
+            }
+            course.members = Set(nodes.map(Host.node))
+            course.met.formUnion(nodes.map(Host.node))
+            if !course.views.isEmpty { course.views[course.views.count - 1].members = nodes.sorted().map(Host.node) }
+        case .quorum(let isQuorate):
+            if !isQuorate, course.isRunning != false, course.isQuorate || course.started == nil {
+                follow(.quorumLost, [host], "\(wording.host(host)) lost quorum")
+                course.hasLostQuorum = true
+            } else if isQuorate, course.hasLostQuorum {
+                follow(.quorumRegained, [host], "\(wording.host(host)) regained quorum")
+                course.hasLostQuorum = false
+            }
+            course.isQuorate = isQuorate
+        case .tokenLate(let milliseconds):
+            // A node that is alone logs this while it waits to join.
+            guard (course.members?.count ?? 2) > 1 else { break }
+            course.warnings += 1
+            // A node that gathers warns again only after a commit token, so it has heard joins (totemsrp.c:1743@cs3).
+            if course.warnings > 1 { course.reformations.append(now) }
+            if course.warnings == 2, course.settings[.transport] == "udp" {
+                // The token was not lost: joins of hosts that never agree keep the ring from forming.
+                var stuck = quotes.observation(.messagesStuck, event, about: [], before: Self.span(milliseconds: milliseconds))
+                (stuck.suggests, stuck.admits) = ([.foreignCluster, .duplicateNodeID, .configMismatch], Cause.network)
+                stuck.settings = [.nodelist]
+                evidence.observations.append(stuck)
+            }
+            course.tokenLost =
+                course.tokenLost.flatMap { now.time - $0.time < 20 * Span.second ? $0 : nil }
+                ?? Moment(time: now.time - Self.span(milliseconds: milliseconds))
+            course.activity.append(now)
+            course.lateTokens.append(stall(before: Self.span(milliseconds: milliseconds)))
+        case .tokenLost:
+            course.tokenLost = course.tokenLost.flatMap { now.time - $0.time < 20 * Span.second ? $0 : nil } ?? now
+            course.activity.append(now)
+            course.timeouts.append(now)
+            course.warnings = 0
+            evidence.observations += course.lateTokens + [stall(before: 0)]
+            course.lateTokens = []
+        case .notScheduled: course.pauses.append(event)
+        case .retransmitList: course.retransmits.append(event)
+        case .failedToReceive: note(.messagesStuck, before: 5 * Span.second)
+        case .gatherStuck: note(.keepsReforming, before: 10 * Span.second)
+        case .link(let peer, let link, let isUp): takeLink(.node(peer), link, isUp: isUp, at: now, &course, &evidence)
+        case .noActiveLinks(let peer):
+            course.listed.insert("\(peer)")
+            // Links that are down already were a fault of their own.
+            guard let down = course.openLinks[.node(peer)]?.filter({ now.time - $0.value.onset.time < 3 * Span.second }), !down.isEmpty
+            else { break }
+            for link in down.keys { course.openLinks[.node(peer)]?[link]?.link = nil }
+        // Probes of the MTU also fail on a path that loses even pings.
+        case .pathMTU where now.time - course.lastLinkLoss < 60 * Span.second: break
+        case .mtuProblem where now.time - course.lastLinkLoss < 60 * Span.second: break
+        case .pathMTU(nil, _, let bytes):
+            if bytes < course.largestMTU, bytes > 500 { note(.tooBig, about: [], before: 10 * Span.second) }
+            course.largestMTU = max(course.largestMTU, bytes)
+        case .mtuProblem(let peer): note(.tooBig, about: peer.map { [.node($0)] } ?? [], before: 10 * Span.second)
+        case .ringFaulty(let ring, let isFaulty):
+            if isFaulty {
+                course.faultyRings[ring] = course.faultyRings[ring] ?? event
+            } else {
+                closeRing(ring, at: now, &course, &evidence)
+            }
+        case .interfaceDown: note(.carrierLost, after: 5 * Span.second)
+        case .rejectedPacket: course.rejections.append(event)
+        case .quorumDevice(let isReachable):
+            if isReachable {
+                closeDevice(at: now, &course, &evidence)
+            } else if course.isRunning != false {
+                course.deviceLost = course.deviceLost ?? event
+            }
+        case .fencing(let name, let step) where step != .requested:
+            let target = roster.host(called: name) ?? .name(name)
+            follow(
+                step == .succeeded ? .nodeFenced : .fencingFailed,
+                [target],
+                "\(wording.host(target)) \(step == .succeeded ? "was" : "could not be") fenced"
+            )
+        case .selfFenced(let reason): follow(.nodeFenced, [host], "sbd reset \(wording.host(host)): \(reason.visible)")
+        default: break
+        }
+    }
+
+    private func takeMembership(_ event: LogEvent, following: ArraySlice<LogEvent>, _ course: inout NodeCourse, _ evidence: inout Evidence)
+    {
+        guard case .membership(let representative, let sequence, let joinedIDs, let leftIDs) = event.kind else { return }
+        let (host, now) = (course.host, Moment(time: event.time))
+        let (joined, left) = (joinedIDs.map(Host.node), leftIDs.map(Host.node))
+        var failed = course.tokenLost == nil ? [] : left
+        for next in following.prefix(4) where !left.isEmpty {
+            if case .membership = next.kind { break }
+            if case .failedToLeave(let nodes) = next.kind { failed = nodes.map(Host.node) }
+        }
+        let members = (course.members ?? roster.members).subtracting(left).union(joined + [host])
+        let id = representative.map { RingID(representative: $0, sequence: sequence) }
+        let ring = id.map(wording.ring) ?? "\(sequence)"
+        let gone = left.filter { !joined.contains($0) }
+        // A node that gets a join before its own timeout logs nothing until the new ring.
+        let previous: Int64 = max(course.views.last?.moment.time ?? 0, now.time - 60 * Span.second)
+        let lossElsewhere: Int64 = tokenLosses.from(previous + 1, by: \.time).first?.time ?? now.time
+        if joined != [host] {
+            course.views.append(
+                View(
+                    moment: now,
+                    ring: ring,
+                    id: id,
+                    members: members.sorted(),
+                    joined: joined.filter { !left.contains($0) },
+                    left: gone,
+                    isLogged: true
+                )
+            )
+        }
+        if joined.isEmpty, let before = course.sequence, sequence > before, sequence - before > 4 { course.skippedRings.append(now) }
+        course.sequence = sequence
+        if joined.isEmpty, left.isEmpty {
+            course.reformations.append(now)
+            let loss = tokenLosses.from(previous - Span.second, by: \.time).first
+            if loss?.time ?? .max > now.time + Episode.slack, members.count > 1 { course.needlessRings.append(event) }
+        }
+        let waitedForJoin = !joined.isEmpty && left.isEmpty && now.time - (course.lateTokens.last?.until ?? 0) < 3 * Span.second
+        evidence.observations += course.lateTokens.dropLast(waitedForJoin ? 1 : 0)
+        course.lateTokens = []
+        if let since = course.tokenLost {
+            let text = "the ring stalled for \(Wording.duration(now.time - since.time))"
+            evidence.consequences.append(Consequence(kind: .ringStalled, moment: since, text: text))
+        }
+        for peer in gone where !failed.contains(peer) && peer != host {
+            evidence.observations.append(quotes.observation(.saidGoodbye, event, about: [peer], after: 5 * Span.second))
+        }
+        if !failed.isEmpty { evidence.observations.append(quotes.observation(.excluded, event, about: failed)) }
+        // With knet, the link messages say who cannot reach whom.
+        for peer in failed where !course.usesKnet && peer != host && !joined.contains(peer) {
+            let since = course.tokenLost ?? Moment(time: min(lossElsewhere, now.time))
+            course.open[peer] = Break(
+                asker: host,
+                target: peer,
+                manner: .logged,
+                lastContact: since,
+                onset: since,
+                until: now,
+                isOpen: true
+            )
+        }
+        for peer in joined {
+            if let ended = course.open.removeValue(forKey: peer) { evidence.breaks.append(ended.ended(at: now)) }
+        }
+        course.met.formUnion(members)
+        course.warnings = 0
+        course.activity.append(now)
+        (course.members, course.tokenLost, course.isRunning) = (members, nil, course.isRunning ?? true)
+    }
+
+    private func takeLink(_ peer: Host, _ link: UInt8, isUp: Bool, at now: Moment, _ course: inout NodeCourse, _ evidence: inout Evidence) {
+        if isUp {
+            if course.openLinks[peer]?[link] != nil { course.recoveries.append(now) }
+            if let ended = course.openLinks[peer]?.removeValue(forKey: link) { evidence.breaks.append(ended.ended(at: now)) }
+        } else if course.openLinks[peer]?[link] == nil, course.isRunning != false {
+            course.activity.append(now)
+            course.lastLinkLoss = now.time
+            course.openLinks[peer, default: [:]][link] =
+                Break(
+                    asker: course.host,
+                    target: peer,
+                    manner: .logged,
+                    link: Int(link),
+                    lastContact: now,
+                    onset: now,
+                    until: now,
+                    isOpen: true
+                )
+        }
+    }
+
+    private func closeRing(_ ring: UInt8, at now: Moment, _ course: inout NodeCourse, _ evidence: inout Evidence) {
+        guard let event = course.faultyRings.removeValue(forKey: ring) else { return }
+        let fault = quotes.observation(
+            .linkSilent,
+            event,
+            about: [],
+            before: 5 * Span.second,
+            after: now.time - Moment(time: event.time).time
+        )
+        evidence.observations.append(fault.with { $0.links = [Int(ring)] })
+    }
+
+    private func closeDevice(at now: Moment, _ course: inout NodeCourse, _ evidence: inout Evidence) {
+        guard let event = course.deviceLost else { return }
+        course.deviceLost = nil
+        let length = now.time - Moment(time: event.time).time
+        // corosync-qdevice often starts before the server is reachable.
+        let isAtStart = course.started.map { now.time - Moment(time: $0.time).time < 5 * Span.second } ?? false
+        if !isAtStart { evidence.observations.append(quotes.observation(.quorumServerSilent, event, after: length)) }
+    }
+
+    /// Ends whatever was going on when corosync stopped, or the log ended.
+    private func stop(_ course: inout NodeCourse, at now: Moment, isEnd: Bool = false, _ evidence: inout Evidence) {
+        for var open in Array(course.open.values) + course.openLinks.values.flatMap(\.values) {
+            (open.until, open.isOpen) = (now, isEnd)
+            evidence.breaks.append(open)
+        }
+        for ring in course.faultyRings.keys { closeRing(ring, at: now, &course, &evidence) }
+        closeDevice(at: now, &course, &evidence)
+        evidence.observations += course.lateTokens
+        (course.open, course.openLinks, course.lateTokens) = ([:], [:], [])
+        if !isEnd { (course.isRunning, course.isQuorate, course.hasLostQuorum, course.tokenLost) = (false, false, false, nil) }
+    }
+
+    private func finish(_ course: inout NodeCourse, _ evidence: inout Evidence) {
+        stop(&course, at: evidence.end, isEnd: true, &evidence)
+        func spells(_ events: [LogEvent]) -> [[LogEvent]] { events.runs { $1.time &- $0[$0.count - 1].time < 30 * Span.second } }
+        func over(_ spell: [LogEvent], _ sign: Sign, about hosts: [Host]? = nil) -> Observation {
+            let length = Moment(time: spell[spell.count - 1].time).time - Moment(time: spell[0].time).time
+            return quotes.observation(sign, spell[0], about: hosts, after: length).with {
+                if spell.count > 1 { $0.text += ", \(spell.count) times" }
+            }
+        }
+        for spell in spells(course.pauses) {
+            if spell.count >= 3 { evidence.observations.append(over(spell, .starved)) }
+            for event in spell {
+                guard case .notScheduled(let milliseconds) = event.kind else { continue }
+                evidence.observations.append(
+                    quotes.observation(.resumed, event, before: Self.span(milliseconds: milliseconds), after: Span.second)
+                )
+            }
+        }
+        for spell in spells(course.needlessRings) where spell.count >= 3 {
+            evidence.observations.append(
+                over(spell, .reformed, about: []).with {
+                    $0.settings = [.nodelist]
+                    if course.settings[.transport] == "udp" { $0.suggests.formUnion([.foreignCluster, .duplicateNodeID]) }
+                }
+            )
+        }
+        for spell in spells(course.retransmits) where spell.count >= 3 {
+            // A message that random loss has hit gets through after a few attempts.
+            var attempts: [Substring: Int] = [:]
+            for event in spell {
+                for number in event.text.drop(while: { $0 != ":" }).split(separator: " ").dropFirst() { attempts[number, default: 0] += 1 }
+            }
+            let isStuck = attempts.values.contains { $0 >= 18 }
+            evidence.observations.append(
+                over(spell, isStuck ? .messagesStuck : .retransmissions, about: []).with {
+                    if course.settings[.transport].map({ $0 != "udp" }) ?? course.usesKnet { $0.suggests.remove(.multicastBlocked) }
+                }
+            )
+        }
+    }
+}
+
+extension Break {
+    fileprivate func ended(at moment: Moment) -> Break {
+        var ended = self
+        (ended.until, ended.isOpen) = (moment, false)
+        return ended
+    }
+}

@@ -1,0 +1,75 @@
+import ClusterLogs
+
+/// Narrows down why others missed a node whose own log went on, from who still heard whom. Packets, if there are any, show that better.
+struct LoggedBreaks {
+    let roster: Roster
+    let courses: [Host: NodeCourse]
+
+    func refined(_ observation: Observation) -> Observation {
+        if observation.sign == .groupSilent, keepsReforming(since: observation.from) {
+            // The sides of a split network leave each other in peace.
+            return observation.with {
+                $0.suggests = [.pairBlocked]
+                if $0.hosts.count > 2 { $0.hosts = [] }
+            }
+        }
+        guard observation.sign == .silent || observation.sign == .hearsNobody, let host = observation.hosts.first
+        else { return observation }
+        // knet gives a link up after two or three pongs that are lost or late, and takes it back soon.
+        let pause = courses[host]?.pauses.from(observation.from, by: \.time).first
+        let isBrief =
+            !observation.isOpen && observation.until - observation.from < 10 * Span.second
+            && pause?.time ?? .max > observation.until + Episode.slack
+        let observation = observation.with { if isBrief { $0.suggests.formUnion(Cause.poorService) } }
+        guard observation.sign == .silent, let course = courses[host] else { return observation }
+        func has(_ moments: [Moment], before: Int64 = 0) -> Bool {
+            guard let moment = moments.from(observation.from - before, by: \.time).first else { return false }
+            return observation.isOpen || moment.time < observation.until - Span.second
+        }
+        guard has(course.activity, before: Span.second) else { return observation }
+        let deaf: Set<Cause> = [.oneWay, .firewallReject, .duplicateAddress]
+        var result = observation
+        if course.usesKnet {
+            // knet takes a link down at both ends if either direction fails.
+            result.suggests = deaf.union([.nodeIsolated])
+            // So the logs of two nodes mirror each other, whichever is at fault.
+            if roster.members.count == 2, courses.count == 2 { result.hosts = roster.members.sorted() }
+        } else {
+            // A ring that hears an outsider tries to merge with it, and forms again without it.
+            let others = courses.values.filter { $0.host != host && $0.isRunning != false }
+            let isHeard = !others.isEmpty && others.allSatisfy { has($0.reformations) }
+            switch (isHeard, has(course.reformations)) {
+            case (true, true): (result.hosts, result.suggests) = (brokenHop(of: host, since: observation.from), [.pairBlocked])
+            case (true, false): result.suggests = deaf
+            case (false, true) where others.count == 1: (result.hosts, result.suggests) = ([others[0].host], deaf)
+            case (false, true): result.suggests = [.oneWay]
+            case (false, false) where others.count == 1 && has(course.skippedRings) && !has(others[0].skippedRings):
+                (result.hosts, result.suggests) = ([others[0].host], deaf.union([.nodeIsolated]))
+            case (false, false): result.suggests = others.contains { has($0.skippedRings) } ? deaf.union([.nodeIsolated]) : [.nodeIsolated]
+            }
+        }
+        let cameBack = course.recoveries.from(observation.from - 30 * Span.second, by: \.time).first
+        if !observation.isOpen || (cameBack?.time ?? Int64.max) <= observation.until { result.suggests.insert(.packetLoss) }
+        if isBrief { result.suggests.formUnion(Cause.poorService) }
+        result.admits.formUnion(result.suggests)
+        return result
+    }
+
+    private func keepsReforming(since start: Int64) -> Bool {
+        courses.values.allSatisfy { course in
+            course.reformations.from(start, by: \.time).first.map { $0.time < start + 30 * Span.second } ?? false
+        }
+    }
+
+    /// The first node to time out is the one that the token did not reach, and the node before it in the ring had sent it. Empty if the
+    /// logs do not show one such node, or if `host` is neither of the two.
+    private func brokenHop(of host: Host, since start: Int64) -> [Host] {
+        let waiting = courses.values.filter { course in
+            course.timeouts.from(start - Span.second, by: \.time).first.map { $0.time < start + 3 * Span.second } ?? false
+        }
+        let order = roster.members.sorted()
+        guard waiting.count == 1, let place = order.firstIndex(of: waiting[0].host) else { return [] }
+        let hop = [order[place], order[(place + order.count - 1) % order.count]]
+        return hop.contains(host) ? hop.sorted() : []
+    }
+}

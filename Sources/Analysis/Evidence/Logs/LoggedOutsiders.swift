@@ -1,0 +1,75 @@
+import ClusterLogs
+import WireFormat
+
+/// Nodes that run, but have never met the largest ring since they started, and the packets that nodes rejected.
+struct LoggedOutsiders {
+    let roster: Roster
+    let wording: Wording
+    let courses: [NodeCourse]
+    /// The settings that are the same on all nodes.
+    let agreed: Set<Setting>
+
+    func add(to evidence: inout Evidence) {
+        let quotes = LogQuotes(roster: roster, wording: wording)
+        let running = courses.filter { $0.isRunning == true }
+        func rank(_ course: NodeCourse) -> (Int, Int64) { (course.members?.count ?? 0, -Moment(time: course.started?.time ?? 0).time) }
+        guard let main = running.max(by: { rank($0) < rank($1) }) else { return }
+        let rejecting = running.filter { $0.rejections.count >= 2 }
+        let outsiders = running.filter { $0.host != main.host && $0.started != nil && !$0.met.contains(main.host) }
+        let (settings, sender) = Self.reason(for: rejecting.flatMap(\.rejections))
+        let open = settings.filter { !agreed.contains($0) }
+        for course in outsiders {
+            let text = "\(wording.host(course.host)) started, and never formed a ring with \(wording.host(main.host))"
+            var apart = Observation(.staysApart, [course.host], from: Moment(time: course.started?.time ?? 0), until: evidence.end, text)
+            apart.isOpen = true
+            if rejecting.isEmpty {
+                // A wrong key or cipher would have been logged.
+                apart.settings = [Setting.port, .nodelist].filter { !agreed.contains($0) }
+                apart.suggests = course.met.count > 1 ? [.partition] : [.nodeIsolated, .oneWay, .firewallReject]
+                if !apart.settings.isEmpty { apart.suggests.insert(.configMismatch) }
+            } else {
+                apart.settings = open
+                apart.suggests = [.configMismatch]
+            }
+            evidence.observations.append(apart)
+        }
+        for course in rejecting {
+            let (first, last) = (course.rejections[0], course.rejections[course.rejections.count - 1])
+            let senders: [Host] = sender.flatMap { IPAddress($0) }.map { [roster[$0]] } ?? []
+            let length = Moment(time: last.time).time - Moment(time: first.time).time
+            var rejection = quotes.observation(
+                .settingDiffers,
+                first,
+                about: outsiders.isEmpty ? senders : outsiders.map(\.host),
+                after: length
+            )
+            rejection.settings = open
+            // Every node whose log is here is a member, so the packets come from elsewhere.
+            if outsiders.isEmpty, course.settings[.transport] == "udp" {
+                rejection.suggests = [.foreignCluster]
+                rejection.admits = [.foreignCluster]
+            }
+            evidence.observations.append(rejection)
+        }
+    }
+
+    /// The settings that would explain rejected packets, and the last sender that was named.
+    private static func reason(for rejections: [LogEvent]) -> (settings: [Setting], sender: String?) {
+        var counts: [LogEvent.Rejection: Int] = [:]
+        var sender: String?
+        for event in rejections {
+            guard case .rejectedPacket(let reason, let address) = event.kind else { continue }
+            counts[reason, default: 0] += 1
+            sender = address ?? sender
+        }
+        // corosync guesses a sender from the first bytes of a packet, which are random if it is encrypted. So a rare reason is chance.
+        func isCommon(_ reason: LogEvent.Rejection) -> Bool { counts[reason, default: 0] * 8 > rejections.count }
+        if isCommon(.version) { return ([.version], sender) }
+        if isCommon(.transport) { return ([.transport], sender) }
+        if isCommon(.notInNodelist) { return ([.nodelist], sender) }
+        // The digest is checked first, so key and hash are right.
+        if isCommon(.decryption) { return ([.cipher], sender) }
+        if isCommon(.authentication) { return ([.key, .hash, .crypto], sender) }
+        return ([.key, .cipher, .hash, .crypto, .transport, .version], sender)
+    }
+}

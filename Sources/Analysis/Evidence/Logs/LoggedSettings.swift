@@ -1,0 +1,64 @@
+import ClusterLogs
+import Reporting
+
+/// Compares the nodes' settings, by their logs or else by their corosync.conf.
+struct LoggedSettings {
+    let wording: Wording
+    let courses: [NodeCourse]
+    /// What each host's corosync.conf sets, by the name of its `LogHost`.
+    let configured: [String: [String: String]]
+
+    /// Returns the settings that are the same on all nodes, and whether a difference keeps a node out.
+    func add(to evidence: inout Evidence) -> (agreed: Set<Setting>, differs: Bool) {
+        let running = courses.filter { $0.isRunning != false }
+        var agreed: Set<Setting> = []
+        var reported: Set<Host> = []
+        var differs = false
+        // Each of these changes how the later ones are logged, so only a node's first difference is reported.
+        for setting in [Setting.version, .transport, .cipher, .hash, .port, .nodelist, .timeouts] {
+            var values: [String?] = running.map { logged(setting, $0) }
+            let inFiles: [String?] = running.map { configured[$0.last?.host ?? ""]?[setting.rawValue] }
+            if values.contains(nil), !inFiles.contains(nil) { values = inFiles }
+            var groups: [String: [NodeCourse]] = [:]
+            for (course, value) in zip(running, values) {
+                if let value { groups[value, default: []].append(course) }
+            }
+            if groups.count == 1, running.count > 1, !values.contains(nil) { agreed.insert(setting) }
+            // Of two equal groups, the one that was started later has changed.
+            func rank(_ value: String) -> (Int, Int64, String) {
+                let group = groups[value] ?? []
+                let started: Int64 = group.compactMap { $0.started?.time }.max() ?? 0
+                return (group.count, -Moment(time: started).time, value)
+            }
+            guard let usual = groups.keys.max(by: { rank($0) < rank($1) }), let peers = groups[usual]?.map(\.host) else { continue }
+            for (odd, value) in zip(running, values) {
+                guard let value, value != usual, setting == .timeouts || !odd.met.isSuperset(of: peers), reported.insert(odd.host).inserted
+                else { continue }
+                let text =
+                    "the \(setting.phrase) is \(value.visible) on \(wording.host(odd.host)), and \(usual.visible) on \(wording.hosts(peers))"
+                let since = odd.started.map { Moment(time: $0.time) } ?? evidence.start
+                var difference = Observation(
+                    setting == .timeouts ? .timersDiffer : .settingDiffers,
+                    [odd.host],
+                    from: since,
+                    until: evidence.end,
+                    text
+                )
+                difference.settings = [setting]
+                evidence.observations.append(difference)
+                if setting != .timeouts { differs = true }
+            }
+        }
+        if agreed.contains(.cipher), agreed.contains(.hash) { agreed.insert(.crypto) }
+        return (agreed, differs)
+    }
+
+    /// What a node runs with, by its log.
+    private func logged(_ setting: Setting, _ course: NodeCourse) -> String? {
+        guard setting == .nodelist else { return course.settings[setting] }
+        guard course.started != nil, !course.listed.isEmpty else { return nil }
+        var listed = course.listed
+        if course.settings[.transport] == "knet", let node = course.host.node { listed.insert("\(node)") }
+        return listed.sorted { ($0.count, $0) < ($1.count, $1) }.joined(separator: " ")
+    }
+}
