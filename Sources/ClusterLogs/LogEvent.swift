@@ -79,6 +79,8 @@ public struct LogEvent: Sendable, Hashable {
         case timeouts(token: Int?, consensus: Int?)
         case killed(by: UInt32?)
         case quorumDevice(isReachable: Bool)
+        /// votequorum waits for the quorum device to vote on a new ring.
+        case quorumDeviceAwaited
         case fencing(target: String, FencingStep)
         /// sbd has stopped feeding the watchdog, which resets the host unless sbd recovers in time.
         case watchdogStarved(seconds: Int)

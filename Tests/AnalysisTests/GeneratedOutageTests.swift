@@ -5,11 +5,19 @@ import WireFormat
 
 /// Captures from one node (captures/outages/generated), each for a step of the reasoning that the others do not need.
 @Suite struct GeneratedOutageTests {
-    private static let keyed: Set = ["recorder-hangs", "lossy-multicast", "short-nodelist"]
+    private static let keyed: Set = [
+        "recorder-hangs", "lossy-multicast", "short-nodelist", "restarted-with-another-key", "cut-off-with-device", "larger-cluster",
+        "short-list-stuck", "split-long-ago",
+    ]
     /// For those that come with corosync.conf: the addresses of node 1 without their last number, that number, and the number of nodes.
     private static let nodelists: [String: (networks: [String], first: UInt32, count: UInt32)] = [
         "recorder-hangs": (["fd84:1::"], 11, 2), "token-skips-a-node": (["10.84.0."], 11, 5), "firewall-drops": (["10.84.0."], 11, 2),
         "dead-ring": (["10.84.0.", "10.84.1."], 1, 3),
+        "restarted-with-another-key": (["10.84.0."], 1, 2), "mute-recorder": (["10.84.0."], 37, 3), "lone-recorder": (["10.84.0."], 1, 3),
+        "split-not-reached": (["10.84.0."], 1, 2), "token-passes-over": (["10.84.0.", "10.84.1."], 1, 4),
+        "deaf-ring": (["10.84.0.", "10.84.1."], 37, 3), "signed-only": (["10.84.0.", "10.84.1."], 101, 3),
+        "slow-neighbour": (["10.84.0."], 1, 3), "pause-and-retort": (["10.84.0."], 101, 4), "merged-stranger": (["10.84.0."], 1, 2),
+        "still-gathering": (["10.84.0."], 1, 3),
     ]
 
     private static func analysis(_ name: String) throws -> CaptureAnalysis {
@@ -23,6 +31,7 @@ import WireFormat
             analysis.cluster = ClusterDescription(
                 nodes: (1...count).map { id in .init(id: id, name: nil, addresses: networks.map { IPAddress("\($0)\(first + id - 1)") }) }
             )
+            analysis.cluster?.isTwoNode = name == "split-not-reached"
         }
         return analysis
     }
@@ -57,6 +66,51 @@ import WireFormat
         let first = try #require(try Self.alarms(name).first)
         #expect(first.candidates == causes && first.settings == settings && first.addresses.first == address, "\(first.summary)")
     }
+
+    @Test(
+        arguments: [
+            ("restarted-with-another-key", "key", [2]), ("recorder-drops", "one-way", [2]), ("clone-joins-once", "duplicate-node-id", [3]),
+            ("signed-only", "cipher", [2]), ("loss-like-a-pair", "packet-loss", [3]),
+            ("deaf-node-accused-first", "one-way", [1]), ("restarted-on-another-port", "port", [3]), ("unlisted-over-udpu", "nodelist", []),
+            ("locked-overload", "node-overloaded", []),
+        ] as [(String, String, [UInt32])]
+    )
+    func aCauseIsToldFromItsLookalike(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
+        let alarms = try Self.alarms(name)
+        #expect(alarms.map { $0.setting ?? $0.cause } == [cause] && alarms.first?.nodes == nodes, "\(alarms.map(\.summary))")
+    }
+
+    /// No critical finding may leave the true cause out, or blame another node.
+    @Test(
+        arguments: [
+            ("mute-recorder", "one-way", [1]), ("cut-off-with-device", "node-isolated", [2]), ("lone-recorder", "node-isolated", [1]),
+            ("pair-gathers-twice", "pair-blocked", []),
+            ("token-passes-over", "host-down", [2]), ("larger-cluster", "foreign-cluster", []),
+            ("short-list-stuck", "config-mismatch", [2]),
+            ("clusters-merge", "foreign-cluster", [3, 4, 5]), ("slow-neighbour", "node-overloaded", [1]),
+            ("pause-and-retort", "node-paused", [4]),
+            ("merged-stranger", "foreign-cluster", [5]), ("still-gathering", "config-mismatch", [2]),
+            ("loss-like-one-way", "packet-loss", [1]),
+        ] as [(String, String, [UInt32])]
+    )
+    func theTrueCauseStaysAmongTheCandidates(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
+        let alarms = try Self.alarms(name)
+        #expect(!alarms.isEmpty)
+        for alarm in alarms.prefix(1) + alarms.filter({ $0.severity == "critical" }) {
+            #expect(alarm.candidates.contains(cause) && alarm.nodes == nodes, "\(alarm.summary)")
+        }
+    }
+
+    @Test func aSplitBrainNeedsBothRings() throws {
+        let kinds = try Self.alarms("split-not-reached").flatMap(\.consequences).map(\.kind)
+        #expect(kinds.contains("quorum-at-risk") && !kinds.contains("split-brain"))
+    }
+
+    @Test func theFarSideIncludesHostsThatDrawNoError() throws {
+        #expect(try Self.alarms("split-long-ago").map(\.addresses.count) == [6])
+    }
+
+    @Test func aRingThatIsOnlySentOnIsDown() throws { #expect(try Self.alarms("deaf-ring").map(\.cause) == ["link-down"]) }
 
     @Test func aRecorderThatIsAloneIsTheOddOne() throws {
         #expect(try Self.alarms("alone-with-another-version").map(\.nodes) == [[2]])

@@ -93,9 +93,44 @@ import Testing
         #expect(Self.alarms(of: 2, over: "udpu", lines).map { $0.nodes == [2] && $0.candidates.contains("one-way") } == [true])
     }
 
-    @Test(arguments: [true, false]) func failedProbesShowAnMTUOnlyOnAWorkingLink(_ works: Bool) {
+    @Test(arguments: [true, false]) func failedProbesSuggestAnMTUOnlyOnAWorkingLink(_ works: Bool) {
         let lines: [Line] = (works ? [] : Self.down(1, 2, at: 57, until: 63)) + [(60, 1, .mtuProblem(peer: 2))]
-        #expect(Self.alarms(of: 3, over: "knet", lines).contains { $0.cause == "mtu" } == works)
+        #expect(Self.alarms(of: 3, over: "knet", lines).contains { $0.cause == "undecided" && $0.candidates.contains("mtu") } == works)
+    }
+
+    @Test(arguments: [true, false]) func aNodeThatGathersWithoutATimeoutHearsSomebody(_ timesOut: Bool) {
+        var lines: [Line] = [(60, 1, .tokenLost)] + (timesOut ? [(60, 3, .tokenLost)] : [])
+        lines += Self.drop(1, [3], at: 64) + Self.drop(2, [3], at: 64) + Self.drop(3, [1, 2], at: 64)
+        let expected = timesOut ? ["node-isolated", "one-way"] : ["one-way", "pair-blocked"]
+        let alarms = Self.alarms(of: 3, over: "udpu", lines)
+        #expect(alarms.map(\.candidates) == [expected] && alarms.first?.nodes == (timesOut ? [3] : []))
+    }
+
+    @Test func twoNodesThatAreEachAloneAreNoSideOfASplit() {
+        var lines: [Line] = [1, 2, 3].map { (60, $0, .tokenLost) }
+        lines +=
+            Self.drop(1, [2, 3, 4], at: 64) + Self.drop(2, [1, 3, 4], at: 64) + Self.drop(3, [1, 2], at: 64) + Self.drop(4, [1, 2], at: 64)
+        #expect(Self.alarms(of: 4, over: "udpu", lines).map { $0.candidates.contains("pair-blocked") && $0.nodes == [1, 2] } == [true])
+    }
+
+    @Test func aRingWithoutANodeBlamesNobodyByItself() {
+        let alarms = Self.alarms(of: 3, over: "knet", Self.drop(3, [1, 2], at: 60))
+        #expect(
+            alarms.map(\.severity) == ["critical"] && alarms.first?.nodes == [] && alarms.first?.candidates.contains("slow-link") == true
+        )
+    }
+
+    @Test func aClusterThatJoinsHostByHostIsNoClone() {
+        let lines: [Line] = [(60, 1, .members([1, 1, 2, 3])), (61, 1, .members([1, 1, 2, 2, 3]))]
+        #expect(Self.alarms(of: 3, over: "udp", lines).map(\.cause) == ["foreign-cluster"])
+    }
+
+    @Test func aStopThatCostsQuorumInSpiteOfADeviceShowsItLost() {
+        let lines: [Line] = [
+            (2, 2, .quorum(true)), (60, 1, .stopping), (60, 2, .quorumDeviceAwaited), (60.1, 2, Self.ring(2, 13, left: [1])),
+            (62, 2, .quorum(false)),
+        ]
+        #expect(Self.alarms(of: 2, over: "knet", lines).map(\.cause) == ["qdevice-lost"])
     }
 
     @Test func droppedEventsAreAWarning() {

@@ -12,6 +12,8 @@ struct Observation {
     var frames: [Int]
     /// Whether it lasts until the evidence ends.
     var isOpen = false
+    /// Whether the fault may as well be on another host, from which `hosts` only suffer.
+    var mayBeBystanders: Bool
     var links: [Int] = []
     /// The settings that may differ, if the cause is a mismatch.
     var settings: [Setting] = []
@@ -23,6 +25,7 @@ struct Observation {
         (self.sign, self.hosts, self.text) = (sign, hosts, text)
         (self.from, self.until) = (from.time, max(from.time, until?.time ?? 0))
         frames = [from.frame, until?.frame ?? 0].filter { $0 > 0 }
+        mayBeBystanders = sign == .excluded
         let meaning = sign.meaning
         (suggests, admits) = (meaning.suggests, meaning.admits.union(meaning.suggests))
         if sign == .pairApart { settings = [.nodelist] }
@@ -73,6 +76,8 @@ struct View {
     var left: [Host] = []
     /// Whether a log has it, which also says whether there was quorum.
     var isLogged = false
+    /// Whether the ring may have ended before its votes were counted.
+    var isBrief = false
 }
 
 /// Something that happened to the cluster because of a fault.

@@ -14,7 +14,8 @@ struct PresenceEvidence {
     private let end: Moment
     private let gaps: [IPAddress: [TrafficWatch.Gap]]
     private let complaints: [IPAddress: [(key: NetworkWatch.Complaint, value: Bounded<Spell>)]]
-    private let gatherings: [(host: Host, spells: [Spell])]
+    private let gatherings: GatheringEvidence
+    private let redundancy: RedundantRingEvidence
     private let stalls: [(from: Moment, to: Moment)]
     /// The hosts that each host exchanges packets with.
     private var partners: [Host: Set<Host>] = [:]
@@ -23,14 +24,15 @@ struct PresenceEvidence {
     static let silentPings = 3
     private static let silence = 1400 * Span.millisecond
 
+    private static func isBreak(_ pings: Spell) -> Bool { pings.count >= silentPings && pings.duration >= silence }
+
     init(_ analysis: CaptureAnalysis, _ roster: Roster, _ wording: Wording) {
         (self.analysis, self.roster, self.wording) = (analysis, roster, wording)
         end = analysis.recording.last ?? Moment(time: 0)
         gaps = Dictionary(uniqueKeysWithValues: analysis.traffic.senders.map { ($0.address, $0.gaps) })
         complaints = Dictionary(grouping: analysis.network.complaints, by: \.key.destination)
-        gatherings = analysis.traffic.senders.map {
-            (host: roster[$0.address], spells: $0.gatherings.all.filter { $0.duration >= TrafficWatch.longGathering })
-        }.filter { !$0.spells.isEmpty }
+        gatherings = GatheringEvidence(analysis, roster, wording)
+        redundancy = RedundantRingEvidence(analysis: analysis, roster: roster, wording: wording, gaps: gaps)
         stalls = analysis.rotations.stalls
         var pairs = analysis.traffic.routes.keys.filter { !$0.destination.isForMany && roster.isVisible($0) }.map {
             (roster[$0.source], roster[$0.destination])
@@ -53,7 +55,9 @@ struct PresenceEvidence {
         }
         addUnansweredPings(to: &evidence)
         addBriefVisits(to: &evidence)
-        addUnseenMembers(to: &evidence)
+        gatherings.add(to: &evidence)
+        TokenRouteEvidence(analysis: analysis, roster: roster, wording: wording).add(to: &evidence)
+        redundancy.addDeafRings(to: &evidence)
         addRejections(to: &evidence)
     }
 
@@ -64,25 +68,27 @@ struct PresenceEvidence {
             .sorted { $0.first.frame < $1.first.frame }
     }
 
-    /// The long gatherings in which `host` would have been seen. From one node, only that node's view of the others is complete.
-    private func gatherings(missing host: Host, _ from: Int64, _ until: Int64) -> [Spell] {
-        gatherings.filter { $0.host != host && (roster.recorders.isEmpty || !roster.recorders.isDisjoint(with: [host, $0.host])) }
-            .flatMap { $0.spells.overlapping(from, until) }
-            .filter { min($0.last.time, until) - max($0.first.time, from) >= TrafficWatch.longGathering + 400 * Span.millisecond }
-            .sorted { $0.first.frame < $1.first.frame }
-    }
-
     private func add(_ gap: TrafficWatch.Gap, of sender: TrafficWatch.Sender, hasPings: Bool, to evidence: inout Evidence) {
         let (host, from, until) = (roster[sender.address], gap.before ?? evidence.start, gap.after ?? end)
-        let pings = gap.pings.flatMap { hasPings && $0.count >= Self.silentPings && $0.duration >= Self.silence ? $0 : nil }
+        let pings = gap.pings.flatMap { hasPings && Self.isBreak($0) ? $0 : nil }
         let refusals = errors(.portUnreachable, about: sender.address, from.time + 1, until.time - 1)
         let unreachable = errors(.unreachable, about: sender.address, from.time + Span.second, until.time - 1)
-        let missed = gatherings(missing: host, from.time, until.time)
+        let missed = gatherings.missed(by: host, from.time, until.time)
         let hasQueue = hasPings && until.time - from.time >= Span.second && gap.queuedAnswers >= max(2, (gap.pings?.count ?? 0) / 2)
         let signs: [Moment?] = [
             pings?.first, refusals.first?.first, unreachable.first?.first, missed.first?.first, hasQueue ? gap.pings?.first : nil,
         ]
-        guard var onset = signs.compactMap({ $0 }).min(by: { $0.time < $1.time }) else { return addIdleRing(gap, sender, to: &evidence) }
+        guard var onset = signs.compactMap({ $0 }).min(by: { $0.time < $1.time }) else {
+            return redundancy.add(gap, of: sender, to: &evidence)
+        }
+        let comeback = comeback(gap, sender, hasOutlasted: missed.first.map { $0.last.time < until.time } ?? false)
+        // Missing joins alone prove little. Over knet the pings would show a break, and a node that has taken part in a gathering sends no
+        // more joins once it waits for the commit token.
+        if let after = gap.after, pings == nil, refusals.isEmpty, unreachable.isEmpty, !hasQueue, comeback?.0 != .restarted {
+            let hasTakenPart = gap.before.map { !sender.gatherings.all.overlapping($0.time - Span.second / 2, $0.time).isEmpty } ?? false
+            if comeback == nil && (analysis.usesKnet || hasTakenPart) { return }
+            if comeback == nil || hasTakenPart, gatherings.goOn(after: after) { return }
+        }
         if onset.time < from.time { onset = from }
         let others = (roster.addresses[host] ?? []).filter { $0 != sender.address && gaps[$0] != nil }
         let margin = min(4 * Span.second, (until.time - onset.time) / 2)
@@ -114,8 +120,11 @@ struct PresenceEvidence {
         var hasClosedAtOnce = false
         if let refusal = refusals.first?.first {
             // Linux sends such errors once a second at most.
-            let isLate =
-                refusal.time - firstAsk.time > 2500 * Span.millisecond || unreachable.first.map { $0.first.time < refusal.time } == true
+            let wasAsked = gap.before != nil || isAskedByUnicast(pings, missed)
+            let hadNoAnswer =
+                wasAsked && refusal.time - firstAsk.time > 2500 * Span.millisecond
+                || unreachable.first.map { $0.first.time < refusal.time } == true
+            let isLate = hadNoAnswer && !roster.recorders.contains(host)
             hasClosedAtOnce = !isLate
             let text = "\(sender.address) reported corosync's port as closed"
             note(
@@ -137,7 +146,7 @@ struct PresenceEvidence {
         }
         if hasQueue {
             note(.resumed, gap.after, "on its return \(name) answered the pings that had queued up for it")
-        } else if let (sign, text) = comeback(gap, sender, hasOutlasted: missed.first.map { $0.last.time < until.time } ?? false) {
+        } else if let (sign, text) = comeback {
             note(sign, gap.after, "\(name) \(text)")
         } else if pings != nil, gap.after != nil {
             note(.noQueuedAnswers, gap.after, "on its return \(name) had no pings queued up")
@@ -155,26 +164,13 @@ struct PresenceEvidence {
                     Observation(.portClosed, [host], from: onset, until: until, text).with { $0.suggests = [.plannedLeave] }
                 )
             }
-        } else if refusals.isEmpty, let text = reachesOthers(host, gap, pings: pings, missed: missed) {
-            let pair = roster.recorders.union([host]).sorted()
-            evidence.observations.append(Observation(.pairApart, pair, from: onset, until: until, text))
-        } else if gap.after == nil, unreachable.isEmpty, let closed = refusals.last?.last,
-            pings?.last.time ?? 0 > closed.time + 4 * Span.second
+        } else if refusals.isEmpty, gap.after == nil {
+            evidence.observations += gatherings.reach(of: host, silentSince: gap.before, onset: onset, pings: pings)
+        } else if gap.after == nil, unreachable.isEmpty, let closed = refusals.last?.last, isAskedByUnicast(pings, missed),
+            (pings ?? missed.last)?.last.time ?? 0 > closed.time + 4 * Span.second
         {
-            addReopenedPort(of: host, after: closed, to: &evidence)
+            gatherings.addReopenedPort(of: host, after: closed, to: &evidence)
         }
-    }
-
-    /// The port is open again and the other nodes keep trying to take the host in, but it has nothing to say to the recorder.
-    private func addReopenedPort(of host: Host, after closed: Moment, to evidence: inout Evidence) {
-        guard let recorder = roster.recorders.first, recorder != host else { return }
-        let rounds = gatherings.filter { $0.host == recorder }.flatMap(\.spells).filter { $0.first.time > closed.time }
-        guard rounds.count >= 2 || rounds.contains(where: { $0.duration >= 8 * Span.second }) else { return }
-        let text =
-            "\(wording.host(host)) opened its port and keeps the ring gathering, but sends nothing to \(wording.host(recorder))"
-        evidence.observations.append(
-            Observation(.settingDiffers, [host], from: closed, until: end, text).with { $0.settings = [.nodelist] }
-        )
     }
 
     /// A node with an old `config_version` joins, learns that, and leaves. Without the key, only its haste tells that from a stop.
@@ -208,55 +204,22 @@ struct PresenceEvidence {
         return analysis.usesKnet ? isRemote && roster.members.count > 2 : isRemote || !analysis.usesMulticast
     }
 
-    /// Why other nodes must still be hearing a host that is silent here; nil if nothing says so.
-    private func reachesOthers(_ host: Host, _ gap: TrafficWatch.Gap, pings: Spell?, missed: [Spell]) -> String? {
-        guard roster.members.count > 2, let recorder = roster.recorders.first, recorder != host else { return nil }
-        // Once a node has been dropped, only its own packets make the ring gather again.
-        let own = (roster.addresses[recorder] ?? []).compactMap { analysis.traffic[$0]?.gatherings.all }.first ?? []
-        let rounds = own.overlapping(gap.before?.time ?? 0, (gap.after ?? end).time - 2 * Span.second)
-        let partnersLeft = (partners[recorder] ?? []).filter { other in
-            other != host && (roster.addresses[other] ?? []).contains { analysis.traffic[$0]?.last?.time ?? 0 > end.time - 5 * Span.second }
-        }
-        guard !partnersLeft.isEmpty, gap.after == nil else { return nil }
-        let long = rounds.filter { $0.duration >= TrafficWatch.longGathering }
-        if let first = long.first,
-            long.count > 2 || long.count == 2 && long[1].first.time - first.last.time < Span.second && long[1].duration > 2 * Span.second
-        {
-            return "the ring gathered \(long.count) times, so other nodes still hear \(wording.host(host))"
-        }
-        // Dropping a node takes the consensus timeout, which is 1.2 token timeouts. The token timed out after the node's last packet.
-        if let first = long.first, let token = analysis.cluster?.token ?? gap.before.map({ first.first.time - $0.time }),
-            token >= Span.second,
-            first.duration > 3 * token
-        {
-            return "the ring gathered for \(Wording.duration(first.duration)), so other nodes still hear \(wording.host(host))"
-        }
-        if let node = host.node, let change = analysis.membership.changes.all.last, !change.members.contains(node),
-            analysis.membership.standings.values.contains(where: {
-                $0.joins?.first.time ?? 0 > change.moment.time && $0.proposal.contains(node)
-            })
-        {
-            return "after the ring had dropped \(wording.host(host)), joins proposed it again, so other nodes still hear it"
-        }
-        let others = gatherings.filter {
-            partnersLeft.contains($0.host) && $0.spells.overlapping(gap.before?.time ?? 0, end.time).count > 1
-        }
-        if others.count == roster.members.count - 2, long.reduce(0, { $0 + $1.duration }) * 2 > end.time - (gap.before?.time ?? 0) {
-            return "the other nodes gathered again and again, so they still hear \(wording.host(host))"
-        }
-        guard missed.isEmpty, let pings, pings.duration >= 6 * Span.second else { return nil }
-        let isInRing = analysis.tokens.count > 0 ? analysis.rotations.ringSize == roster.members.count : gap.before != nil
-        return isInRing && stalls.last?.to.time ?? 0 < end.time - 3 * Span.second
-            ? "the ring went on without dropping \(wording.host(host))" : nil
-    }
-
     /// Only a packet to the host's own address draws an ICMP error. With multicast that is the token, which one neighbour sends.
     private func isAskedByUnicast(_ pings: Spell?, _ gatherings: [Spell]) -> Bool {
         pings != nil || (!gatherings.isEmpty && !analysis.usesMulticast)
     }
 
     private func isSilent(_ address: IPAddress, from: Int64, until: Int64) -> Bool {
-        gaps[address]?.from(until) { $0.after?.time ?? .max }.first.map { $0.before?.time ?? 0 <= from } ?? false
+        gap(of: address, from: from, until: until) != nil
+    }
+
+    private func gap(of address: IPAddress, from: Int64, until: Int64) -> TrafficWatch.Gap? {
+        gaps[address]?.from(until) { $0.after?.time ?? .max }.first.flatMap { $0.before?.time ?? 0 <= from ? $0 : nil }
+    }
+
+    /// Whether the address was silent at `time` for long enough to make a break. A shorter gap may lie between two of its own pings.
+    private func isGone(_ address: IPAddress, at time: Int64) -> Bool {
+        gap(of: address, from: time, until: time)?.pings.map(Self.isBreak) ?? false
     }
 
     private func signOfLife(of address: IPAddress, _ from: Int64, _ until: Int64) -> Moment? {
@@ -299,49 +262,11 @@ struct PresenceEvidence {
         }.first
     }
 
-    /// Redundant rings have no pings. A ring is down if a host sends on another one all the time, and not on this one.
-    private func addIdleRing(_ gap: TrafficWatch.Gap, _ sender: TrafficWatch.Sender, to evidence: inout Evidence) {
-        let (from, until) = (gap.before ?? evidence.start, gap.after ?? end)
-        guard until.time - from.time >= TrafficWatch.longGap + Span.second, !analysis.usesKnet else { return }
-        let host = roster[sender.address]
-        let isBusyElsewhere = (roster.addresses[host] ?? []).contains { other in
-            guard other != sender.address, let gaps = gaps[other] else { return false }
-            return !gaps.from(from.time + 1, by: { $0.after?.time ?? .max }).prefix { $0.before?.time ?? 0 < until.time }.contains {
-                ($0.after ?? end).time - ($0.before ?? evidence.start).time >= TrafficWatch.longGap
-            }
-        }
-        guard isBusyElsewhere else { return }
-        let link = roster.link(of: sender.address)
-        // Once corosync has marked a ring as faulty, nobody sends on it, wherever the fault is.
-        let witness = roster.recorders.sorted().first { recorder in
-            recorder != host
-                && (roster.addresses[recorder] ?? []).contains {
-                    roster.link(of: $0) == link && analysis.traffic[$0]?.last?.time ?? 0 > from.time + 3 * Span.second
-                }
-        }
-        if let witness {
-            return evidence.breaks.append(
-                Break(
-                    asker: witness,
-                    target: host,
-                    manner: .silent,
-                    link: link,
-                    lastContact: gap.before,
-                    onset: from,
-                    until: until,
-                    isOpen: gap.after == nil
-                )
-            )
-        }
-        let text = "ring \(link) carried nothing from \(wording.host(host)) for \(Wording.duration(until.time - from.time))"
-        evidence.observations.append(Observation(.linkSilent, [], from: from, until: until, text).with { $0.links = [link] })
-    }
-
     // MARK: Hosts that are heard
 
     private func addUnansweredPings(to evidence: inout Evidence) {
         let links = analysis.usableLinks(roster)
-        let silences = links.mapValues { $0.silences.filter { $0.pings.count >= Self.silentPings && $0.pings.duration >= Self.silence } }
+        let silences = links.mapValues { $0.silences.filter { Self.isBreak($0.pings) } }
         func isUnanswered(_ route: TrafficWatch.Route, at time: Int64) -> Bool {
             silences[route]?.from(time) { $0.end?.time ?? .max }.first.map { $0.pings.first.time <= time } ?? false
         }
@@ -353,14 +278,12 @@ struct PresenceEvidence {
                 let middle = pings.first.time + pings.duration / 2
                 let late = pings.last.time - min(Span.second, pings.duration / 4)
                 // That the target sent nothing at all has been noted already.
-                guard !isSilent(route.destination, from: late, until: late) || !isSilent(route.destination, from: middle, until: middle),
-                    answer == nil || !isSilent(route.destination, from: middle, until: middle)
-                else { continue }
+                if isGone(route.destination, at: middle), answer != nil || isGone(route.destination, at: late) { continue }
                 // knet sends data only over links that are up. So these pings were guessed wrongly.
-                let carriesData = [route, reverse].allSatisfy {
+                let carrying = [route, reverse].count {
                     analysis.traffic.routes[$0].map { analysis.traffic.flows[$0].lastData > late } ?? false
                 }
-                if answer == nil, links[route]?.number == nil, carriesData { continue }
+                if answer == nil, links[route]?.number == nil, carrying >= (pings.duration >= 8 * Span.second ? 1 : 2) { continue }
                 let isTotal = (byHosts[[asker, target]] ?? []).allSatisfy { $0 == route || isUnanswered($0, at: late) }
                 // The pings of a node's downtime are explained. Those that go unanswered after its start are another fault.
                 let restart = [route.source, route.destination].compactMap { address in
@@ -384,65 +307,6 @@ struct PresenceEvidence {
                 )
             }
         }
-    }
-
-    /// Over multicast a member may never be seen, so that only the others' joins, or the nodelist and the token, show that it is missing.
-    private func addUnseenMembers(to evidence: inout Evidence) {
-        func isUnseen(_ host: Host) -> Bool { !(roster.addresses[host] ?? []).contains { gaps[$0] != nil } }
-        func add(_ host: Host, contact: Moment?, onset: Moment) {
-            for asker in roster.recorders.isEmpty ? roster.members.filter({ !isUnseen($0) }) : roster.recorders {
-                evidence.visiblePairs.insert(Pair(asker, host))
-                evidence.breaks.append(
-                    Break(asker: asker, target: host, manner: .silent, lastContact: contact, onset: onset, until: end, isOpen: true)
-                )
-            }
-        }
-        var missed: Set<Host> = []
-        for change in analysis.membership.changes.all {
-            for departure in change.departures where departure.leave == nil && isUnseen(.node(departure.node)) {
-                let onset = change.gathering ?? change.moment
-                let contact = stalls.from(onset.time, by: \.to.time).first?.from ?? onset
-                if missed.insert(.node(departure.node)).inserted { add(.node(departure.node), contact: contact, onset: onset) }
-            }
-        }
-        guard analysis.membership.changes.all.isEmpty, !analysis.usesKnet, let size = analysis.rotations.ringSize, size > 0,
-            size < roster.members.count
-        else { return }
-        let visited = Set((analysis.rotations.hops?.routes ?? []).map { roster[$0.destination] })
-        let quiet = roster.members.subtracting(visited).filter { host in
-            !(roster.addresses[host] ?? []).contains { analysis.traffic[$0]?.first != nil }
-        }.sorted()
-        let reported = Set(evidence.breaks.map(\.target))
-        let missing = roster.members.count - size
-        guard reported.count < missing, quiet.count >= missing else { return }
-        let text = "the token visits \(size) of \(roster.members.count) nodes; nothing was heard from \(wording.hosts(quiet))"
-        let absent = [quiet, passedOver()].first { $0.count == missing } ?? []
-        let absence = Observation(.absent, absent, from: evidence.start, until: end, text)
-        evidence.observations.append(
-            absence.with {
-                $0.isOpen = true
-                if missing > 1 { $0.suggests = [.partition, .hostDown] }
-                if !analysis.usesMulticast { $0.suggests.subtract([.daemonDied, .plannedLeave]) }
-            }
-        )
-    }
-
-    /// The token begins at the representative and visits the members in order: by node id since corosync 3, and by address before.
-    private func passedOver() -> [Host] {
-        guard let (ring, routes) = analysis.rotations.hops else { return [] }
-        var order = roster.members.sorted()
-        if analysis.dialect != .corosync3 {
-            order = order.compactMap { roster.addresses[$0]?.first }.sorted().map { roster[$0] }
-            guard order.count == roster.members.count else { return [] }
-        }
-        var skipped = Set(order.prefix(order.firstIndex(of: .node(ring.representative)) ?? 0))
-        for route in routes {
-            guard let from = order.firstIndex(of: roster[route.source]), let to = order.firstIndex(of: roster[route.destination]) else {
-                continue
-            }
-            skipped.formUnion(from < to ? order[(from + 1)..<to] : order[(from + 1)...] + order[..<to])
-        }
-        return skipped.sorted()
     }
 
     private func addRejections(to evidence: inout Evidence) {

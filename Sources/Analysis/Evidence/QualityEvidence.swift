@@ -20,6 +20,7 @@ struct QualityEvidence {
         addRotations(to: &evidence)
         addMessages(to: &evidence)
         addLongTokens(to: &evidence)
+        addLockedTokens(to: &evidence)
         addPlaces(to: &evidence)
         for (address, client) in analysis.network.quorumClients {
             for (attempts, answer) in client.outages.all + (client.openOutage.map { [($0, nil)] } ?? []) {
@@ -63,6 +64,9 @@ struct QualityEvidence {
                 $0.pings.first.time > counts.firstPong?.time ?? .max && isCalm(route, $0.pings.first)
             }
             .map { (route, $0.pings.first, 0, 0) }
+            if counts.number != nil, !roster.recorders.contains(roster[route.source]), counts.slowAnswers.all.isEmpty {
+                lost += counts.skips.all.filter { isCalm(route, $0) }.map { (route, $0, 0, 0) }
+            }
             // A guess takes a ping for a pong now and then.
             if counts.number != nil || (!missing.isEmpty && counts.pings - counts.pongs >= 2) { lost += missing }
         }
@@ -149,14 +153,54 @@ struct QualityEvidence {
         evidence.observations.append(Observation(sign, hosts, from: tokens.first, until: tokens.last, text))
     }
 
+    /// Without the key, corosync 2 still shows when its token was late, and who asked for messages.
+    private func addLockedTokens(to evidence: inout Evidence) {
+        let watch = analysis.traffic.lockedTokens
+        let gatherings = GatheringEvidence(analysis, roster, wording)
+        let waits = watch.waits.all.filter { !gatherings.goOn(after: $0.from) }
+        for spell in waits.runs({ $1.from.time - $0[$0.count - 1].to.time < Self.pause }) where spell.count >= 3 {
+            let (from, until) = (spell[0].from, spell[spell.count - 1].to)
+            let requests = watch.requests.all.from(from.time - 2 * Span.second, by: \.moment.time).prefix {
+                $0.moment.time <= until.time + 2 * Span.second
+            }
+            let held = spell.filter {
+                roster.recorders.contains(roster[$0.before.destination]) && roster[$0.after.source] == roster[$0.before.destination]
+            }
+            let longest = Wording.duration(spell.map(\.duration).max() ?? 0)
+            func note(_ sign: Sign, _ hosts: [Host], _ text: String) {
+                evidence.observations.append(Observation(sign, hosts, from: from, until: until, text))
+            }
+            if requests.count >= 2 {
+                let askers = Set(requests.map { roster[$0.sender] })
+                note(
+                    .tokensLost,
+                    askers == roster.recorders ? Array(askers) : [],
+                    "by its size, the token asked for lost messages \(requests.count) times"
+                )
+            } else if held.count >= 4, held.count * 2 > spell.count {
+                let host = roster[held[0].after.source]
+                note(.heldToken, [host], "\(wording.host(host)) kept the token \(held.count) times, for up to \(longest)")
+            } else if spell.count >= 5 {
+                note(.rotationsErratic, roster.onlyPeer, "the token came up to \(longest) after it was called for, \(spell.count) times")
+            }
+        }
+    }
+
     private func addRotations(to evidence: inout Evidence) {
         for spell in analysis.rotations.delays.all.runs({ $1.from.time - $0[$0.count - 1].to.time < Self.pause }) {
             let (first, last, times) = (spell[0], spell[spell.count - 1], spell.map(\.duration))
             let long = spell.filter { $0.duration >= Self.longDelay }
+            let holder = analysis.tokenHolder(from: first.from, until: last.to, roster)
             let resent = long.count(where: \.endedByResend)
             func note(_ sign: Sign, _ text: String) {
                 evidence.observations.append(
-                    Observation(sign, sign == .tokensLost ? receiverOfLosses : [], from: first.from, until: last.to, text)
+                    Observation(
+                        sign,
+                        sign == .tokensLost ? receiverOfLosses : sign == .rotationsErratic ? holder : [],
+                        from: first.from,
+                        until: last.to,
+                        text
+                    )
                 )
             }
             // An idle token is held for most of the retransmit timeout, so that a short delay has it sent again by chance.
@@ -217,7 +261,24 @@ struct QualityEvidence {
     }
 }
 
+extension CaptureAnalysis {
+    /// The node at which the token waited, in a ring of two or three. A node that has passed the token on sends it again; one that keeps it
+    /// does not.
+    func tokenHolder(from: Moment, until: Moment, _ roster: Roster) -> [Host] {
+        guard let recorder = roster.recorders.first, rotations.ringSize == roster.members.count else { return [] }
+        guard roster.members.count == 3, let routes = rotations.hops?.routes else { return roster.onlyPeer }
+        guard let before = routes.first(where: { roster[$0.destination] == recorder }).map({ roster[$0.source] }) else { return [] }
+        let waits = rotations.waits.all.from(from.time, by: \.end.time).prefix { $0.end.time <= until.time }
+        let after = roster.members.subtracting([recorder, before]).sorted()
+        let beyond = waits.count { $0.resenders.contains { Host.node($0) == before } }
+        return waits.isEmpty ? [] : beyond == 0 ? [before] : beyond * 2 > waits.count ? after : []
+    }
+}
+
 extension Roster {
+    /// The other node, if the recorder is one of two.
+    var onlyPeer: [Host] { members.count == 2 && recorders.count == 1 ? members.subtracting(recorders).sorted() : [] }
+
     /// The host that all of `pairs` have in common; none if there is no such host. Of a single pair it is the end that did not record,
     /// since the recorder's other pairs are visible and well.
     func common(to pairs: [Pair]) -> [Host] {

@@ -11,6 +11,7 @@ struct RingEvidence {
         addChanges(to: &evidence)
         addAccusations(to: &evidence)
         addOutsiders(to: &evidence)
+        addMergedStrangers(to: &evidence)
         addStalls(to: &evidence)
         addFencing(to: &evidence)
         for (node, moment) in analysis.membership.leaves.all {
@@ -34,9 +35,15 @@ struct RingEvidence {
         for change in analysis.membership.changes.all {
             let (members, joined) = (change.members.map(Host.node), change.joined.map(Host.node))
             let ring = wording.ring(change.ring)
-            evidence.views.append(
-                View(moment: change.moment, ring: ring, members: members, joined: joined, left: change.departures.map { .node($0.node) })
+            var view = View(
+                moment: change.moment,
+                ring: ring,
+                members: members,
+                joined: joined,
+                left: change.departures.map { .node($0.node) }
             )
+            view.isBrief = analysis.membership.rings[change.ring].map { $0.packets.duration < 200 * Span.millisecond } ?? false
+            evidence.views.append(view)
             let failed = change.departures.filter { $0.leave == nil }.map { Host.node($0.node) }
             if !failed.isEmpty {
                 let text = "ring \(ring) was formed without \(wording.hosts(failed))"
@@ -54,16 +61,23 @@ struct RingEvidence {
     /// A node is called failed although it is heard here. The first such list of a gathering shows who does not hear whom; the later
     /// ones only copy it, or answer it.
     private func addAccusations(to evidence: inout Evidence) {
-        for round in analysis.membership.accusations.all.runs({ $1.moment.time - $0[0].moment.time < Span.second }) {
+        let accusations = analysis.membership.accusations.all
+        for round in accusations.runs({ $1.moment.time - $0[0].moment.time < Span.second }) {
             // The recorder accuses a node that it does not hear, and is accused in return by one that still does.
             let retort = round.first { next in
                 next.unheard.count == 1 && round[0].failed == next.unheard && next.failed == [round[0].by] && next.gathering == next.failed
             }
-            let first =
-                (round[0].gathering + round[0].aloof).isEmpty && roster.recorders.contains(.node(round[0].by))
-                ? retort ?? round[0] : round[0]
+            // A node whose very first list has all others has heard none of them, whoever timed out first.
+            let deaf = accusations.from(round[0].moment.time, by: \.moment.time).prefix(64).first {
+                $0.moment.time < round[0].moment.time + 5 * Span.second / 2 && $0.isOfAll && $0.failed.count > 1
+                    && round[0].failed == [$0.by]
+            }
+            let isAnswered = (round[0].gathering + round[0].aloof).isEmpty && roster.recorders.contains(.node(round[0].by))
+            let first = (roster.recorders.isEmpty ? nil : deaf) ?? (isAnswered ? retort : nil) ?? round[0]
             let heard = (first.gathering + first.aloof).map(Host.node)
-            guard !heard.isEmpty, !hasJustResumed(first) else { continue }
+            guard !heard.isEmpty, !([first.by] + first.failed).contains(where: { hasJustResumed($0, at: first.moment.time) }) else {
+                continue
+            }
             let accuser = Host.node(first.by)
             let text = "\(wording.host(accuser)) listed \(wording.hosts(heard)) as failed, although packets from there were recorded"
             func note(_ sign: Sign, _ hosts: [Host], _ change: (inout Observation) -> Void = { _ in }) {
@@ -78,13 +92,17 @@ struct RingEvidence {
             if roster.recorders.isEmpty, roster.members.count > 2, first.aloof.isEmpty, !isRetaliation(round) {
                 let side = loner.map { [Host.node($0.by)] } ?? heard
                 note(side.count > 1 ? .groupSilent : .hearsNobody, side) { $0.suggests.remove(.oneWay) }
-            } else if !first.aloof.isEmpty {
+            } else if !first.aloof.isEmpty, !first.isOfAll || first.failed.count == 1 {
                 note(.halfConnected, first.aloof.map(Host.node))
             } else if first.isOfAll {
                 note(.halfConnected, [accuser])
             } else if heard.count == 1, roster.recorders.contains(heard[0]), first.unheard.count == 1 {
                 // The accuser passes on what it has from a node that the recorder does not hear.
-                note(.pairApart, [heard[0], .node(first.unheard[0])].sorted())
+                // Or it does not hear the recorder itself, in which case it never answers the recorder again.
+                let answers = isInTouch(first.by, with: heard[0], after: first.moment.time + 2 * Span.second)
+                note(.pairApart, [heard[0], .node(first.unheard[0])].sorted()) {
+                    if !answers { ($0.suggests, $0.mayBeBystanders) = ($0.suggests.union([.oneWay]), true) }
+                }
             } else if heard.contains(where: roster.recorders.contains) {
                 note(.halfConnected, heard)
             } else {
@@ -93,15 +111,21 @@ struct RingEvidence {
         }
     }
 
-    /// A node that was frozen reads the joins that have queued up for it, and accuses in turn those who gave up on it.
-    private func hasJustResumed(_ accusation: MembershipWatch.Accusation) -> Bool {
-        let time = accusation.moment.time
-        return (roster.addresses[.node(accusation.by)] ?? []).contains { address in
+    /// Whether a node has sent joins since `time`, or ends up in one ring with `host`.
+    private func isInTouch(_ node: UInt32, with host: Host, after time: Int64) -> Bool {
+        let standings = analysis.membership.standings
+        return standings[node]?.ring == host.node.flatMap { standings[$0]?.ring }
+            || (roster.addresses[.node(node)] ?? []).contains { analysis.traffic[$0]?.gatherings.all.last?.last.time ?? 0 > time }
+    }
+
+    /// A node that was frozen reads the joins that have queued up for it, and accuses in turn those who gave up on it. They answer in kind.
+    private func hasJustResumed(_ node: UInt32, at time: Int64) -> Bool {
+        (roster.addresses[.node(node)] ?? []).contains { address in
             guard let gap = analysis.traffic[address]?.closedGaps.all.from(time - Span.second, by: { $0.after?.time ?? 0 }).first,
                 gap.after?.time ?? 0 <= time
             else { return false }
             return analysis.membership.accusations.all.from(gap.before?.time ?? 0, by: \.moment.time).prefix(64).contains {
-                $0.moment.time < time - Span.second && $0.failed.contains(accusation.by)
+                $0.moment.time < time - Span.second && $0.failed.contains(node)
             }
         }
     }
@@ -157,6 +181,23 @@ struct RingEvidence {
         }
     }
 
+    /// Over multicast, corosync takes in any host that has its key. Newcomers that expect fewer votes than the ring has are not of this cluster.
+    private func addMergedStrangers(to evidence: inout Evidence) {
+        guard analysis.usesMulticast, let first = analysis.membership.first, let last = analysis.membership.changes.all.last else { return }
+        let states = Dictionary(analysis.quorum.changes.all.map { ($0.node, $0) }) { earlier, _ in earlier }
+        let strangers = last.members.filter { !first.members.contains($0) }.compactMap { states[$0] }.filter {
+            $0.state.votes > 0 && $0.state.expected > 0 && $0.state.expected < last.members.count
+        }
+        guard strangers.count > 1, let since = strangers.map(\.moment).min(by: { $0.frame < $1.frame }) else { return }
+        let hosts = strangers.map { Host.node($0.node) }
+        let text = "\(wording.hosts(hosts)) expected \(strangers[0].state.expected) votes, but joined a ring of \(last.members.count) nodes"
+        evidence.observations.append(
+            Observation(.foreignRing, hosts, from: since, until: evidence.end, text).with {
+                ($0.suggests, $0.settings) = ([.foreignCluster, .configMismatch], [.nodelist])
+            }
+        )
+    }
+
     private func addStalls(to evidence: inout Evidence) {
         var stalls = analysis.rotations.stalls
         if analysis.tokens.count == 0 {
@@ -171,9 +212,11 @@ struct RingEvidence {
             let changes = analysis.membership.changes.all.from(to.time - Span.second, by: \.moment.time).prefix {
                 $0.moment.time <= to.time + Span.second
             }
+            let holder =
+                changes.isEmpty && to.time < evidence.end.time - Span.second ? analysis.tokenHolder(from: from, until: to, roster) : []
             let isJoin = changes.contains { !$0.joined.isEmpty } && changes.allSatisfy(\.departures.isEmpty)
             evidence.observations.append(
-                Observation(isJoin || analysis.tokens.count == 0 ? .gathered : .stalled, [], from: from, until: to, text)
+                Observation(isJoin || analysis.tokens.count == 0 ? .gathered : .stalled, holder, from: from, until: to, text)
             )
         }
     }

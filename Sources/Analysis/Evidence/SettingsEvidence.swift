@@ -46,6 +46,9 @@ struct SettingsEvidence {
             if one.cipher != other.cipher { return ([.cipher], "uses cipher \(one.cipher.name), not \(other.cipher.name)") }
             if one.hash != other.hash { return ([.hash], "uses hash \(one.hash.name), not \(other.hash.name)") }
             return key == otherKey ? nil : ([.key], "uses another of the given keys")
+        case (.opened(let scheme, _), .locked) where scheme.cipher == .none:
+            return ([.cipher], "does not encrypt its packets, unlike the others")
+        case (.locked, .opened(let scheme, _)) where scheme.cipher == .none: return ([.cipher], "encrypts its packets, unlike the others")
         case (.locked, .opened): return ([.key], "sends packets that the key of the others does not open")
         case (.opened, .locked): return ([.key], "uses the given key, which does not open the packets of the others")
         case (.none, .none): return nil
@@ -71,28 +74,36 @@ struct SettingsEvidence {
         for (route, counts) in links where counts.pongs >= 3 {
             answered[route.destination] = max(answered[route.destination] ?? 0, counts.lastPong?.time ?? 0)
         }
+        let unicast = analysis.traffic.routes.keys.filter { !$0.destination.isForMany && $0.source != $0.destination }
+        let tokenHolders = Set(unicast.flatMap { [$0.source, $0.destination] })
+        let passers = Set(unicast.filter { analysis.traffic.lastData(of: $0) > evidence.end.time - 3 * Span.second }.map(\.destination))
         let senders = analysis.traffic.senders.compactMap { sender in sender.profile.map { (address: sender.address, profile: $0) } }
         for (_, network) in Dictionary(grouping: senders, by: { roster.link(of: $0.address) }).sorted(by: { $0.key < $1.key }).prefix(1) {
             // The usual profile is that of most hosts. Of two, it is the one that the key opens, the older one, or the recorder's.
             let sample = network.prefix(64)
             // If nobody was seen to start, a node that sends the token to itself is the one that is left out.
             let hasStart = sample.contains { $0.profile.packets.first.time - evidence.start.time >= 2 * Span.second }
-            func weight(_ sender: (address: IPAddress, profile: TrafficWatch.Profile)) -> (Int, Int, Int64, Int, Int) {
+            func weight(_ sender: (address: IPAddress, profile: TrafficWatch.Profile)) -> (Int, Int, Int, Int64, Int, Int) {
                 let isListed = analysis.cluster?.nodes.contains { $0.addresses.contains(sender.address) } ?? true
                 let allies = isListed ? sample.count { difference($0.profile, sender.profile) == nil } : 0
+                // Another cluster on the multicast address may be the larger one.
+                let isAtHome =
+                    analysis.usesMulticast && roster.recorders.contains(roster[sender.address]) && passers.contains(sender.address)
                 let seconds = (sender.profile.packets.first.time - evidence.start.time) / (2 * Span.second)
                 let isAlone = !hasStart && analysis.traffic[sender.address]?.lastOwnToken ?? 0 > evidence.end.time - 3 * Span.second
                 return (
-                    allies, sender.profile.protection == .locked || isAlone ? 0 : 1, -seconds, isAlone ? 0 : 1,
+                    isAtHome ? 1 : 0, allies, sender.profile.protection == .locked || isAlone ? 0 : 1, -seconds, isAlone ? 0 : 1,
                     roster.recorders.contains(roster[sender.address]) ? 1 : 0
                 )
             }
             guard let usual = sample.max(by: { weight($0) < weight($1) }) else { continue }
-            let usualRings = Set(network.filter { difference($0.profile, usual.profile) == nil }.compactMap { ring(of: $0.address) })
+            let allies = network.filter { difference($0.profile, usual.profile) == nil }
+            let usualRings = Set(allies.compactMap { ring(of: $0.address) })
+            let lastUsual = allies.map(\.profile.packets.last.time).max() ?? 0
             var odd: [Observation] = []
             for (address, profile) in network {
                 guard let (settings, text) = difference(profile, usual.profile), profile.packets.count >= 4,
-                    profile.packets.duration >= Span.second, usual.profile.packets.last.time > profile.packets.first.time,
+                    profile.packets.duration >= Span.second, lastUsual > profile.packets.first.time,
                     // Nodes can differ and still work together: behind relays, or while the key is being changed.
                     answered[address] ?? 0 < profile.packets.last.time - 5 * Span.second
                         || answered[address] ?? 0 < profile.packets.first.time,
@@ -106,7 +117,7 @@ struct SettingsEvidence {
                     until: profile.packets.last,
                     "\(wording.host(host)) \(text)"
                 )
-                let mayBeForeign = analysis.usesMulticast && settings == [.key] && host.node == nil
+                let mayBeForeign = analysis.usesMulticast && settings == [.key] && host.node == nil && !tokenHolders.contains(address)
                 odd.append(
                     observation.with {
                         ($0.settings, $0.isOpen) = (settings, true)
@@ -128,16 +139,12 @@ struct SettingsEvidence {
     /// Each ring has one representative, which sends merge detects. Two of them that hear each other for long have rings that cannot merge.
     private func addUnreadableRings(to evidence: inout Evidence) {
         let end = evidence.end
-        func isBeacon(_ packets: Spell) -> Bool {
-            packets.count >= 6 && packets.duration >= 3 * Span.second && packets.duration > Int64(packets.count) * 150 * Span.millisecond
-                && end.time - packets.last.time < 2 * Span.second
-        }
-        let lengths = Set(analysis.traffic.senders.compactMap(\.beacon).filter { isBeacon($0.packets) }.map(\.length))
+        let lengths = Set(analysis.traffic.senders.compactMap(\.beacon).filter { $0.packets.isBeacon(until: end) }.map(\.length))
         var beacons: [(host: Host, length: Int, packets: Spell, isAlone: Bool)] = []
         for sender in analysis.traffic.senders where roster.link(of: sender.address) == 0 && sender.profile?.protection == .locked {
             // The representative of a busy ring sends other packets in between. Digests differ by less than any two kinds of message do.
-            let own = sender.rhythms.filter { rhythm in
-                isBeacon(rhythm.packets) && lengths.contains { abs($0 - rhythm.length) <= 16 }
+            let own = sender.announcements(until: end).filter { rhythm in
+                lengths.contains { abs($0 - rhythm.length) <= 16 }
             }
             guard let (length, packets) = own.max(by: { $0.packets.count < $1.packets.count }) else { continue }
             let isAlone = (sender.lastOwnToken ?? 0) > end.time - 3 * Span.second
@@ -207,8 +214,9 @@ struct SettingsEvidence {
 
     // MARK: Nodelists and timeouts
 
-    /// knet pings every node of its nodelist, whether or not that answers.
+    /// knet pings every node of its nodelist, whether or not that answers. udpu sends joins and merge detects to all of them.
     private func addNodelists(to evidence: inout Evidence) {
+        let gatherings = GatheringEvidence(analysis, roster, wording)
         let traffic = analysis.traffic
         let listed = Set(analysis.cluster?.nodes.flatMap { $0.addresses.compactMap { $0 } } ?? [])
         let refusals = analysis.network.complaints.filter { $0.key.failure == .portUnreachable }
@@ -224,6 +232,8 @@ struct SettingsEvidence {
             // What the receiver sent before its latest start, it sent with another nodelist.
             let stopped = closedPorts[receiver.address].flatMap { flow.packets.last.time - $0.time >= 4 * Span.second ? $0 : nil }
             let isIgnored = back.map { $0.packets.last.time < stopped?.time ?? 0 } ?? true
+            // The other nodes leave a stranger alone. One that they accept keeps the ring from forming.
+            let isRestless = gatherings.hasGathered(other, during: flow.packets)
             let text: String
             if !listed.isEmpty, listed.contains(receiver.address), !roster.members.contains(host), isIgnored {
                 text = "\(wording.host(host)) sends to \(wording.host(other)), but is not in the nodelist"
@@ -231,19 +241,34 @@ struct SettingsEvidence {
                 receiver.last?.time ?? 0 >= flow.packets.last.time - 2 * Span.second
             {
                 text = "\(wording.host(host)) pings \(wording.host(other)), which pings other nodes but never this one"
+            } else if receiver.profile?.transport == .udpu, back == nil, roster.recorders.contains(other),
+                isRestless || announcesAlike(sender, receiver, until: evidence.end),
+                traffic.routes.keys.contains(where: { $0.source == receiver.address && $0.destination != $0.source })
+            {
+                text = "\(wording.host(host)) sends to \(wording.host(other)), which calls other nodes but never this one"
             } else {
                 continue
             }
             evidence.observations.append(
                 Observation(
                     .settingDiffers,
-                    [stopped != nil || isAccepted(host, apartFrom: other) ? other : host],
+                    [stopped != nil || isRestless || isAccepted(host, apartFrom: other) ? other : host],
                     from: stopped ?? flow.packets.first,
                     until: flow.packets.last,
                     text
-                ).with { $0.settings = [.nodelist] }
+                ).with {
+                    $0.settings = [.nodelist]
+                    // Over multicast, any host with the key gets into the ring, whatever its nodelist.
+                    guard analysis.usesMulticast else { return }
+                    $0.suggests.insert(.foreignCluster)
+                    if host.node == nil { ($0.suggests, $0.mayBeBystanders) = ($0.suggests.union([.duplicateNodeID]), true) }
+                }
             )
         }
+    }
+
+    private func announcesAlike(_ one: TrafficWatch.Sender, _ other: TrafficWatch.Sender, until end: Moment) -> Bool {
+        !Set(one.announcements(until: end).map(\.length)).isDisjoint(with: other.announcements(until: end).map(\.length))
     }
 
     /// Whether a third node works with `host`. Then the fault is in the nodelist that lacks it.
@@ -254,12 +279,18 @@ struct SettingsEvidence {
 
     /// corosync derives knet's ping interval from the token timeout.
     private func addPingIntervals(to evidence: inout Evidence) {
+        let slow = Set(
+            analysis.usableLinks(roster).filter { $0.value.slowAnswers.all.count { $0.delay >= 200 * Span.millisecond } >= 3 }.keys.flatMap
+            { [$0.source, $0.destination] }
+        )
         var intervals: [Host: (interval: Int64, last: Moment)] = [:]
         for (route, counts) in analysis.usableLinks(roster).sorted(by: {
             ($0.key.source, $0.key.destination) < ($1.key.source, $1.key.destination)
         }) {
+            // A starved node pings late, and guesses go wrong on a slow link.
+            let isSlow = slow.contains(route.source)
             let recent = counts.intervals.suffix(5).sorted()
-            guard roster.link(of: route.source) == 0, recent.count >= 3, counts.pongs >= 3, let last = counts.lastPong,
+            guard roster.link(of: route.source) == 0, recent.count >= 3, counts.pongs >= 3, !isSlow, let last = counts.lastPong,
                 recent[recent.count - 2] - recent[recent.count / 4] < recent[recent.count / 2] / 8
             else { continue }
             intervals[roster[route.source]] = (recent[recent.count / 2], last)
@@ -295,12 +326,20 @@ struct SettingsEvidence {
 
     private func addSharedIdentities(to evidence: inout Evidence) {
         let isForeign = analysis.hasForeignNodeIDs
-        // One change is a host that moved.
-        for conflict in analysis.identities.conflicts.values where conflict.turns >= 3 || isForeign {
+        for conflict in analysis.identities.conflicts.values where analysis.isShared(conflict) || isForeign {
             let text = "\(conflict.first) and \(conflict.second) both say that they are node \(conflict.node)"
-            let (sign, hosts): (Sign, [Host]) = isForeign ? (.foreignRing, roster.intruders) : (.sharedNodeID, [.node(conflict.node)])
+            guard !isForeign else {
+                evidence.observations.append(Observation(.foreignRing, roster.intruders, from: conflict.begin, until: evidence.end, text))
+                continue
+            }
+            // All hosts of a second cluster send when it starts. Later its representative is all that there is to see of an idle one.
+            let hasSeenAll = [conflict.first, conflict.second].contains { analysis.traffic[$0]?.gatherings.all.isEmpty == false }
             evidence.observations.append(
-                Observation(sign, hosts, from: conflict.begin, until: isForeign ? evidence.end : conflict.last, text)
+                Observation(.sharedNodeID, [.node(conflict.node)], from: conflict.begin, until: conflict.last, text).with {
+                    guard analysis.usesMulticast, !hasSeenAll else { return }
+                    $0.suggests.insert(.foreignCluster)
+                    $0.mayBeBystanders = true
+                }
             )
         }
         for (place, station) in analysis.network.stations where station.hasMovedInARP && analysis.traffic.knows(place.address) {
@@ -317,7 +356,12 @@ struct SettingsEvidence {
 extension CaptureAnalysis {
     /// Whether several node ids are used twice on the multicast address. A cloned node has one id, and a second cluster has its own set.
     var hasForeignNodeIDs: Bool {
-        identities.conflicts.count > 1 && identities.conflicts.values.contains { $0.turns >= 3 } && usesMulticast
+        identities.conflicts.count > 1 && identities.conflicts.values.contains(where: isShared) && usesMulticast
+    }
+
+    /// Whether both addresses were in use at once. One change is a host that moved, and two may be one that moved back.
+    func isShared(_ conflict: IdentityWatch.Conflict) -> Bool {
+        conflict.turns >= 3 || conflict.turns == 2 && conflict.last.time - conflict.begin.time < Span.second
     }
 
     /// Of each two addresses with one node id, the other cluster's: it is not in the nodelist, began later, or gets no token here.

@@ -23,7 +23,7 @@ struct IncidentWriter {
             severity,
             kind(candidates),
             candidates,
-            of: episode.hosts,
+            of: episode.culprits,
             at: start,
             candidates.count == 1 ? summary(candidates[0]) : openSummary(candidates),
             details: details,
@@ -33,7 +33,7 @@ struct IncidentWriter {
         (incident.consequences, incident.isIndirect) = (episode.consequences, episode.topic == .symptom)
         incident.links = candidates == [.linkDown] || episode.topic == .quality ? Set(episode.observations.flatMap(\.links)).sorted() : []
         incident.settings = candidates.contains(.configMismatch) ? settings : []
-        if candidates.count > 1 || (episode.hosts.isEmpty && !episode.isPlanned) { incident.next = next }
+        if candidates.count > 1 || (episode.culprits.isEmpty && !episode.isPlanned) { incident.next = next }
         return incident
     }
 
@@ -107,7 +107,9 @@ struct IncidentWriter {
         let fact =
             switch episode.lead.sign {
             case .silent where episode.hosts.count == 2: "\(name) lost contact with each other"
-            case .silent, .recorderSilent, .excluded: "\(name) fell silent"
+            case .silent, .recorderSilent, .groupSilent: "\(name) fell silent"
+            case .excluded: "a ring was formed without \(name)"
+            case .foreignRing, .sharedNodeID: episode.lead.text
             case .absent: "the ring lacks \(name)"
             case .hearsNobody: "\(name) lost contact with all other nodes"
             case .restarted: "\(name) was restarted without leaving the ring"
@@ -117,6 +119,7 @@ struct IncidentWriter {
             case .reformed: "the ring is formed again and again"
             case .saidGoodbye: "\(name) left right after it had joined"
             case .rotationsErratic: "the token is often late"
+            case .tooBig: "probes of the path MTU fail"
             case .messagesStuck: "some messages never arrive"
             default: "the ring lost touch with \(name)"
             }

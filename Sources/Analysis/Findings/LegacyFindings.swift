@@ -110,7 +110,7 @@ struct LegacyFindings {
         var lost = Incident(
             .critical,
             "node-lost",
-            wasHeard ? [.nodeIsolated, .oneWay, .packetLoss] : [.hostDown, .nodeIsolated, .nodePaused],
+            wasHeard ? [.nodeIsolated, .oneWay, .packetLoss] : [.hostDown, .nodeIsolated, .nodePaused, .oneWay],
             of: [.node(departure.node)],
             at: (last ?? departure.moment).time,
             "\(wording.node(departure.by)) declared \(name) dead (\(message))" + (wasHeard ? ", though it was sending" : ""),

@@ -8,6 +8,7 @@ struct Connectivity {
     private let wording: Wording
     private let usesMulticast: Bool
     private let usesKnet: Bool
+    private let serverOutages: [Observation]
     /// For each host, the times at which its own state explains its breaks.
     private var excuses: [Host: [Spell]] = [:]
 
@@ -16,6 +17,7 @@ struct Connectivity {
 
     init(_ evidence: Evidence, _ roster: Roster, _ wording: Wording, usesMulticast: Bool, usesKnet: Bool) {
         self.usesKnet = usesKnet
+        serverOutages = evidence.observations.filter { $0.sign == .quorumServerSilent }.sorted { $0.from < $1.from }
         (self.evidence, self.roster, self.wording, self.usesMulticast) = (evidence, roster, wording, usesMulticast)
         for observation in evidence.observations.sorted(by: { $0.from < $1.from })
         where observation.sign.explainsAbsence && observation.sign != .appeared {
@@ -118,8 +120,17 @@ struct Connectivity {
         let hosts = Set(working.union(broken).flatMap { [$0.low, $0.high] })
         let groups = components(of: hosts, joinedBy: working.map { ($0.low, $0.high) })
         let (askers, targets) = (Set(round.map(\.asker)), Set(round.map(\.target)))
-        func weight(_ group: [Host]) -> (Int, Int, Int) {
-            (group.count, group.contains(where: targets.contains) ? 0 : 1, group.contains(where: roster.recorders.contains) ? 1 : 0)
+        // A host that lost the quorum server at the same time has lost more than its peer.
+        let cutOff = Set(
+            serverOutages.from(round[0].onset.time - 2 * Self.together, by: \.from).prefix {
+                $0.from <= round[0].onset.time + 2 * Self.together
+            }.flatMap(\.hosts)
+        )
+        func weight(_ group: [Host]) -> (Int, Int, Int, Int) {
+            (
+                group.count, cutOff.isDisjoint(with: group) ? 1 : 0, group.contains(where: targets.contains) ? 0 : 1,
+                group.contains(where: roster.recorders.contains) ? 1 : 0
+            )
         }
         guard let main = groups.max(by: { weight($0) < weight($1) }) else { return [] }
         if main.count == 1, hosts.count > 2, case let hub = roster.common(to: Array(broken)), hub.count == 1 {
@@ -134,7 +145,13 @@ struct Connectivity {
                 }
             ]
         }
-        return [observation(of: outside, round, isExplained: false)] + history(of: outside, round)
+        let cut = observation(of: outside, round, isExplained: false).with {
+            // The nodes on one side of a split reach each other. Two that do not are both dropped by the rest.
+            guard $0.sign == .groupSilent, broken.contains(where: { outside.contains($0.low) && outside.contains($0.high) }) else { return }
+            $0.suggests.insert(.pairBlocked)
+            $0.mayBeBystanders = outside.count > 2
+        }
+        return [cut] + history(of: outside, round)
     }
 
     /// A link that worked a moment ago is not misconfigured.
@@ -162,17 +179,23 @@ struct Connectivity {
             if !roster.recorders.isEmpty { result.suggests = [.configMismatch] } else if hosts.count > 1 { result.suggests = [.partition] }
         } else if inbound.isEmpty {
             result = Self.observation(.hearsNobody, hosts, breaks) { "\(name) heard none of \(others) for \($0)" }
+            // Nodes ignore a host that their nodelist lacks.
+            if isFromStart, roster.members.count > 2 {
+                (result.suggests, result.settings) = (result.suggests.union([.configMismatch]), [.nodelist])
+            }
         } else if isFromStart, breaks.allSatisfy({ !$0.isOpen }), !wasMember(hosts, until: breaks[0].until) {
             return Self.observation(.appeared, hosts, breaks) { "\(name) began to send after \($0)" }
         } else if hosts.count > 1 {
             result = Self.observation(.groupSilent, hosts, breaks) {
                 "\(name) were out of touch with \(others) for \($0), all from the same time"
             }
+            // Hosts that share a power supply fall silent together too.
+            result.suggests.insert(.hostDown)
         } else if manners == [.logged] {
             result = Self.observation(.silent, hosts, breaks) { "\(others) logged that \(name) was unreachable, for \($0)" }
         } else if roster.recorders.contains(hosts[0]) {
             result = Self.observation(.recorderSilent, hosts, breaks) { "\(name), where this was recorded, sent nothing for \($0)" }
-            if isFromStart { result.suggests.insert(.plannedLeave) }
+            if isFromStart, !wasMember(hosts, until: breaks[0].until) { result.suggests.insert(.plannedLeave) }
         } else if isFromStart, !wasMember(hosts, until: breaks[0].until) {
             result = Self.observation(.absent, hosts, breaks) { "nothing came from \(name) in all the \($0) of the recording" }
         } else {

@@ -50,17 +50,7 @@ struct Diagnosis {
             .observations().map(
                 logs.refined
             )
-        // A configuration changes at a start. Nodes that had been working together until they fell apart have no mismatch.
-        let starts = evidence.observations.filter { $0.sign == .appeared || $0.sign == .saidGoodbye || $0.sign == .restarted }.map(\.until)
-            .sorted()
-        let firstApart = evidence.observations.filter { $0.sign == .pairApart }.map(\.from).min() ?? 0
-        let firstTrouble =
-            evidence.observations.filter { ![.appeared, .pairApart, .halfConnected].contains($0.sign) }.map(\.from).min() ?? firstApart
-        let start = starts.from(firstApart - 2 * Episode.slack) { $0 }.first
-        guard firstTrouble > evidence.start.time + Span.second, start.map({ $0 > firstApart + 5 * Episode.slack }) ?? true else { return }
-        for index in evidence.observations.indices where evidence.observations[index].sign == .pairApart {
-            evidence.observations[index].suggests.remove(.configMismatch)
-        }
+        CrossCheck(analysis: analysis, roster: roster).apply(to: &evidence)
     }
 
     /// Adds the membership changes that must have happened, but are unreadable or were never sent: a node that is alone sends no
@@ -109,10 +99,10 @@ struct Diagnosis {
 
     /// Gives each consequence to the episode that was going on at its time, and returns those for which there is none.
     private mutating func attachConsequences(to episodes: inout [Episode], _ analysis: CaptureAnalysis) -> [Consequence] {
-        var reckoning = QuorumReckoning(analysis, roster, wording, episodes)
+        var reckoning = QuorumReckoning(analysis, roster, wording, episodes, evidence)
         var finder = EpisodeFinder(episodes)
         var consequences = evidence.consequences
-        for view in evidence.views {
+        for (index, view) in evidence.views.enumerated() {
             let episode = finder.episode(at: view.moment.time, of: view.left + view.joined).map { episodes[$0] }
             let ring = view.ring.map { "ring \($0)" } ?? "by inference, a ring"
             let members = wording.hosts(view.members)
@@ -124,13 +114,7 @@ struct Diagnosis {
                     Consequence(kind: .nodeRejoined, moment: view.moment, hosts: view.joined, text: "\(ring) of \(members) was formed")
                 )
             }
-            let othersRun = episode.map { $0.candidates.isSubset(of: Cause.network.subtracting([.configMismatch])) } ?? false
-            consequences += reckoning.take(
-                view,
-                isFault: episode.map { !$0.isPlanned && !$0.isOrderly } ?? false,
-                othersRun: othersRun,
-                isRestless: episode?.candidates.isDisjoint(with: [.pairBlocked, .packetLoss]) == false
-            )
+            consequences += reckoning.take(viewAt: index, in: episode)
         }
         quorumVerdicts = reckoning.verdicts
         finder = EpisodeFinder(episodes)

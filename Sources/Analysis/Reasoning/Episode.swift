@@ -48,6 +48,13 @@ struct Episode {
         return candidates == [.configMismatch] ? started?.hosts ?? suspects : suspects
     }
 
+    /// The hosts at fault: none unless all candidates have the same.
+    var culprits: [Host] {
+        let witnesses = candidates.compactMap { cause in observations.first { $0.suggests.contains(cause) } }
+        return observations.contains { $0.mayBeBystanders && !$0.suggests.isDisjoint(with: candidates) }
+            || Set(witnesses.map(\.hosts).filter { !$0.isEmpty }).count > 1 ? [] : hosts
+    }
+
     var isPlanned: Bool { candidates.allSatisfy(\.isPlanned) }
 
     /// Whether the host left without keeping the ring waiting.
@@ -143,6 +150,12 @@ struct Episode {
 
     private mutating func absorb(_ other: Episode) {
         candidates = other.admitted(of: candidates)
+        // Pauses that are short and keep coming are an overload.
+        if candidates == [.nodePaused], other.candidates == [.nodeOverloaded], other.until - other.from >= 2 * Self.slack,
+            observations.allSatisfy({ $0.sign != .resumed || $0.until - $0.from < Self.slack })
+        {
+            candidates = [.nodeOverloaded]
+        }
         explained += other.observations + other.explained
         if other.topic == .symptom { from = min(from, max(other.from, from - 3 * Self.slack)) }
         until = max(until, other.until)

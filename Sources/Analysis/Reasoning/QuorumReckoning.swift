@@ -1,3 +1,5 @@
+import ClusterLogs
+
 /// Works out what membership changes meant for quorum.
 ///
 /// The flag in votequorum's messages cannot tell: a node sends it before it counts the votes of the new ring. So the votes are counted
@@ -7,6 +9,9 @@ struct QuorumReckoning {
     private let roster: Roster
     private let wording: Wording
     private let deviceOutages: [Episode]
+    private let views: [View]
+    /// The hosts that announce a ring at the end of the recording.
+    private let announcers: Set<Host>
     private let hasDevice: Bool
     private let expected: UInt64
     private var votes: [Host: UInt64] = [:]
@@ -14,13 +19,20 @@ struct QuorumReckoning {
     /// Whether each host has quorum after the latest view; missing if that is not known.
     private(set) var verdicts: [Host: Bool] = [:]
 
-    init(_ analysis: CaptureAnalysis, _ roster: Roster, _ wording: Wording, _ episodes: [Episode]) {
+    init(_ analysis: CaptureAnalysis, _ roster: Roster, _ wording: Wording, _ episodes: [Episode], _ evidence: Evidence) {
+        views = evidence.views
+        let end = analysis.recording.last ?? evidence.end
+        announcers = Set(
+            analysis.traffic.senders.filter { !$0.announcements(until: end).isEmpty || $0.lastOwnToken ?? 0 > end.time - 3 * Span.second }
+                .map { roster[$0.address] }
+        )
         (self.analysis, self.roster, self.wording) = (analysis, roster, wording)
         deviceOutages = episodes.filter { ($0.observations + $0.explained).contains { $0.sign == .quorumServerSilent } }
         let states = analysis.quorum.states
         hasDevice =
             analysis.cluster?.hasQuorumDevice == true || !analysis.network.quorumClients.isEmpty
             || states.values.contains { $0.hasDeviceVote != nil }
+            || analysis.log.events.contains { $0.kind == .quorumDeviceAwaited }
         var votes: [Host: UInt64] = [:]
         for node in analysis.cluster?.nodes ?? [] { votes[.node(node.id)] = UInt64(node.votes) }
         for (node, state) in states where state.expected > 0 { votes[.node(node)] = state.votes }
@@ -43,9 +55,32 @@ struct QuorumReckoning {
         return cluster.survivesWithoutMajority ? nil : false
     }
 
-    /// The consequences of the next view. `isFault` says that those who left did not do so in order, `othersRun` that they still run, and
-    /// `isRestless` that they may still hear some nodes. Their ring may then never last until the votes are counted.
-    mutating func take(_ view: View, isFault: Bool, othersRun: Bool, isRestless: Bool) -> [Consequence] {
+    /// Whether a side is seen in a ring of its own, between the last ring that it shared with the other side and the next.
+    private func isSeenApart(_ side: [Host], from other: [Host], around index: Int, isOpen: Bool) -> Bool {
+        if isOpen, !announcers.isDisjoint(with: side) { return true }
+        func isApart(_ view: View) -> Bool { !view.members.contains(where: side.contains) || !view.members.contains(where: other.contains) }
+        let nearby = Array(views[index...].prefix(64).prefix(while: isApart)) + views[..<index].suffix(64).reversed().prefix(while: isApart)
+        return nearby.contains { $0.ring != nil && !$0.isBrief && $0.members.contains(where: side.contains) }
+    }
+
+    /// Whether the sides may still hear something of each other. They can then go on gathering, and never get to count their votes.
+    private func isRestless(_ episode: Episode) -> Bool {
+        // knet takes a link down at both ends if either direction fails.
+        let halfOpen: Set<Cause> = analysis.usesKnet ? [] : [.oneWay, .firewallReject]
+        return !episode.candidates.isDisjoint(with: halfOpen.union([.pairBlocked, .packetLoss, .slowLink, .duplicateAddress]))
+    }
+
+    /// The consequences of a view, which `episode` brought about. Views have to be taken in order.
+    mutating func take(viewAt index: Int, in episode: Episode?) -> [Consequence] {
+        let view = views[index]
+        let isFault = episode.map { !$0.isPlanned && !$0.isOrderly } ?? false
+        let othersRun = episode.map { $0.candidates.isSubset(of: Cause.network) && $0.candidates != [.configMismatch] } ?? false
+        func hasCounted(_ side: [Host], without other: [Host]) -> Bool {
+            // Rings and votes are mixed up where node ids are.
+            if episode?.candidates.isDisjoint(with: [.duplicateNodeID, .foreignCluster]) == false { return false }
+            guard let episode, othersRun, isRestless(episode) else { return true }
+            return isSeenApart(side, from: other, around: index, isOpen: episode.isOpen)
+        }
         var result: [Consequence] = []
         func note(_ kind: Consequence.Kind, _ hosts: [Host], _ text: String) {
             result.append(Consequence(kind: kind, moment: view.moment, hosts: hosts, text: text))
@@ -55,8 +90,11 @@ struct QuorumReckoning {
         let (members, left) = (wording.hosts(view.members), wording.hosts(view.left))
         let hadQuorum = !view.left.isEmpty && isQuorate(view.members + view.left, at: time) != false
         if !view.isLogged, ours == false, hadQuorum, view.members.contains(where: { verdicts[$0] != false }) {
-            note(.quorumLost, view.members, "\(members) lost quorum, which needs \(expected / 2 + 1) of \(expected) votes")
-            hasLostQuorum = true
+            let isLost = hasCounted(view.members, without: view.left)
+            let text =
+                "\(members) \(isLost ? "lost" : "had too few votes for") quorum, which needs \(expected / 2 + 1) of \(expected) votes"
+            note(isLost ? .quorumLost : .quorumAtRisk, view.members, text)
+            hasLostQuorum = hasLostQuorum || isLost
         } else if !view.isLogged, hasLostQuorum, ours == true, view.members.contains(where: { verdicts[$0] == false }),
             view.members.allSatisfy({ verdicts[$0] != true })
         {
@@ -64,9 +102,13 @@ struct QuorumReckoning {
         }
         if isFault, !view.left.isEmpty {
             if ours == true, theirs == true {
-                let text = othersRun ? "\(members) and \(left) each went on with quorum" : "if \(left) still runs, both sides have quorum"
+                let isSplit = othersRun && hasCounted(view.members, without: view.left) && hasCounted(view.left, without: view.members)
+                let text =
+                    isSplit
+                    ? "\(members) and \(left) each went on with quorum"
+                    : "if \(othersRun ? "each has formed a ring of its own" : "\(left) still runs"), both sides have quorum"
                 note(
-                    othersRun ? .splitBrain : .quorumAtRisk,
+                    isSplit ? .splitBrain : .quorumAtRisk,
                     view.members + view.left,
                     "split brain: \(text), and only fencing protects the data"
                 )
@@ -74,8 +116,12 @@ struct QuorumReckoning {
                 let text = "\(members) is alone: without two_node it has lost quorum, and with it there is a split brain"
                 note(.quorumAtRisk, view.members, text + (othersRun ? "" : " if \(left) still runs"))
             } else if othersRun, theirs == false, !view.isLogged, view.left.contains(where: { verdicts[$0] != false }) {
-                let text = isRestless ? "has too few votes for quorum on the other side" : "lost quorum on the other side"
-                note(isRestless ? .quorumAtRisk : .quorumLost, view.left, "\(left) \(text)")
+                let isLost = hasCounted(view.left, without: view.members)
+                note(
+                    isLost ? .quorumLost : .quorumAtRisk,
+                    view.left,
+                    "\(left) \(isLost ? "lost" : "had too few votes for") quorum on the other side"
+                )
             }
             if othersRun { for host in view.left { verdicts[host] = theirs } }
         }

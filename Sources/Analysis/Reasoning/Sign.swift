@@ -18,6 +18,8 @@ enum Sign: Int, Comparable, CaseIterable {
     case unmissed
     case workedBefore, hostAnswers, noPortError, noQueuedAnswers, logEnds, keepsReforming
     case hearsNobody, groupSilent, recorderSilent, silent
+    /// It is silent here, and the evidence ends before it shows whether the other nodes miss it too.
+    case unsettled
     /// It was missing from the start, and stayed so, or joined.
     case absent, appeared
     /// It runs in a ring of its own, or in none.
@@ -79,6 +81,7 @@ enum Sign: Int, Comparable, CaseIterable {
         case .groupSilent: (.presence, [.partition], Self.silencing)
         case .recorderSilent: (.presence, [.nodePaused, .daemonDied], Self.silencing)
         case .silent: (.presence, [.hostDown, .nodeIsolated, .daemonDied, .nodePaused, .oneWay], Self.silencing)
+        case .unsettled: (.presence, [.pairBlocked], Self.any)
         case .absent: (.presence, [.hostDown, .nodeIsolated, .daemonDied, .nodePaused, .oneWay, .plannedLeave], Self.silencing)
         case .appeared: (.presence, [.nodeJoined], Self.any)
         case .staysApart: (.presence, [.configMismatch, .nodeIsolated], Cause.network)
@@ -94,7 +97,8 @@ enum Sign: Int, Comparable, CaseIterable {
         case .rotationsSlow: (.symptom, [.slowLink], Self.any)
         case .tokensLost, .retransmissions: (.symptom, [.packetLoss], Self.any)
         case .rotationsErratic: (.symptom, [.nodeOverloaded, .slowLink], Self.any)
-        case .excluded: (.symptom, [.hostDown, .nodeIsolated, .daemonDied, .nodePaused, .oneWay], Self.any)
+        case .excluded:
+            (.symptom, Cause.poorService.union([.hostDown, .nodeIsolated, .daemonDied, .nodePaused, .oneWay, .pairBlocked]), Self.any)
         case .reformed: (.symptom, [.oneWay, .configMismatch], Self.any)
         case .stalled, .gathered: (.symptom, [.nodePaused, .packetLoss], Self.any)
         }

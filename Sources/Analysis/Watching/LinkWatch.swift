@@ -27,6 +27,8 @@ struct LinkWatch {
         var closedSilences = Bounded<(pings: Spell, end: Moment?)>(limit: 4096)
         /// Pongs that took at least `slowAnswer`, each with its place among all pongs.
         var slowAnswers = Bounded<(moment: Moment, delay: Int64, place: Int)>(limit: 1024)
+        /// When a ping came after twice or three times the usual interval, so that those in between had been lost.
+        var skips = Bounded<Moment>(limit: 4096)
         /// The latest intervals between pings.
         var intervals: [Int64] = []
         fileprivate var silence: Spell?
@@ -43,7 +45,7 @@ struct LinkWatch {
     private static let outstandingLimit = 16
     static let slowAnswer = 50 * Span.millisecond
 
-    var omitted: Int { links.values.reduce(0) { $0 + $1.closedSilences.omitted } }
+    var omitted: Int { links.values.reduce(0) { $0 + $1.closedSilences.omitted + $1.skips.omitted } }
 
     mutating func takePing(on link: Link, number: UInt8?, clock: UInt64, at now: Moment) {
         guard links.count < Self.limit || links[link] != nil else { return }
@@ -85,7 +87,15 @@ extension LinkWatch.Counts {
         outstanding.append((clock, now))
         if silence?.extend(to: now) == nil { silence = Spell(now) }
         if intervals.count >= limit { intervals.removeFirst() }
-        if let lastPing { intervals.append(now.time - lastPing) }
+        if let lastPing {
+            let interval = now.time - lastPing
+            if let usual = intervals.min(), interval > usual + usual / 2, intervals.count(where: { $0 - usual <= usual / 20 }) >= 2,
+                (2...3).contains(where: { abs(interval / $0 - usual) <= usual / 40 })
+            {
+                skips.append(now)
+            }
+            intervals.append(interval)
+        }
         lastPing = now.time
     }
 

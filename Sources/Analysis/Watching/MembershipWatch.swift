@@ -180,7 +180,7 @@ struct MembershipWatch {
                 isOfAll: standing.proposal == [sender],
                 gathering: suspects.filter { isRecent(standings[$0]?.joins?.last) }.sorted(),
                 aloof: suspects.filter { standings[$0]?.joins == nil && isRecent(standings[$0]?.lastInRing) }.sorted(),
-                unheard: standing.proposal.filter { $0 != sender && !isRecent(standings[$0]?.joins?.last) }
+                unheard: standing.proposal.filter { $0 != sender && standings[$0]?.joins == nil }
             )
         )
     }

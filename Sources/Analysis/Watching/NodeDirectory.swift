@@ -43,7 +43,11 @@ struct NodeDirectory {
         guard let source = packet.content.source, packet.dialect != nil else { return nil }
         let (isOwn, isMcast) = (kind.namesSender, kind == .mcast)
         var entry = entries[source]
-        if let node = packet.node, node != 0, !isMcast, entry == nil || (entry?.isCertain == false && isOwn) {
+        // A leave message of corosync 2 may name its sender only in the failed list.
+        let leaver = packet.facts.isLeave && kind == .join && packet.facts.failed.count == 1 ? packet.facts.failed.first : nil
+        if let node = packet.node == 0 ? leaver : packet.node ?? leaver, node != 0, !isMcast,
+            entry == nil || (entry?.isCertain == false && isOwn)
+        {
             entry = Entry(node: node, isCertain: isOwn)
             if entries.count < Self.addressLimit || entries[source] != nil { entries[source] = entry }
         }

@@ -21,7 +21,8 @@ enum PacketKind {
     init(_ packet: Dissection) {
         let message = packet.message
         if message.isEqual(to: "encrypted") {
-            self = packet.envelope == nil ? .locked : .foreign
+            // A key that fitted before leaves an envelope, and the problem of a bad digest.
+            self = packet.envelope == nil || !packet.problems.isEmpty ? .locked : .foreign
         } else if let dialect = packet.dialect, packet.content.kind == .datagram {
             self = dialect.generation == nil ? .cman : Self.names.first { $0.0.isEqual(to: message) }?.1 ?? .otherTotem
         } else {

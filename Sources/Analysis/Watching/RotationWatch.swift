@@ -35,16 +35,23 @@ struct RotationWatch {
     private(set) var closedStalls = Bounded<(from: Moment, to: Moment)>()
     private(set) var stuck = Bounded<StuckMessage>()
     private(set) var idleTimeouts = Bounded<Timeout>()
+    /// Waits of a ring with work to do, each with the nodes that showed by a resend that they did not have the token.
+    private(set) var waits = Bounded<(end: Moment, resenders: Set<UInt32>)>()
     /// For each node, how many messages it had to wait for.
     private(set) var lackedMessages: [UInt32: Int] = [:]
     /// The latest ring, and the ways that its token was seen to take.
     private(set) var hops: (ring: RingID, routes: Set<TrafficWatch.Route>)?
     /// The number of members of the latest ring, from the hops between two visits of the token.
     private(set) var ringSize: Int?
+    /// The same for the ring that the recording begins in.
+    private(set) var firstRingSize: Int?
 
     private var start: (ring: RingID, node: UInt32, moment: Moment, hop: UInt32, sequence: UInt32)?
     /// Whether the latest rotation carried messages. Otherwise the representative may hold the token (`seqno_unchanged_const`).
     private var hadMessages = false
+    private var hasGathered = false
+    /// When each node first sent its token again since the token last moved.
+    private var resenders: [UInt32: Int64] = [:]
     private var count = 0
     private var hopCount = 0
     private var lastPass: Moment?
@@ -85,6 +92,7 @@ struct RotationWatch {
     mutating func takeLeave() { (lastPass, start, joins) = (nil, nil, nil) }
 
     mutating func takeJoin(at now: Moment) {
+        hasGathered = true
         if joins?.extend(to: now) == nil { joins = Spell(now) }
     }
 
@@ -96,10 +104,17 @@ struct RotationWatch {
             let isCalledFor = sender == ring.representative && now.time - lastHoldCancel.time < Self.slow
             guard repetition.kind == .token, !isCalledFor else { return }
             lastResend = now
+            if resenders[sender] == nil, resenders.count < Self.nodeLimit { resenders[sender] = now.time }
             if facts.tokenSequence == lastHop { lastUsefulResend = now }
             return
         }
         let isBusy = start?.ring == ring && hadMessages
+        if !resenders.isEmpty {
+            // A node that wakes up finds its own timer expired.
+            let early = Set(resenders.filter { now.time - $0.value >= Self.slow }.keys)
+            if !early.isEmpty, joins == nil { waits.append((now, early)) }
+            resenders = [:]
+        }
         if let lastPass, now.time - lastPass.time >= Self.stall, isBusy || waitingUntil(after: lastPass) != nil {
             closedStalls.append((lastPass, now))
         }
@@ -114,6 +129,7 @@ struct RotationWatch {
         if let start, start.ring == ring {
             guard start.node == sender else { return }
             ringSize = Int(facts.tokenSequence &- start.hop)
+            if !hasGathered { firstRingSize = ringSize }
             let resend = lastResend.flatMap { $0.frame > start.moment.frame ? $0 : nil }
             if isBusy || resend != nil || wakeUp != nil {
                 count += 1

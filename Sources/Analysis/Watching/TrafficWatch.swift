@@ -72,7 +72,7 @@ struct TrafficWatch {
         var bursts = Bounded<Spell>()
         /// Its latest unreadable packets for all nodes, as long as they have one length. A ring's representative sends merge detects so.
         var beacon: (length: Int, packets: Spell)?
-        /// The same for each short length, also between packets of other lengths, as in a busy ring.
+        /// The same for each short length, also between packets of other lengths, as in a busy ring; or its readable merge detects.
         var rhythms: [(length: Int, packets: Spell)] = []
         /// When it last sent a packet to itself from the token's socket, as a node does that is alone.
         var lastOwnToken: Int64?
@@ -93,6 +93,9 @@ struct TrafficWatch {
         fileprivate var slowSizes = Variety(within: Span.second, enough: 9)
 
         var gaps: [Gap] { closedGaps.all + [Gap(before: last, pings: pings, ringBefore: ring)] }
+
+        /// The packets that may be the merge detects of a ring that lasts until `end`.
+        func announcements(until end: Moment) -> [(length: Int, packets: Spell)] { rhythms.filter { $0.packets.isBeacon(until: end) } }
     }
 
     struct Route: Hashable {
@@ -107,7 +110,7 @@ struct TrafficWatch {
         var packets: Spell
         /// The latest time in which its unreadable tokens stayed longer than usual, as they do while they ask for messages.
         var longTokens: (tokens: Spell, followLargeMulticast: Bool)?
-        /// When it last carried an unreadable token, or over knet anything longer than a ping.
+        /// When it last carried a token, or over knet anything unreadable that is longer than a ping.
         var lastData: Int64 = 0
         fileprivate var shortestToken = Int.max
         fileprivate var growingToken = 0
@@ -118,6 +121,7 @@ struct TrafficWatch {
     private(set) var flows: [Flow] = []
     private(set) var routes: [Route: Int] = [:]
     private(set) var omittedPackets = 0
+    private(set) var lockedTokens = LockedTokenWatch()
     /// When an unreadable multicast was last large enough to fail at a usual MTU.
     private var lastLargeMulticast: Int64 = 0
     private var indices: [IPAddress: Int] = [:]
@@ -132,10 +136,15 @@ struct TrafficWatch {
     private static let burst = 300 * Span.millisecond
     /// A ping of knet with a salt, padding and SHA-512.
     private static let longestPing = 112
+    /// A token of corosync 2 with a salt, padding and MD5.
+    private static let shortestLockedToken = 116
     /// A merge detect of corosync 2 with a salt, padding and SHA-512.
     private static let longestBeacon = 200
 
     subscript(address: IPAddress?) -> Sender? { address.flatMap { indices[$0] }.map { senders[$0] } }
+
+    /// `Flow.lastData`, or 0 for a route that was never used.
+    func lastData(of route: Route) -> Int64 { routes[route].map { flows[$0].lastData } ?? 0 }
 
     func knows(_ address: IPAddress?) -> Bool { address.map { indices[$0] != nil } ?? false }
 
@@ -176,7 +185,7 @@ struct TrafficWatch {
         flows[flow].packets.extend(to: now)
         let (index, length) = (flows[flow].sender, packet.content.length)
         noteReturn(of: index, at: now)
-        noteProfile(of: index, packet, kind, isMulticast: flows[flow].receiver == nil)
+        noteProfile(of: index, packet, kind, receiver: flows[flow].receiver)
         let mayBePing =
             kind == .locked && length <= Self.longestPing && senders[index].profile?.transport == .knet
             && length == senders[index].profile?.shortest
@@ -192,6 +201,10 @@ struct TrafficWatch {
             noteJoins(Spell(now), of: index)
         } else if kind == .mcast {
             senders[index].hasSettled = true
+        } else if kind == .token {
+            flows[flow].lastData = now.time
+        } else if kind == .mergeDetect {
+            noteRhythm(length, of: index, at: now)
         } else if kind == .locked {
             if route.source != route.destination { noteSize(length, of: index, at: now) }
             if flows[flow].receiver == nil, length > 1000 { lastLargeMulticast = now.time }
@@ -199,6 +212,13 @@ struct TrafficWatch {
             let isToken = flows[flow].receiver != nil && !Self.isFromOwnSocket(packet.content)
             let isKnet = senders[index].profile?.transport == .knet
             if isToken, !isKnet || length > Self.longestPing { flows[flow].lastData = now.time }
+            if packet.dialect == .corosync2, route.source != route.destination {
+                if !isToken {
+                    lockedTokens.takeMessage(length: length, at: now)
+                } else if length >= Self.shortestLockedToken {
+                    lockedTokens.takeToken(route, length: length, at: now)
+                }
+            }
             if isToken, packet.dialect == .corosync2 {
                 noteToken(length, of: flow, at: now)
             } else {
@@ -207,7 +227,9 @@ struct TrafficWatch {
             if isToken, isKnet, let ping = senders[index].profile?.shortest { noteGrowth(length, after: ping, of: flow, at: now) }
         }
         if route.source == route.destination {
-            if !Self.isFromOwnSocket(packet.content) { senders[index].lastOwnToken = now.time }
+            if !Self.isFromOwnSocket(packet.content) {
+                (senders[index].lastOwnToken, senders[index].hasSettled, senders[index].run) = (now.time, true, nil)
+            }
         } else if kind == .locked, flows[flow].receiver == nil || Self.isFromOwnSocket(packet.content) {
             noteBeacon(length, of: index, at: now)
         }
@@ -259,10 +281,12 @@ struct TrafficWatch {
         if isJustBack(index, now) { senders[index].closedGaps.changeLast { $0.queuedAnswers -= 1 } }
     }
 
-    private mutating func noteProfile(of index: Int, _ packet: Dissection, _ kind: PacketKind, isMulticast: Bool) {
+    private mutating func noteProfile(of index: Int, _ packet: Dissection, _ kind: PacketKind, receiver: Int?) {
         let (now, content) = (Moment(packet), packet.content)
         var protection = kind == .locked ? Protection.locked : .none
-        if let envelope = packet.envelope, envelope.scheme.needsKey { protection = .opened(envelope.scheme, key: envelope.keyName) }
+        if kind != .locked, let envelope = packet.envelope, envelope.scheme.needsKey {
+            protection = .opened(envelope.scheme, key: envelope.keyName)
+        }
         // The answer to a probe of the path MTU is shorter than a ping, by one block of the cipher. With SHA-1 or MD5 no ping is so short.
         let known = senders[index].profile?.shortest
         let isProbeAnswer = kind == .locked && (content.length == 48 || content.length == 52 || (content.length == 64 && known == 80))
@@ -286,10 +310,12 @@ struct TrafficWatch {
         profile.packets.extend(to: now)
         profile.dialect = packet.dialect ?? profile.dialect
         let patience = content.length + 16 == senders[index].pingLength ? Self.longGap : Self.burst
-        if !isProbeAnswer, now.time - senders[index].lastLarge > patience {
+        // A host that gets large packets all the time may seem to answer probes all the time. Its peer's pings show the size of its own.
+        let isLikePeers = receiver.flatMap { senders[$0].profile?.shortest } == content.length
+        if !isProbeAnswer, isLikePeers || now.time - senders[index].lastLarge > patience {
             profile.shortest = min(profile.shortest, content.length)
         }
-        if isMulticast {
+        if receiver == nil {
             profile.transport = .udp
         } else if kind == .ping || kind == .pong {
             profile.transport = .knet
@@ -304,6 +330,9 @@ struct TrafficWatch {
     }
 
     private mutating func noteToken(_ length: Int, of flow: Int, at now: Moment) {
+        // Redundant rings test a faulty ring with shorter packets.
+        guard length >= Self.shortestLockedToken else { return }
+        senders[flows[flow].sender].hasSettled = true
         flows[flow].shortestToken = min(flows[flow].shortestToken, length)
         guard length > flows[flow].shortestToken else { return flows[flow].tokenRun = nil }
         if flows[flow].tokenRun?.tokens.extend(to: now) == nil {
@@ -343,7 +372,8 @@ struct TrafficWatch {
     }
 
     private mutating func noteJoins(_ joins: Spell, of index: Int) {
-        if let last = senders[index].gatherings.all.last, joins.first.time - last.last.time <= Self.burst, !senders[index].hasSettled {
+        if let last = senders[index].gatherings.all.last, joins.first.time - last.last.time < Self.longGathering, !senders[index].hasSettled
+        {
             senders[index].gatherings.changeLast { $0.extend(to: joins.last) }
         } else {
             senders[index].gatherings.append(joins)
@@ -376,5 +406,13 @@ struct TrafficWatch {
         if run.spell.duration >= Self.longGathering, run.beats * 2 > run.spell.count {
             noteJoins(run.spell, of: index)
         }
+    }
+}
+
+extension Spell {
+    /// Whether these packets come at the pace of merge detects, and go on until `end`.
+    func isBeacon(until end: Moment) -> Bool {
+        count >= 4 && duration >= 3 * Span.second && duration > Int64(count) * 150 * Span.millisecond
+            && end.time - last.time < 2 * Span.second
     }
 }

@@ -92,6 +92,7 @@ extension MessageRule {
             guard let votes = values.amount(0), let expected = values.amount(1) else { return nil }
             return .waitingForAll(votes: votes, expected: expected)
         },
+        MessageRule("waiting for quorum device", .quorumDeviceAwaited),
         MessageRule("lost contact with quorum device", .quorumDevice(isReachable: false)),
         MessageRule("Corosync main process was not scheduled {}for {}") { $0.amount(1).map { .notScheduled(milliseconds: $0) } },
         MessageRule("Totem is unable to form a cluster", .gatherStuck),

@@ -67,25 +67,33 @@ struct CourseReader {
             course.settings[.cipher] = cipher
             course.settings[.hash] = hash
         case .localAddress(_, let port?): if course.settings[.port] == nil { course.settings[.port] = "\(port)" }
-        case .timeouts(let token?, _): course.settings[.timeouts] = "\(token) ms"
+        case .timeouts(let token?, let consensus):
+            course.settings[.timeouts] = "\(token) ms"
+            course.consensus = consensus.map(Self.span) ?? course.consensus
+        case .quorumDeviceAwaited: course.hasQuorumDevice = true
         case .peerAddress(let address): course.listed.insert(address)
         case .membership: takeMembership(event, following: following, &course, &evidence)
         case .members(let nodes):
             let sorted = nodes.sorted()
             let shared = Set(zip(sorted, sorted.dropFirst()).filter { $0 == $1 }.map { Host.node($0.0) })
-            // A cloned node has one id, and a second cluster has its own set.
-            if shared.count > 1 {
-                note(.foreignRing, about: [], before: 5 * Span.second, after: 10 * Span.second)
-            } else if !shared.isEmpty {
-                note(.sharedNodeID, about: Array(shared), before: 5 * Span.second, after: 10 * Span.second)
-            }
+            if !shared.isEmpty { course.repeatedIDs.append((event, shared)) }
             course.members = Set(nodes.map(Host.node))
             course.met.formUnion(nodes.map(Host.node))
-            if !course.views.isEmpty { course.views[course.views.count - 1].members = nodes.sorted().map(Host.node) }
+            if let last = course.views.indices.last {
+                (course.views[last].members, course.views[last].isBrief) = (sorted.map(Host.node), false)
+            }
         case .quorum(let isQuorate):
             if !isQuorate, course.isRunning != false, course.isQuorate || course.started == nil {
                 follow(.quorumLost, [host], "\(wording.host(host)) lost quorum")
                 course.hasLostQuorum = true
+                // With no rival left, the device gives its vote to half of the nodes, if it can be reached.
+                if course.hasQuorumDevice, course.wasLeftCleanly, (course.members?.count ?? 0) * 2 == roster.members.count {
+                    evidence.observations.append(
+                        quotes.observation(.quorumServerSilent, event, before: 10 * Span.second).with {
+                            $0.text += ", although the vote of its quorum device would have been enough"
+                        }
+                    )
+                }
             } else if isQuorate, course.hasLostQuorum {
                 follow(.quorumRegained, [host], "\(wording.host(host)) regained quorum")
                 course.hasLostQuorum = false
@@ -99,10 +107,10 @@ struct CourseReader {
             if course.warnings > 1 { course.reformations.append(now) }
             if course.warnings == 2, course.settings[.transport] == "udp" {
                 // The token was not lost: joins of hosts that never agree keep the ring from forming.
-                var stuck = quotes.observation(.messagesStuck, event, about: [], before: Self.span(milliseconds: milliseconds))
-                (stuck.suggests, stuck.admits) = ([.foreignCluster, .duplicateNodeID, .configMismatch], Cause.network)
-                stuck.settings = [.nodelist]
-                evidence.observations.append(stuck)
+                let stuck = quotes.observation(.reformed, event, about: [], before: Self.span(milliseconds: milliseconds))
+                evidence.observations.append(
+                    stuck.with { ($0.suggests, $0.settings) = ($0.suggests.union([.foreignCluster, .duplicateNodeID]), [.nodelist]) }
+                )
             }
             course.tokenLost =
                 course.tokenLost.flatMap { now.time - $0.time < 20 * Span.second ? $0 : nil }
@@ -127,13 +135,10 @@ struct CourseReader {
             guard let down = course.openLinks[.node(peer)]?.filter({ now.time - $0.value.onset.time < 3 * Span.second }), !down.isEmpty
             else { break }
             for link in down.keys { course.openLinks[.node(peer)]?[link]?.link = nil }
-        // Probes of the MTU also fail on a path that loses even pings.
-        case .pathMTU where now.time - course.lastLinkLoss < 60 * Span.second: break
-        case .mtuProblem where now.time - course.lastLinkLoss < 60 * Span.second: break
         case .pathMTU(nil, _, let bytes):
-            if bytes < course.largestMTU, bytes > 500 { note(.tooBig, about: [], before: 10 * Span.second) }
+            if bytes < course.largestMTU, bytes > 500 { course.failedProbes.append(event) }
             course.largestMTU = max(course.largestMTU, bytes)
-        case .mtuProblem(let peer): note(.tooBig, about: peer.map { [.node($0)] } ?? [], before: 10 * Span.second)
+        case .mtuProblem: course.failedProbes.append(event)
         case .ringFaulty(let ring, let isFaulty):
             if isFaulty {
                 course.faultyRings[ring] = course.faultyRings[ring] ?? event
@@ -186,12 +191,20 @@ struct CourseReader {
                     members: members.sorted(),
                     joined: joined.filter { !left.contains($0) },
                     left: gone,
-                    isLogged: true
+                    isLogged: true,
+                    isBrief: true
                 )
             )
         }
         if joined.isEmpty, let before = course.sequence, sequence > before, sequence - before > 4 { course.skippedRings.append(now) }
         course.sequence = sequence
+        if !failed.isEmpty {
+            let timeout = course.timeouts.last.flatMap { $0.time >= previous ? $0 : nil }
+            // Some logs have whole seconds.
+            let isLate = timeout.map { timeout in course.consensus.map { now.time - timeout.time > $0 + 3 * Span.second / 2 } ?? false }
+            if isLate ?? true { course.promptedRings.append(now) }
+        }
+        course.wasLeftCleanly = !gone.isEmpty && failed.isEmpty
         if joined.isEmpty, left.isEmpty {
             course.reformations.append(now)
             let loss = tokenLosses.from(previous - Span.second, by: \.time).first
@@ -207,7 +220,11 @@ struct CourseReader {
         for peer in gone where !failed.contains(peer) && peer != host {
             evidence.observations.append(quotes.observation(.saidGoodbye, event, about: [peer], after: 5 * Span.second))
         }
-        if !failed.isEmpty { evidence.observations.append(quotes.observation(.excluded, event, about: failed)) }
+        if !failed.isEmpty {
+            evidence.observations.append(
+                quotes.observation(.excluded, event, about: failed, before: now.time - (course.tokenLost ?? now).time)
+            )
+        }
         // With knet, the link messages say who cannot reach whom.
         for peer in failed where !course.usesKnet && peer != host && !joined.contains(peer) {
             let since = course.tokenLost ?? Moment(time: min(lossElsewhere, now.time))
@@ -236,7 +253,6 @@ struct CourseReader {
             if let ended = course.openLinks[peer]?.removeValue(forKey: link) { evidence.breaks.append(ended.ended(at: now)) }
         } else if course.openLinks[peer]?[link] == nil, course.isRunning != false {
             course.activity.append(now)
-            course.lastLinkLoss = now.time
             course.openLinks[peer, default: [:]][link] =
                 Break(
                     asker: course.host,

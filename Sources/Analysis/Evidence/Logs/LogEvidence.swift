@@ -28,6 +28,8 @@ struct LogEvidence {
             evidence.views += course.views.filter { rings.insert($0.ring ?? "").inserted }
         }
         addFates(to: &evidence)
+        addRepeatedIDs(of: all, to: &evidence)
+        addFailedProbes(of: all, to: &evidence)
         let settings = LoggedSettings(wording: wording, courses: all, configured: configured).add(to: &evidence)
         agreed = settings.agreed
         if !settings.differs { LoggedOutsiders(roster: roster, wording: wording, courses: all, agreed: agreed).add(to: &evidence) }
@@ -39,6 +41,38 @@ struct LogEvidence {
             return observation.with { $0.suggests.remove(.configMismatch) }
         }
         return roster.vantages.isEmpty ? LoggedBreaks(roster: roster, courses: courses).refined(observation) : observation
+    }
+
+    /// A cloned node has one id, and a second cluster has its own set. Its hosts may join one by one.
+    private func addRepeatedIDs(of courses: [NodeCourse], to evidence: inout Evidence) {
+        let quotes = LogQuotes(roster: roster, wording: wording)
+        let lists = courses.flatMap(\.repeatedIDs).sorted { $0.event.time < $1.event.time }
+        for run in lists.runs({ $1.event.time &- $0[$0.count - 1].event.time < 60 * Span.second }) {
+            let hosts = Set(run.flatMap(\.hosts))
+            let (sign, about): (Sign, [Host]) = hosts.count > 1 ? (.foreignRing, []) : (.sharedNodeID, Array(hosts))
+            evidence.observations += run.map {
+                quotes.observation(sign, $0.event, about: about, before: 5 * Span.second, after: 10 * Span.second)
+            }
+        }
+    }
+
+    /// knet's probes of the path MTU also fail on a path that is slow or loses packets. Only messages that stay stuck rule that out.
+    private func addFailedProbes(of courses: [NodeCourse], to evidence: inout Evidence) {
+        let quotes = LogQuotes(roster: roster, wording: wording)
+        let linkLosses = evidence.breaks.filter { $0.manner == .logged }.map(\.onset.time).sorted()
+        let stuck = evidence.observations.filter { $0.sign == .messagesStuck || $0.sign == .largeMessagesStuck }.map(\.from).sorted()
+        for event in courses.flatMap(\.failedProbes) {
+            let time = Moment(time: event.time).time
+            func isNear(_ times: [Int64]) -> Bool { times.from(time - 60 * Span.second) { $0 }.first ?? .max < time + 60 * Span.second }
+            guard !isNear(linkLosses) else { continue }
+            var peers: [Host] = []
+            if case .mtuProblem(let peer?) = event.kind { peers = [.node(peer)] }
+            evidence.observations.append(
+                quotes.observation(.tooBig, event, about: peers, before: 10 * Span.second).with {
+                    if !isNear(stuck) { $0.suggests.formUnion(Cause.poorService) }
+                }
+            )
+        }
     }
 
     /// What a node's own log says about the time in which others missed it.
@@ -53,14 +87,18 @@ struct LogEvidence {
                 seen.insert([Int64(node), gap.onset.time / (2 * Span.second)]).inserted
             else { continue }
             let name = wording.host(gap.target)
-            func note(_ sign: Sign, _ text: String, _ change: (inout Observation) -> Void = { _ in }) {
-                evidence.observations.append(Observation(sign, [gap.target], from: gap.onset, until: gap.until, text).with(change))
+            func note(_ sign: Sign, _ text: String) {
+                evidence.observations.append(Observation(sign, [gap.target], from: gap.onset, until: gap.until, text))
             }
             let activity = course.activity.from(gap.onset.time - Span.second, by: \.time).first
             if let activity, activity.time < gap.until.time - Span.second || gap.isOpen {
                 note(.ranOn, "corosync on \(name) kept logging meanwhile")
             } else if gap.isOpen, course.isRunning != false, let last = course.last {
                 note(.logEnds, "corosync on \(name) logged nothing after \(last.file.visible):\(last.line)")
+                // corosync 2 logs nothing while it waits for nodes that it hears, and that do not hear it.
+                if !course.usesKnet, course.settings[.version] != "3" {
+                    evidence.observations[evidence.observations.count - 1].admits.insert(.oneWay)
+                }
                 if ends[gap.target] ?? 0 > gap.onset.time + 3 * Span.second { note(.hostAnswers, "other programs on \(name) kept logging") }
             }
         }

@@ -17,8 +17,11 @@ struct LoggedBreaks {
         else { return observation }
         // knet gives a link up after two or three pongs that are lost or late, and takes it back soon.
         let pause = courses[host]?.pauses.from(observation.from, by: \.time).first
+        let isHarmless = !courses.values.contains { course in
+            course.views.from(observation.from, by: \.moment.time).first?.moment.time ?? .max <= observation.until
+        }
         let isBrief =
-            !observation.isOpen && observation.until - observation.from < 10 * Span.second
+            (!observation.isOpen || isHarmless) && observation.until - observation.from < 10 * Span.second
             && pause?.time ?? .max > observation.until + Episode.slack
         let observation = observation.with { if isBrief { $0.suggests.formUnion(Cause.poorService) } }
         guard observation.sign == .silent, let course = courses[host] else { return observation }
@@ -35,21 +38,28 @@ struct LoggedBreaks {
             // So the logs of two nodes mirror each other, whichever is at fault.
             if roster.members.count == 2, courses.count == 2 { result.hosts = roster.members.sorted() }
         } else {
-            // A ring that hears an outsider tries to merge with it, and forms again without it.
+            // A ring that hears an outsider tries to merge with it, and forms again without it. It skips a number if all had agreed.
             let others = courses.values.filter { $0.host != host && $0.isRunning != false }
-            let isHeard = !others.isEmpty && others.allSatisfy { has($0.reformations) }
-            switch (isHeard, has(course.reformations)) {
-            case (true, true): (result.hosts, result.suggests) = (brokenHop(of: host, since: observation.from), [.pairBlocked])
+            let isHeard = !others.isEmpty && others.allSatisfy { has($0.reformations) } || others.contains { has($0.skippedRings) }
+            let hearsAll = has(course.reformations) || has(course.skippedRings)
+            let hearsSome = hearsAll || has(course.promptedRings)
+            switch (isHeard, hearsSome) {
+            case (true, true) where roster.members.count > 2:
+                (result.hosts, result.suggests) = (brokenHop(of: host, since: observation.from), [.pairBlocked])
+            case (true, true): (result.suggests, result.mayBeBystanders) = (deaf.union([.packetLoss]), true)
             case (true, false): result.suggests = deaf
-            case (false, true) where others.count == 1: (result.hosts, result.suggests) = ([others[0].host], deaf)
-            case (false, true): result.suggests = [.oneWay]
-            case (false, false) where others.count == 1 && has(course.skippedRings) && !has(others[0].skippedRings):
-                (result.hosts, result.suggests) = ([others[0].host], deaf.union([.nodeIsolated]))
-            case (false, false): result.suggests = others.contains { has($0.skippedRings) } ? deaf.union([.nodeIsolated]) : [.nodeIsolated]
+            case (false, true) where roster.members.count == 2: (result.hosts, result.suggests) = (others.map(\.host), deaf)
+            case (false, true) where hearsAll: result.suggests = [.oneWay]
+            // The others may not have tried to merge with it yet.
+            case (false, true): (result.suggests, result.mayBeBystanders) = ([.oneWay, .pairBlocked], true)
+            // A mute node shows that it hears the others only at its next attempt to merge, which the logs may not reach.
+            case (false, false): result.suggests = others.isEmpty ? deaf.union([.nodeIsolated]) : [.nodeIsolated, .oneWay]
             }
         }
-        let cameBack = course.recoveries.from(observation.from - 30 * Span.second, by: \.time).first
-        if !observation.isOpen || (cameBack?.time ?? Int64.max) <= observation.until { result.suggests.insert(.packetLoss) }
+        let cameBack = courses.values.contains {
+            $0.recoveries.from(observation.from - 30 * Span.second, by: \.time).first?.time ?? .max <= observation.until
+        }
+        if !observation.isOpen || cameBack { result.suggests.insert(.packetLoss) }
         if isBrief { result.suggests.formUnion(Cause.poorService) }
         result.admits.formUnion(result.suggests)
         return result

@@ -32,7 +32,10 @@ struct LoggedSettings {
             }
             guard let usual = groups.keys.max(by: { rank($0) < rank($1) }), let peers = groups[usual]?.map(\.host) else { continue }
             for (odd, value) in zip(running, values) {
-                guard let value, value != usual, setting == .timeouts || !odd.met.isSuperset(of: peers), reported.insert(odd.host).inserted
+                // Over udpu, nodes with different nodelists can form a ring whose messages never arrive.
+                let isStuck = setting == .nodelist && odd.settings[.transport] == "udpu" && !odd.isQuorate && !odd.hasLostQuorum
+                let isKeptOut = isStuck || !odd.met.isSuperset(of: peers)
+                guard let value, value != usual, setting == .timeouts || isKeptOut, reported.insert(odd.host).inserted
                 else { continue }
                 let text =
                     "the \(setting.phrase) is \(value.visible) on \(wording.host(odd.host)), and \(usual.visible) on \(wording.hosts(peers))"

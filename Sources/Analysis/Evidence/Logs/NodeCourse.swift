@@ -23,8 +23,18 @@ struct NodeCourse {
     var reformations: [Moment] = []
     /// When its new ring had skipped a number. That shows a failed attempt, as with a node that is heard but does not hear.
     var skippedRings: [Moment] = []
+    /// When it dropped nodes without a timeout of its own, or only after more than one consensus timeout. Either way it had heard joins.
+    var promptedRings: [Moment] = []
     var sequence: UInt64?
-    var lastLinkLoss: Int64 = 0
+    /// The consensus timeout.
+    var consensus: Int64?
+    /// Whether the nodes that its latest ring lost had all sent a leave message.
+    var wasLeftCleanly = false
+    var hasQuorumDevice = false
+    /// The lists of members that have a node id twice, and those ids.
+    var repeatedIDs: [(event: LogEvent, hosts: Set<Host>)] = []
+    /// The messages about probes of the path MTU that failed.
+    var failedProbes: [LogEvent] = []
     /// When a link came back.
     var recoveries: [Moment] = []
     /// The node ids (knet) or addresses (udpu) of its nodelist.

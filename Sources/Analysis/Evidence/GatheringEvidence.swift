@@ -1,0 +1,197 @@
+/// What long gatherings show. A node that hears a join answers it, and a ring that has dropped a node which nobody hears comes to rest.
+struct GatheringEvidence {
+    private let analysis: CaptureAnalysis
+    private let roster: Roster
+    private let wording: Wording
+    private let end: Moment
+    /// Each host's long gatherings, on whichever link.
+    private var gatherings: [Host: [Spell]] = [:]
+
+    /// A gathering has to overlap a silence by this much to be missed.
+    private static let overlap = TrafficWatch.longGathering + 400 * Span.millisecond
+
+    init(_ analysis: CaptureAnalysis, _ roster: Roster, _ wording: Wording) {
+        (self.analysis, self.roster, self.wording) = (analysis, roster, wording)
+        end = analysis.recording.last ?? Moment(time: 0)
+        for (host, senders) in Dictionary(grouping: analysis.traffic.senders, by: { roster[$0.address] }) {
+            let long = senders.flatMap(\.gatherings.all).filter { $0.duration >= TrafficWatch.longGathering }
+            for spell in long.sorted(by: { $0.first.frame < $1.first.frame }) {
+                guard let last = gatherings[host]?.last, spell.first.time < last.last.time - Span.second / 2 else {
+                    gatherings[host, default: []].append(spell)
+                    continue
+                }
+                if spell.last.time > last.last.time, let count = gatherings[host]?.count { gatherings[host]?[count - 1].last = spell.last }
+            }
+        }
+    }
+
+    private var recorder: Host? { roster.recorders.min() }
+
+    private func gatherings(of host: Host, _ from: Int64, _ until: Int64) -> [Spell] {
+        (gatherings[host] ?? []).overlapping(from, until).filter { min($0.last.time, until) - max($0.first.time, from) >= Self.overlap }
+    }
+
+    /// The other hosts that sent joins at that time too.
+    private func company(of host: Host, in spell: Spell) -> Set<Host> {
+        let (from, until) = (spell.first.time + Span.second / 4, spell.last.time - Span.second / 4)
+        return Set(gatherings.filter { $0.key != host && !$0.value.overlapping(from, until).isEmpty }.keys)
+    }
+
+    /// The long gatherings in which `host` would have been seen. From one node, only that node's view of the others is complete.
+    func missed(by host: Host, _ from: Int64, _ until: Int64) -> [Spell] {
+        gatherings.keys.filter { $0 != host && (roster.recorders.isEmpty || !roster.recorders.isDisjoint(with: [host, $0])) }
+            .flatMap { gatherings(of: $0, from, until) }.sorted { $0.first.frame < $1.first.frame }
+    }
+
+    /// Whether some host still gathers for long after `moment`.
+    func goOn(after moment: Moment) -> Bool {
+        gatherings.keys.contains { !gatherings(of: $0, moment.time, moment.time + 3 * Span.second).isEmpty }
+    }
+
+    /// Whether `host` gathered for long during `spell`.
+    func hasGathered(_ host: Host, during spell: Spell) -> Bool { !gatherings(of: host, spell.first.time, spell.last.time).isEmpty }
+
+    func add(to evidence: inout Evidence) {
+        guard let recorder else { return }
+        if !analysis.usesKnet { addUnansweredJoins(of: recorder, to: &evidence) }
+        let rounds = gatherings[recorder] ?? []
+        let others = roster.members.subtracting([recorder])
+        guard analysis.tokens.count == 0, others.count > 1, !evidence.breaks.contains(where: \.isOpen) else { return }
+        for run in rounds.runs({ $1.first.time - $0[$0.count - 1].last.time < 30 * Span.second }) where run.count > 1 {
+            let text = "the ring gathered \(run.count) times, although \(wording.host(recorder)) heard all other nodes"
+            guard others.isSubset(of: run.flatMap { company(of: recorder, in: $0) }) else { continue }
+            let unrest = Observation(
+                .reformed,
+                others.count == 2 ? others.sorted() : [],
+                from: run[0].first,
+                until: run[run.count - 1].last,
+                text
+            )
+            evidence.observations.append(unrest.with { ($0.suggests, $0.settings) = ([.pairBlocked, .configMismatch], [.nodelist]) })
+        }
+    }
+
+    /// The hosts that announce a ring of their own while the recorder gathers, and since when. They do not hear the recorder.
+    private func aloofHosts(of recorder: Host) -> [(host: Host, since: Moment)] {
+        roster.members.subtracting([recorder]).sorted().compactMap { host in
+            let beacons = (roster.addresses[host] ?? []).flatMap { analysis.traffic[$0]?.announcements(until: end) ?? [] }
+            guard let first = beacons.map(\.packets.first.time).min() else { return nil }
+            let since = max(first, gatherings[host]?.last?.last.time ?? 0)
+            return gatherings(of: recorder, since, end.time).first.map { (host, $0.first.time > since ? $0.first : Moment(time: since)) }
+        }
+    }
+
+    /// If no other node answers the recorder either, it is the recorder that is not heard.
+    private func addUnansweredJoins(of recorder: Host, to evidence: inout Evidence) {
+        var unanswering = aloofHosts(of: recorder)
+        let others = roster.members.subtracting([recorder]).sorted()
+        if let since = unanswering.map(\.since).min(by: { $0.time < $1.time }), others.count > 1 {
+            let later = since.time + Span.second / 2
+            let isAnswered = analysis.traffic.senders.contains {
+                roster[$0.address] != recorder && $0.gatherings.all.last?.last.time ?? 0 > later
+            }
+            let hasToken = analysis.traffic.routes.keys.contains {
+                roster[$0.destination] == recorder && roster[$0.source] != recorder && analysis.traffic.lastData(of: $0) > later
+            }
+            if !isAnswered, !hasToken {
+                // Their silence says nothing about the others, which are in that ring.
+                evidence.breaks.removeAll { $0.asker == recorder && $0.link == nil && $0.until.time >= since.time }
+                evidence.observations.removeAll { ($0.sign == .pairApart || $0.sign == .unsettled) && $0.until >= since.time }
+                unanswering = others.map { ($0, since) }
+            }
+        }
+        for (host, since) in unanswering {
+            evidence.breaks.append(Break(asker: recorder, target: host, manner: .oneWay, onset: since, until: end, isOpen: true))
+        }
+    }
+
+    /// Whether other nodes still hear a host that stays silent here: one observation if they do or may, and none if they do not.
+    func reach(of host: Host, silentSince before: Moment?, onset: Moment, pings: Spell?) -> [Observation] {
+        guard roster.members.count > 2, let recorder, recorder != host else { return [] }
+        let hasPartner = analysis.traffic.senders.contains {
+            ![host, recorder].contains(roster[$0.address])
+                && $0.last?.time ?? 0 > min(end.time - 5 * Span.second, onset.time + 12 * Span.second)
+        }
+        guard hasPartner else { return [] }
+        let rounds = Array((gatherings[recorder] ?? []).overlapping(before?.time ?? 0, end.time))
+        if let text = unrest(rounds, without: host, since: before) ?? membership(of: host, rounds, since: before, pings: pings) {
+            return [Observation(.pairApart, [recorder, host].sorted(), from: onset, until: end, text)]
+        }
+        let isGathering = rounds.last.map { end.time - $0.last.time < Span.second } ?? false
+        let hasToken = analysis.traffic.flows.contains {
+            $0.lastData > end.time - 3 * Span.second && $0.receiver != $0.sender
+                && roster[analysis.traffic.senders[$0.sender].address] == recorder
+        }
+        guard let last = rounds.last, isGathering || !hasToken, !company(of: recorder, in: last).isEmpty || analysis.usesKnet else {
+            return []
+        }
+        let text = "the ring had not come to rest when the recording ended, so other nodes may still hear \(wording.host(host))"
+        return [
+            Observation(.unsettled, [host], from: onset, until: end, text).with {
+                if before == nil { ($0.suggests, $0.settings) = ([.pairBlocked, .configMismatch], [.nodelist]) }
+                // The first gathering is part of any silence.
+                $0.mayBeBystanders = !isGathering || analysis.membership.changes.all.last?.moment.time ?? 0 > onset.time
+            }
+        ]
+    }
+
+    /// Once a node has been dropped, only its own packets make the ring gather again.
+    private func unrest(_ rounds: [Spell], without host: Host, since before: Moment?) -> String? {
+        guard let recorder, let first = rounds.first else { return nil }
+        let conclusion = "so other nodes still hear \(wording.host(host))"
+        // A gathering that a further node misses has a reason of its own.
+        let partners = company(of: recorder, in: first).subtracting([host])
+        let repeats = rounds.dropFirst().count { round in
+            let present = company(of: recorder, in: round).subtracting([host])
+            return !present.isEmpty && present.isSuperset(of: partners)
+        }
+        if repeats > 0 { return "the ring gathered \(repeats + 1) times, \(conclusion)" }
+        let others = roster.members.subtracting([recorder, host])
+        if others.allSatisfy({ gatherings(of: $0, before?.time ?? 0, end.time).count > 1 }) {
+            return "the other nodes gathered again and again, \(conclusion)"
+        }
+        guard !partners.isEmpty else { return nil }
+        // Dropping a node takes the consensus timeout, which is 1.2 token timeouts. The token timed out after the node's last packet.
+        if let token = analysis.cluster?.token ?? before.map({ first.first.time - $0.time }), token >= Span.second,
+            first.duration > 3 * token
+        {
+            return "the ring gathered for \(Wording.duration(first.duration)), \(conclusion)"
+        }
+        return nil
+    }
+
+    /// What readable rings say of a host that is silent here.
+    private func membership(of host: Host, _ rounds: [Spell], since before: Moment?, pings: Spell?) -> String? {
+        let name = wording.host(host)
+        if let node = host.node, let change = analysis.membership.changes.all.last, !change.members.contains(node),
+            analysis.membership.standings.values.contains(where: {
+                $0.joins?.first.time ?? 0 > change.moment.time && $0.proposal.contains(node)
+            })
+        {
+            return "after the ring had dropped \(name), joins proposed it again, so other nodes still hear it"
+        }
+        let rotations = analysis.rotations
+        if !rounds.isEmpty {
+            guard before == nil, roster.members.allSatisfy({ $0.node != nil }), rotations.firstRingSize == roster.members.count - 1,
+                let stall = rotations.stalls.first,
+                stall.from.time < rounds[0].first.time
+            else { return nil }
+            return "a ring that already lacked \(name) gathered for it, so other nodes still hear it"
+        }
+        guard let pings, pings.duration >= 6 * Span.second else { return nil }
+        let isInRing = analysis.tokens.count > 0 ? rotations.ringSize == roster.members.count : before != nil
+        return isInRing && rotations.stalls.last?.to.time ?? 0 < end.time - 3 * Span.second
+            ? "the ring went on without dropping \(name)" : nil
+    }
+
+    /// The port is open again and the other nodes keep trying to take the host in, but it has nothing to say to the recorder.
+    func addReopenedPort(of host: Host, after closed: Moment, to evidence: inout Evidence) {
+        guard let recorder, recorder != host else { return }
+        let rounds = (gatherings[recorder] ?? []).filter { $0.first.time > closed.time }
+        guard rounds.count >= 2 || rounds.contains(where: { $0.duration >= 8 * Span.second }) else { return }
+        let text = "\(wording.host(host)) opened its port and keeps the ring gathering, but sends nothing to \(wording.host(recorder))"
+        evidence.observations.append(
+            Observation(.settingDiffers, [host], from: closed, until: end, text).with { $0.settings = [.nodelist] }
+        )
+    }
+}
