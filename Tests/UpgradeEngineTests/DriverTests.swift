@@ -177,6 +177,17 @@ import UpgradeEngine
         admin.expectRestored(isUpgraded: true)
     }
 
+    @Test func statusNeverAdvisesStartingANodeThatIsLockedOut() throws {
+        let admin = Administrator(size: 2)
+        try admin.apply()
+        admin.cluster.nodes[1].isOn = false
+        #expect(try admin.driver().status(isRunning: false).text.contains("Next: fix these problems, then run `ringbridge upgrade apply"))
+        (admin.cluster.nodes[1].isOn, admin.cluster.nodes[0].active) = (true, [.corosync])
+        let status = try admin.driver().status(isRunning: false)
+        #expect(status.text.contains("The point of no return has passed, so node1") && !status.text.contains("start it"), "\(status.text)")
+        #expect(try admin.apply(noWayBack: true).outcome == .upgraded)
+    }
+
     @Test func itWorksOnlyOnTheNodeThatIsNamed() throws {
         let admin = Administrator()
         #expect(try admin.driver { $0.node = "node1" }.apply().exitStatus == 2 && admin.cluster.journal.isEmpty)

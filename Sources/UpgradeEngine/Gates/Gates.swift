@@ -71,6 +71,10 @@ struct Gates {
         if needsRelay, report.relay == nil, relay.isEmpty, observation.corosync != .absent {
             relay = [Obstacle(Problem(.relay, "no relay runs on \(node.name): start ringbridge-relay"))]
         }
+        // The guard may have stopped corosync, and then only its remedy is safe.
+        if !relay.isEmpty, let index = problems.firstIndex(where: { $0.kind == .corosyncStopped }) {
+            problems[index] = Problem(.corosyncStopped, "corosync does not run on this node")
+        }
         // The relays notice that the excused node is silent.
         if excused?.kind == .cluster { relay.removeAll { $0.isOf(problem: .relay) && report.relay != nil } }
         return (problems.map { Obstacle($0) } + relay).map { obstacle in
@@ -134,6 +138,9 @@ struct Gates {
         }
         return now.isNewer(than: before) == true
     }
+
+    /// Whether `node`, which is not upgraded yet, has left a cluster that it can no longer rejoin.
+    func isLockedOut(_ node: Rollout.Node) -> Bool { isPastPointOfNoReturn && isOut(node) }
 
     /// Whether the stop of `node` is, or may be, the point of no return.
     func isPointOfNoReturn(_ node: Rollout.Node) -> Bool {

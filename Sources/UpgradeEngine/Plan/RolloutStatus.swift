@@ -50,24 +50,29 @@ extension Driver {
                 pacemaker: system?.pacemaker
             )
         }
+        let lockedOut = next.flatMap { $0.purpose == .upgrade && gates?.isLockedOut($0.node) == true ? $0.node : nil }
+        let problems = gates?.health(excusing: away ?? lockedOut) ?? []
+        let warning = lockedOut.map { "The point of no return has passed, so \($0.name) cannot rejoin before it is upgraded. " } ?? ""
+        let advice =
+            "\(away == nil ? warning : "")\(nextStep(gates, lead: problems.isEmpty ? "Next:" : "Next: fix these problems, then run"))"
         return RolloutStatus(
             cluster: plan.cluster,
             method: plan.method,
             isRunning: isRunning,
             hasEnded: progress.hasEnded,
             nodes: nodes,
-            problems: gates?.health(excusing: away) ?? [],
-            next: ending?.summary ?? (isRunning ? "A driver is running." : advice(gates))
+            problems: problems,
+            next: ending?.summary ?? (isRunning ? "A driver is running." : advice)
         )
     }
 
-    private func advice(_ gates: Gates?) -> String {
+    private func nextStep(_ gates: Gates?, lead: String) -> String {
         guard plan.method != .reload else {
-            return "\(progress.verifiedStage) of \(plan.stages.count - 1) steps are done. Next: `ringbridge upgrade apply`."
+            return "\(progress.verifiedStage) of \(plan.stages.count - 1) steps are done. \(lead) `ringbridge upgrade apply`."
         }
-        guard let (node, purpose) = next, !progress.hasStarted(.detach) else { return "Next: `ringbridge upgrade finish`." }
-        if purpose == .rollback { return "Next: `ringbridge upgrade rollback`, for \(node.name)." }
+        guard let (node, purpose) = next, !progress.hasStarted(.detach) else { return "\(lead) `ringbridge upgrade finish`." }
+        if purpose == .rollback { return "\(lead) `ringbridge upgrade rollback`, for \(node.name)." }
         let isLast = progress.visit == nil && gates?.isPointOfNoReturn(node) == true
-        return "Next: `ringbridge upgrade apply\(isLast ? " --no-way-back" : "")`, for \(node.name)."
+        return "\(lead) `ringbridge upgrade apply\(isLast ? " --no-way-back" : "")`, for \(node.name)."
     }
 }

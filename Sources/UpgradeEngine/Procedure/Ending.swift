@@ -134,7 +134,8 @@ extension Driver {
         outcome.gate = .pointOfNoReturn
         outcome.remedy = """
             1. Stop Pacemaker and corosync on all nodes.
-            2. Restore the old system and corosync.conf on each, without Ringbridge's drop-ins, and delete /var/lib/ringbridge*.
+            2. Restore the old system and corosync.conf on each, without Ringbridge's drop-ins; unmask corosync and Pacemaker, \
+            and delete /var/lib/ringbridge*.
             3. On each, move /var/lib/pacemaker/cib/cib* away, and install the plan's \(Self.lastCIB), or else its cib.xml, as cib.xml there, \
             for hacluster:haclient with mode 0600.
             4. Start all nodes together. docs/rollback.md has the commands.

@@ -4,7 +4,7 @@ import UpgradeModel
 extension Driver {
     /// Starts a visit once the cluster can spare `node`.
     func begin(_ node: Rollout.Node, _ purpose: VisitPurpose) throws {
-        func isBroken(_ gates: Gates) -> Bool { purpose == .rollback || (gates.isPastPointOfNoReturn && gates.isOut(node)) }
+        func isBroken(_ gates: Gates) -> Bool { purpose == .rollback || gates.isLockedOut(node) }
         func probe(_ gates: Gates) throws -> [Obstacle] { isBroken(gates) ? [] : try forecast(node, gates) + applicationHealth(node) }
         let gates = try pass(.leave, node, probe: probe) { gates in
             guard purpose == .rollback else { return gates.leaving(node, isBroken: isBroken(gates)) }

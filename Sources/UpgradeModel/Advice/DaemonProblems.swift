@@ -26,7 +26,8 @@ extension CorosyncState {
         if !(missing + others).isEmpty { problems.append(.missing(missing + others)) }
         if let quorum, !quorum.isQuorate {
             let cause = quorum.total >= quorum.needed ? "wait_for_all needs all \(quorum.expected)" : "\(quorum.needed) are needed"
-            let text = "this node has no quorum: \(quorum.total) votes are present, and \(cause); bring back the missing votes"
+            let text =
+                "this node has no quorum: \(quorum.total) \(quorum.total == 1 ? "vote is" : "votes are") present, and \(cause); bring back the missing votes"
             problems.append(Problem(.noQuorum, text))
         }
         let remedies: [(Device, String, String)] = [
