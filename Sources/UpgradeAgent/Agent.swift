@@ -105,7 +105,7 @@ package final class Agent {
         case .enable(let units): try Systemd.control("enable", units)
         case .suspendCopying(let isSuspended): try Systemd.suspend(.csync2, isSuspended)
         case .setCIBAside: try relay.moveCIBAside()
-        case .reload: try Tool.run("corosync-cfgtool", ["-R"])
+        case .reload: try Tool.repeatWhileRingChanges { try Tool.run("corosync-cfgtool", ["-R"]) }
         case .renumber(let node, let id, let definition): try CIBTools.renumber(node, to: id, definition: definition)
         case .reopen: try relay.reopen()
         case .removeDropIns: try relayFiles.removeDropIns()
@@ -119,6 +119,18 @@ package final class Agent {
 
 /// Runs a tool of the node, whose failure is that of the step.
 enum Tool {
+    /// corosync refuses requests while a ring forms, as it does just after a node has left. This waits for about a minute.
+    static func repeatWhileRingChanges(pause: UInt32 = 500_000, _ request: () throws -> Void) throws {
+        for _ in 0..<120 {
+            do {
+                return try request()
+            } catch let refusal as Obstacle where refusal.text.contains("CS_ERR_TRY_AGAIN") {
+                usleep(pause)
+            }
+        }
+        try request()
+    }
+
     /// Returns its output. With `isParsed`, that lacks its errors.
     @discardableResult
     static func run(

@@ -74,4 +74,17 @@ import UpgradeModel
             #expect(throws: UnreadableOutput.self) { try ToolOutput.instances(crmMon: cut) }
         }
     }
+
+    /// The refusal is that of corosync 3.1.7 in seed 4024 of the driver's campaign.
+    @Test(arguments: [("CS_ERR_TRY_AGAIN", 3, 4), ("CS_ERR_TRY_AGAIN", 1000, 121), ("CS_ERR_INVALID_PARAM", 3, 1)])
+    func aReloadIsRepeatedOnlyWhileTheRingChanges(error: String, refusals: Int, expected: Int) {
+        var calls = 0
+        let result = Result {
+            try Tool.repeatWhileRingChanges(pause: 0) {
+                calls += 1
+                if calls <= refusals { throw Obstacle(.stepFailed, "Could not reload configuration. Error \(error)") }
+            }
+        }
+        #expect(calls == expected && ((try? result.get()) != nil) == (expected > refusals))
+    }
 }
