@@ -2,7 +2,7 @@ import WireFormat
 
 /// Follows the encrypted token of corosync 2, which is known by its socket, from sizes and times.
 struct LockedTokenWatch {
-    /// The token stood still although a node had called for it.
+    /// A period in which the token was held although a node had requested it.
     struct Wait {
         var from: Moment
         var to: Moment
