@@ -166,8 +166,13 @@ def read(directory: Path) -> Evidence:
 
 def parse_standbys(log: str, start: float) -> list[float]:
     """Reads a pacemaker.log, whose times lack the year, of a run that began at `start`."""
-    year = datetime.fromtimestamp(start).year
-    return [datetime.strptime(f"{year} {time}", "%Y %b %d %H:%M:%S").timestamp() for time in STANDBY.findall(log)]
+    begun = datetime.fromtimestamp(start)
+
+    def seconds(time: str) -> float:
+        year = begun.year + (begun.month == 12 and time.startswith("Jan"))
+        return datetime.strptime(f"{year} {time}", "%Y %b %d %H:%M:%S").timestamp()
+
+    return [seconds(time) for time in STANDBY.findall(log)]
 
 
 def parse_witness(lines: list[str]) -> list[Life]:
