@@ -87,6 +87,7 @@ private final class DriverDisplay {
     private let isTerminal = isatty(STDOUT_FILENO) == 1
     /// Whether the cursor is on a line that the next one replaces.
     private var isLineOpen = false
+    private var lastLine = ""
 
     init(json: Bool) { self.json = json }
 
@@ -95,6 +96,8 @@ private final class DriverDisplay {
         // A step is shown when it starts. Those that take no time are only ever done.
         let isInstant = event.step == .begin || event.step == .end
         guard !event.text.isEmpty, event.event == .waiting || event.state == .started || isInstant else { return }
+        guard event.event != .waiting || event.line != lastLine else { return }
+        lastLine = event.line
         let line = "\(Self.clock(event.time))  \(event.line)"
         let isLive = isTerminal && event.event == .waiting
         put(isLive ? String(line.prefix(Terminal.width - 1)) : line + "\n")

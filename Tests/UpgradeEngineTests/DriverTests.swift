@@ -188,6 +188,17 @@ import UpgradeEngine
         #expect(try admin.apply(noWayBack: true).outcome == .upgraded)
     }
 
+    @Test func aGateGivesItsRemedyOnlyWhenTheWaitIsNoLongerOrdinary() throws {
+        let admin = Administrator(size: 2)
+        admin.cluster.isServicePortable = false
+        var waits: [DriverEvent] = []
+        admin.cluster.listener = { if $0.event == .waiting, $0.gate == .stop { waits.append($0) } }
+        _ = try admin.complete()
+        try #require(waits.count == 2)
+        #expect(waits[0].text == "waiting before the cluster stack stops" && waits[0].seen?.map(\.kind) == ["not-moved"])
+        #expect(waits[1].text.contains("database") && waits[1].time - waits[0].time >= 14)
+    }
+
     @Test func itWorksOnlyOnTheNodeThatIsNamed() throws {
         let admin = Administrator()
         #expect(try admin.driver { $0.node = "node1" }.apply().exitStatus == 2 && admin.cluster.journal.isEmpty)

@@ -33,6 +33,8 @@ package final class Driver {
 
     /// How often one run starts over after a lost connection.
     private static let reconnections = 3
+    /// For how many seconds daemons may need after a step. A remedy would mislead during that time.
+    private static let ordinaryWait = 15.0
 
     let plan: Rollout
     let site: any UpgradeSite
@@ -102,6 +104,7 @@ package final class Driver {
         let lifetime = Double(ClusterObservation.lifetime.milliseconds) / 1000
         let start = site.now
         var (told, since, clearSince, probedAt) = ([Obstacle](), [Obstacle: Double](), Double?.none, Double?.none)
+        var wasOverdue = false
         while true {
             let gates = look()
             let asked = gates.survey.time
@@ -124,11 +127,12 @@ package final class Driver {
             if seen.contains(where: { now - start >= options.timeout || now - (since[$0] ?? now) >= $0.patience ?? .infinity }) {
                 throw failure(at: gate, node, seen)
             }
-            if let first = seen.first, seen != told {
-                let text = "waiting \(gate.purpose): \(first.node == node?.name ? first.text : first.sentence)"
+            let isOverdue = gate == .leave || now - start >= Self.ordinaryWait
+            if let first = seen.first, seen != told || isOverdue != wasOverdue {
+                let text = "waiting \(gate.purpose)" + (isOverdue ? ": \(first.node == node?.name ? first.text : first.sentence)" : "")
                 site.tell(DriverEvent(event: .waiting, time: now, node: node?.name, text: text, gate: gate, seen: seen))
             }
-            told = seen
+            (told, wasOverdue) = (seen, isOverdue)
             site.sleep(min(max(0.5, (now - start) / 10), 3))
         }
     }
