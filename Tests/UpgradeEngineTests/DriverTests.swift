@@ -188,6 +188,33 @@ import UpgradeEngine
         #expect(try admin.apply(noWayBack: true).outcome == .upgraded)
     }
 
+    @Test func theLastOldNodeIsLockedOutWhileAnotherOneReturns() throws {
+        let admin = Administrator(size: 2)
+        admin.cluster.interruption = { if admin.cluster.journal.last?.step == .online { admin.cluster.nodes[0].active = [] } }
+        #expect(try admin.apply().reason == .pointOfNoReturn)
+        admin.cluster.interruption = {}
+        #expect(try admin.complete().outcome == .finished)
+        admin.expectRestored(isUpgraded: true)
+    }
+
+    @Test func nobodyIsToldToStartOldNodesThatAreLockedOut() throws {
+        let admin = Administrator(size: 5)
+        for _ in 1...2 { _ = try admin.driver { $0.limit = 2 }.apply() }
+        for index in admin.cluster.nodes.indices where !admin.cluster.nodes[index].hasNewSystem { admin.cluster.nodes[index].active = [] }
+        let texts = try admin.apply(noWayBack: true).seen.map(\.text)
+        #expect(texts.contains { $0.contains("cannot rejoin") } && !texts.contains { $0.contains("start it") }, "\(texts)")
+    }
+
+    @Test(arguments: [true, false]) func aRollbackIsOfferedOnlyWhileItIsPossible(_ isLast: Bool) throws {
+        var admin = Administrator(size: 2)
+        if isLast { try admin.apply() }
+        admin.cluster.hookFault = { $0 == .upgradeSystem ? .succeeded : nil }
+        admin.plan.system?.needsReboot = false
+        let outcome = try admin.apply(noWayBack: true)
+        try #require(outcome.seen.map(\.kind) == ["wrong-release"])
+        #expect((outcome.seen[0].text + (outcome.remedy ?? "")).contains("roll") == !isLast)
+    }
+
     @Test func aGateGivesItsRemedyOnlyWhenTheWaitIsNoLongerOrdinary() throws {
         let admin = Administrator(size: 2)
         admin.cluster.isServicePortable = false

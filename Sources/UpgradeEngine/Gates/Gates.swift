@@ -75,6 +75,10 @@ struct Gates {
         if !relay.isEmpty, let index = problems.firstIndex(where: { $0.kind == .corosyncStopped }) {
             problems[index] = Problem(.corosyncStopped, "corosync does not run on this node")
         }
+        if lockedOut.contains(where: { $0.name == node.name }) {
+            let text = "the point of no return has passed, so \(node.name) cannot rejoin before it is upgraded"
+            problems = problems.map { [.corosyncStopped, .pacemakerStopped].contains($0.kind) ? Problem($0.kind, text) : $0 }
+        }
         // The relays notice that the excused node is silent.
         if excused?.kind == .cluster { relay.removeAll { $0.isOf(problem: .relay) && report.relay != nil } }
         return (problems.map { Obstacle($0) } + relay).map { obstacle in
@@ -141,6 +145,14 @@ struct Gates {
 
     /// Whether `node`, which is not upgraded yet, has left a cluster that it can no longer rejoin.
     func isLockedOut(_ node: Rollout.Node) -> Bool { isPastPointOfNoReturn && isOut(node) }
+
+    /// The locked-out nodes that answer, and whose visit is still to come.
+    var lockedOut: [Rollout.Node] {
+        guard isPastPointOfNoReturn else { return [] }
+        return plan.clusterNodes.filter {
+            survey[$0.name] != nil && !progress.upgraded.contains($0.name) && progress.visit?.node != $0.name && isOut($0)
+        }
+    }
 
     /// Whether the stop of `node` is, or may be, the point of no return.
     func isPointOfNoReturn(_ node: Rollout.Node) -> Bool {

@@ -12,7 +12,8 @@ extension Gates {
         }
         let wanted = visit.purpose == .rollback ? progress.originals[node.name]?.system.release : change.release
         guard let wanted, !report.system.isRelease(wanted) else { return [] }
-        let remedy = visit.purpose == .rollback ? "restore its system" : "complete its upgrade, or roll this node back"
+        let alternative = isPastPointOfNoReturn ? "" : ", or roll this node back"
+        let remedy = visit.purpose == .rollback ? "restore its system" : "complete its upgrade\(alternative)"
         return [Obstacle(.wrongRelease, node: node.name, "runs \(report.system.release), not \(wanted): \(remedy)")]
     }
 

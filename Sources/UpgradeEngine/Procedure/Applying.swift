@@ -52,7 +52,8 @@ extension Driver {
         let again = "Run `ringbridge upgrade apply` again to continue."
         if let first = progress.upgraded.first, !progress.hasDone(.hold) {
             try record(.hold, .done, nil, "")
-            return held(.firstNode, "Move your services to \(first) and test them, while a rollback is easy. \(again)")
+            let remedy = "Move your services to \(first) and test them, while a rollback is easy. \(again)"
+            if !look().isLockedOut(node) { return held(.firstNode, remedy) }
         }
         if let chosen = options.node, progress.upgraded.contains(chosen) { return held(.limit, again) }
         // A partition between the old and the upgraded half would leave no majority.

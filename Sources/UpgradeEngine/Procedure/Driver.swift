@@ -140,8 +140,8 @@ package final class Driver {
     func failure(at gate: Gate?, _ node: Rollout.Node?, _ seen: [Obstacle]) -> DriverOutcome {
         let summary = gate.map { "The gate `\($0.rawValue)`, \($0.purpose), has failed" } ?? "A step has failed"
         var outcome = DriverOutcome(.failed, "\(summary)\(node.map { " for \($0.name)" } ?? ""):", node: node?.name)
-        let isAway = progress.visit.map { $0.hasStarted(.stop) && $0.purpose == .upgrade } == true
-        let alternative = isAway ? " To roll the node back, run `ringbridge upgrade rollback` with its name." : ""
+        let mayReturn = progress.visit.map { $0.hasStarted(.stop) && $0.purpose == .upgrade && $0.node != plan.pointOfNoReturn } == true
+        let alternative = mayReturn ? " To roll the node back, run `ringbridge upgrade rollback` with its name." : ""
         (outcome.gate, outcome.seen, outcome.remedy) = (gate, seen, "Fix the cause, then repeat the command.\(alternative)")
         return outcome
     }

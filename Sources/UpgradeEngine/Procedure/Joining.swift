@@ -18,7 +18,8 @@ extension Driver {
         }
         let isBroken = visit.purpose == .rollback
         let gates = try pass(.next, node, quiet: options.settle, probe: { _ in isBroken ? [] : self.applicationHealth(node) }) { gates in
-            gates.health().filter { !isBroken || !$0.isOf(problem: .pacemakerFailure) }
+            // Only its own visit can bring back a node that has been locked out meanwhile.
+            gates.health(excusing: gates.lockedOut.first).filter { !isBroken || !$0.isOf(problem: .pacemakerFailure) }
         }
         let hasReturned = gates.witnesses().first?.report.instances.contains { $0.node == node.name && $0.isService } == true
         let failback = hasReturned ? max(0, site.now - options.settle - resumed) : nil
