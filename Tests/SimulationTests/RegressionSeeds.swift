@@ -115,6 +115,12 @@ import Testing
     @Test("When the last proxy left, an old HELLO made a node that had moved a legacy member again, and the bridge took its Totem address")
     func hellosOfFormerMembers() throws { try check("bridge-kernel-everything", [401368]) }
 
+    @Test("After a stall, the echo of a dropped proxy's last HELLO made it a native member, and the bridge took that node's Totem address")
+    func echoesOfDroppedProxies() throws { try check("bridge-kernel-everything", [403628, 405501, 500124]) }
+
+    @Test("A proxy only ever asked the one kernel that still had it as a joining node, and was never admitted")
+    func kernelsThatKeepAJoiner() throws { try check("bridge-kernel-everything", [404508]) }
+
     @Test("Listeners on the ring were unknown while the proxies were on different rings, and a message for them was not carried")
     func listenersOfSplitProxies() throws { try check("bridge-kernel-cuts", [201288]) }
 

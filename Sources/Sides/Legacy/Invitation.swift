@@ -14,6 +14,24 @@ struct Invitation: Sendable {
     private(set) var members = 0
     /// Whether members may have become ready to let somebody in.
     var isOpen = false
+    /// The member that was asked last, and how often in a row without a proxy being admitted.
+    private var asked: (member: Endpoint, times: Int)?
+
+    /// How often a member is asked in vain before another one gets a turn.
+    private static let attempts = 3
+
+    /// Whether the HELLO that is kept should stay in place of one from `member`.
+    ///
+    /// A kernel that is left alone during a join keeps the joining node's record, and refuses that node from then on. Any other member can
+    /// admit it (docs/protocol/cman-membership.md#b6).
+    func passesOver(_ member: Endpoint, at now: Instant, lifetime: Interval) -> Bool {
+        guard let asked, asked.member == member, asked.times >= Self.attempts, let source else { return false }
+        return source != member && now - heard <= lifetime
+    }
+
+    mutating func noteRequest(to member: Endpoint) { asked = (member, (asked?.member == member ? asked?.times ?? 0 : 0) + 1) }
+
+    mutating func noteAdmission() { asked = nil }
 
     /// Keeps a HELLO; the memory is reused.
     mutating func keep(_ hello: UnsafeRawBufferPointer, members: Int, from source: Endpoint, interface: Int, at now: Instant) {
@@ -34,20 +52,25 @@ struct Invitation: Sendable {
 }
 
 extension LegacySide {
+    var invitationLifetime: Interval { configuration.legacy.timers.hello * 2 }
+
     /// Hands the last HELLO to the proxy that has waited longest to be let in, once the link has passed its test.
     mutating func inviteNext(at now: Instant, into effects: inout BridgeEffects) {
         guard invitation.isOpen else { return }
         invitation.isOpen = false
         guard !proxies.contains(where: { $0.node.state == .joinAck }), authority.map({ proxies[$0].node.isInTransition }) != true,
-            let (datagram, source, interface) = invitation.hello(at: now, notOlderThan: configuration.legacy.timers.hello * 2),
+            let (datagram, source, interface) = invitation.hello(at: now, notOlderThan: invitationLifetime),
             let index = proxies.indices.filter({ proxies[$0].isWaitingForHello }).min(by: { proxies[$0].invited < proxies[$1].invited }),
             isLinkGood(for: index, members: invitation.members, at: now)
         else { return }
         proxies[index].invited = now
+        let count = effects.effects.count
         datagram.withUnsafeBytes { bytes in
             run(index, at: now, into: &effects) {
                 $0.receive(bytes, from: source, arrival: Arrival(interface: interface, viaGroup: true), at: now, into: &$1)
             }
         }
+        // A proxy that has only just asked ignores the HELLO.
+        if effects.effects.count > count { invitation.noteRequest(to: source) }
     }
 }

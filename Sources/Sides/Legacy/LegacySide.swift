@@ -23,8 +23,10 @@ struct LegacySide: EngineSide {
     var prober: ListenerProber
     /// Native members as reported.
     var natives: [UInt32: NativeMember] = [:]
-    /// Former proxies: members go on listing them until they have heard that they left, and a last datagram may come round.
-    private var former: [UInt32: Instant] = [:]
+    /// Former proxies that members still list, because they have not heard that they left.
+    private var former: Set<UInt32> = []
+    /// When each node's last proxy ended. Its final datagrams still come back over the group address, whatever the members know.
+    private var proxyEnds: [UInt32: Instant] = [:]
     var deadEnds = DeadEnds()
     var deadlock = ElectionDeadlock()
     var linkTest: LinkTest?
@@ -161,12 +163,9 @@ struct LegacySide: EngineSide {
             return
         }
         guard addresses.contains(source) else { return }
-        if let end = former[sender] {
-            if now < end + Self.echoes { return }
-            // Its own host speaks again.
-            former[sender] = nil
-            isStale = true
-        }
+        if let end = proxyEnds[sender], now < end + Self.echoes { return }
+        // Its own host speaks again.
+        if former.remove(sender) != nil { isStale = true }
         switch packet.body {
         case .kill: noteKill(packet.header, by: sender)
         case .barrier(let message): noteBarrier(message, packet.header, at: now, into: &effects)
@@ -185,7 +184,9 @@ struct LegacySide: EngineSide {
             if observer.receive(packet.body, from: sender, at: now) { isStale = true }
             guard case .hello(let hello) = packet.body else { return }
             if packet.header.targetID == 0 {
-                invitation.keep(datagram, members: Int(hello.members), from: source, interface: interface, at: now)
+                if !invitation.passesOver(source, at: now, lifetime: invitationLifetime) {
+                    invitation.keep(datagram, members: Int(hello.members), from: source, interface: interface, at: now)
+                }
             }
             if natives[sender] == nil { hearOutsider(hello, at: now, into: &effects) }
             if hello.flags & CmanHello.masterFlag != 0 { hearWaitingClient(hello, packet.header, at: now, into: &effects) }
@@ -298,7 +299,7 @@ struct LegacySide: EngineSide {
         for port in engineConfiguration.heldPorts.subtracting(identity.openPorts) {
             engine.closePort(port, at: now, into: &engineEffects)
         }
-        former[identity.id] = nil
+        former.remove(identity.id)
         let position = proxies.firstIndex { $0.id > identity.id } ?? proxies.endIndex
         isStale = true
         proxies.insert(LegacyProxy(identity: identity, addresses: node.legacyAddresses, node: engine), at: position)
@@ -352,7 +353,10 @@ struct LegacySide: EngineSide {
 
     mutating func removeProxies(at now: Instant, where isUnwanted: (LegacyProxy) -> Bool) {
         guard proxies.contains(where: isUnwanted) else { return }
-        for proxy in proxies where isUnwanted(proxy) { former[proxy.id] = now }
+        for proxy in proxies where isUnwanted(proxy) {
+            former.insert(proxy.id)
+            proxyEnds[proxy.id] = now
+        }
         proxies.removeAll(where: isUnwanted)
         shareLink()
         isStale = true
@@ -419,10 +423,10 @@ struct LegacySide: EngineSide {
         if let authority {
             for member in proxies[authority].node.members where index(of: member.id) == nil {
                 guard member.state == .member else {
-                    former[member.id] = nil
+                    former.remove(member.id)
                     continue
                 }
-                guard former[member.id] == nil else { continue }
+                guard !former.contains(member.id) else { continue }
                 present[member.id] = NativeMember(id: member.id, name: member.name, votes: UInt32(member.votes))
             }
         } else {

@@ -12,6 +12,7 @@ extension LegacySide {
         case .joined:
             isStale = true
             proxies[index].isMember = true
+            invitation.noteAdmission()
             if proxies[index].isHeir {
                 proxies[index].farewell = (.down, now)
                 return
