@@ -7,7 +7,7 @@ import WireFormat
 @Suite struct GeneratedOutageTests {
     private static let keyed: Set = [
         "recorder-hangs", "lossy-multicast", "short-nodelist", "restarted-with-another-key", "cut-off-with-device", "larger-cluster",
-        "short-list-stuck", "split-long-ago",
+        "short-list-stuck", "split-long-ago", "unseen-member", "every-other-ping-lost",
     ]
     /// For those that come with corosync.conf: the addresses of node 1 without their last number, that number, and the number of nodes.
     private static let nodelists: [String: (networks: [String], first: UInt32, count: UInt32)] = [
@@ -17,7 +17,7 @@ import WireFormat
         "split-not-reached": (["10.84.0."], 1, 2), "token-passes-over": (["10.84.0.", "10.84.1."], 1, 4),
         "deaf-ring": (["10.84.0.", "10.84.1."], 37, 3), "signed-only": (["10.84.0.", "10.84.1."], 101, 3),
         "slow-neighbour": (["10.84.0."], 1, 3), "pause-and-retort": (["10.84.0."], 101, 4), "merged-stranger": (["10.84.0."], 1, 2),
-        "still-gathering": (["10.84.0."], 1, 3),
+        "still-gathering": (["10.84.0."], 1, 3), "unseen-member": (["10.84.0."], 37, 4), "waiting-for-commit": (["10.84.0."], 37, 3),
     ]
 
     private static func analysis(_ name: String) throws -> CaptureAnalysis {
@@ -72,7 +72,8 @@ import WireFormat
             ("restarted-with-another-key", "key", [2]), ("recorder-drops", "one-way", [2]), ("clone-joins-once", "duplicate-node-id", [3]),
             ("signed-only", "cipher", [2]), ("loss-like-a-pair", "packet-loss", [3]),
             ("deaf-node-accused-first", "one-way", [1]), ("restarted-on-another-port", "port", [3]), ("unlisted-over-udpu", "nodelist", []),
-            ("locked-overload", "node-overloaded", []),
+            ("locked-overload", "node-overloaded", []), ("every-other-ping-lost", "packet-loss", [1]),
+            ("rejected-once", "firewall-reject", []),
         ] as [(String, String, [UInt32])]
     )
     func aCauseIsToldFromItsLookalike(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
@@ -104,6 +105,28 @@ import WireFormat
     @Test func aSplitBrainNeedsBothRings() throws {
         let kinds = try Self.alarms("split-not-reached").flatMap(\.consequences).map(\.kind)
         #expect(kinds.contains("quorum-at-risk") && !kinds.contains("split-brain"))
+    }
+
+    @Test func aMemberThatTheRecorderNeverSawStillVotes() throws {
+        let losses = try Self.alarms("unseen-member").flatMap(\.consequences).filter { $0.kind == "quorum-lost" }
+        #expect(losses.allSatisfy { $0.nodes == [3] }, "\(losses.map(\.summary))")
+    }
+
+    @Test func aNodeThatWaitsForTheCommitTokenIsNotBlamed() throws {
+        let alarms = try Self.alarms("waiting-for-commit")
+        #expect(alarms.filter { !$0.nodes.isEmpty }.map { "\($0.cause) \($0.nodes)" } == ["one-way [3]"])
+    }
+
+    @Test(arguments: ["unseen-member", "waiting-for-commit", "still-gathering", "long-token-timeout", "loss-like-a-pair"])
+    func aGuessSaysSoAndHowToConfirmIt(_ name: String) throws {
+        let first = try #require(try Self.alarms(name).first)
+        #expect(first.isProbable && first.summary.contains("probable cause") && first.next != nil)
+    }
+
+    @Test(arguments: ["reboot-of-two", "restarted-with-another-key", "rejected-once", "resumed-and-accusing"])
+    func directEvidenceIsCritical(_ name: String) throws {
+        let first = try #require(try Self.alarms(name).first)
+        #expect(!first.isProbable && first.severity == "critical", "\(first.summary)")
     }
 
     @Test func theFarSideIncludesHostsThatDrawNoError() throws {

@@ -1,4 +1,5 @@
 import ClusterLogs
+import Reporting
 import Testing
 
 @testable import Analysis
@@ -101,9 +102,9 @@ import Testing
     @Test(arguments: [true, false]) func aNodeThatGathersWithoutATimeoutHearsSomebody(_ timesOut: Bool) {
         var lines: [Line] = [(60, 1, .tokenLost)] + (timesOut ? [(60, 3, .tokenLost)] : [])
         lines += Self.drop(1, [3], at: 64) + Self.drop(2, [3], at: 64) + Self.drop(3, [1, 2], at: 64)
-        let expected = timesOut ? ["node-isolated", "one-way"] : ["one-way", "pair-blocked"]
+        let expected = timesOut ? ["node-isolated"] : ["one-way", "pair-blocked"]
         let alarms = Self.alarms(of: 3, over: "udpu", lines)
-        #expect(alarms.map(\.candidates) == [expected] && alarms.first?.nodes == (timesOut ? [3] : []))
+        #expect(alarms.map(\.candidates) == [expected] && alarms.first?.nodes == (timesOut ? [3] : []) && alarms.first?.isProbable == true)
     }
 
     @Test func twoNodesThatAreEachAloneAreNoSideOfASplit() {
@@ -116,8 +117,16 @@ import Testing
     @Test func aRingWithoutANodeBlamesNobodyByItself() {
         let alarms = Self.alarms(of: 3, over: "knet", Self.drop(3, [1, 2], at: 60))
         #expect(
-            alarms.map(\.severity) == ["critical"] && alarms.first?.nodes == [] && alarms.first?.candidates.contains("slow-link") == true
+            alarms.map(\.isProbable) == [true] && alarms.first?.nodes == [] && alarms.first?.candidates.contains("slow-link") == true
         )
+    }
+
+    @Test func aSplitBrainIsCriticalWhateverItsCause() {
+        var incident = Incident(.critical, "one-way-link", [.oneWay], at: 0, "", frames: [])
+        incident.confidence = .unconfirmed
+        #expect(incident.severity == .warning)
+        incident.consequences = [Consequence(kind: .splitBrain, moment: Moment(time: 0), text: "")]
+        #expect(incident.severity == .critical)
     }
 
     @Test func aClusterThatJoinsHostByHostIsNoClone() {

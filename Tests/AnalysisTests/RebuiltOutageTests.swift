@@ -63,12 +63,12 @@ import WireFormat
         #expect(first.setting == setting && first.addresses == ["10.88.0.3"])
     }
 
-    @Test(arguments: [("two-nodes-one-off", 2), ("begun-late", 3)] as [(String, UInt32)])
-    func aSilentNodeLeavesTheCauseOpen(_ name: String, _ node: UInt32) throws {
+    @Test(arguments: [("two-nodes-one-off", 2, "critical"), ("begun-late", 3, "warning")] as [(String, UInt32, String)])
+    func aSilentNodeLeavesTheCauseOpen(_ name: String, _ node: UInt32, _ severity: String) throws {
         let report = try Self.analysis("one-node/\(name)").report()
         let first = try #require(report.findings.first)
         #expect(report.vantage.map(\.node) == [1])
-        #expect(first.severity == "critical" && first.cause == "undecided" && first.nodes == [node] && first.next != nil)
+        #expect(first.severity == severity && first.cause == "undecided" && first.nodes == [node] && first.next != nil)
         #expect(Set(first.candidates).isSuperset(of: ["host-down", "node-isolated"]) && !first.candidates.contains("daemon-died"))
         #expect(report.members.last?.left == [node])
     }

@@ -113,6 +113,7 @@ struct MessageTests {
                 " /dev/sdb:   notice: servant_md: Received command test from beta on disk /dev/sdb": nil,
             ]
         )
+        try expect("corosync[5]: [VOTEQ ]", ["waiting for quorum device Qdevice poll (but maximum for 30000 ms)": .quorumDeviceAwaited])
         try expect("corosync-qdevice[5]:", ["Server didn't send echo reply message on time": .quorumDevice(isReachable: false)])
         try expect(
             "systemd[1]:",

@@ -191,7 +191,7 @@ struct GatheringEvidence {
         guard rounds.count >= 2 || rounds.contains(where: { $0.duration >= 8 * Span.second }) else { return }
         let text = "\(wording.host(host)) opened its port and keeps the ring gathering, but sends nothing to \(wording.host(recorder))"
         evidence.observations.append(
-            Observation(.settingDiffers, [host], from: closed, until: end, text).with { $0.settings = [.nodelist] }
+            Observation(.settingDiffers, [host], from: closed, until: end, text).inferred.with { $0.settings = [.nodelist] }
         )
     }
 }

@@ -14,6 +14,8 @@ struct Observation {
     var isOpen = false
     /// Whether the fault may as well be on another host, from which `hosts` only suffer.
     var mayBeBystanders: Bool
+    /// Whether its causes or its hosts are only a guess from circumstances, such as sizes, rhythms or the absence of other signs.
+    var isInferred: Bool
     var links: [Int] = []
     /// The settings that may differ, if the cause is a mismatch.
     var settings: [Setting] = []
@@ -25,11 +27,14 @@ struct Observation {
         (self.sign, self.hosts, self.text) = (sign, hosts, text)
         (self.from, self.until) = (from.time, max(from.time, until?.time ?? 0))
         frames = [from.frame, until?.frame ?? 0].filter { $0 > 0 }
-        mayBeBystanders = sign == .excluded
+        (mayBeBystanders, isInferred) = (sign == .excluded, sign.isCircumstantial)
         let meaning = sign.meaning
         (suggests, admits) = (meaning.suggests, meaning.admits.union(meaning.suggests))
         if sign == .pairApart { settings = [.nodelist] }
     }
+
+    /// The same, marked as a guess.
+    var inferred: Observation { with { $0.isInferred = true } }
 
     func with(_ change: (inout Observation) -> Void) -> Observation {
         var changed = self

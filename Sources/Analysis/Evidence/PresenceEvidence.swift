@@ -85,7 +85,9 @@ struct PresenceEvidence {
         // Missing joins alone prove little. Over knet the pings would show a break, and a node that has taken part in a gathering sends no
         // more joins once it waits for the commit token.
         if let after = gap.after, pings == nil, refusals.isEmpty, unreachable.isEmpty, !hasQueue, comeback?.0 != .restarted {
-            let hasTakenPart = gap.before.map { !sender.gatherings.all.overlapping($0.time - Span.second / 2, $0.time).isEmpty } ?? false
+            let began = missed.first?.first.time ?? .max
+            let hasTakenPart =
+                gap.before.map { !sender.gatherings.all.overlapping(min($0.time, began) - Span.second / 2, $0.time).isEmpty } ?? false
             if comeback == nil && (analysis.usesKnet || hasTakenPart) { return }
             if comeback == nil || hasTakenPart, gatherings.goOn(after: after) { return }
         }
@@ -113,7 +115,12 @@ struct PresenceEvidence {
         guard isTotal else { return }
         func note(_ sign: Sign, _ moment: Moment?, _ text: String) {
             let observation = Observation(sign, [host], from: onset, until: until, text)
-            evidence.observations.append(observation.with { $0.frames = moment.map { [$0.frame] } ?? [] })
+            evidence.observations.append(
+                observation.with {
+                    $0.frames = moment.map { [$0.frame] } ?? []
+                    if sign == .saidGoodbye { $0.isInferred = true }
+                }
+            )
         }
         let name = wording.host(host)
         let firstAsk = gap.pings?.first ?? missed.first?.first ?? onset
@@ -161,7 +168,7 @@ struct PresenceEvidence {
             } else {
                 let text = "without the key, a leave message of \(name) may have gone unnoticed"
                 evidence.observations.append(
-                    Observation(.portClosed, [host], from: onset, until: until, text).with { $0.suggests = [.plannedLeave] }
+                    Observation(.portClosed, [host], from: onset, until: until, text).inferred.with { $0.suggests = [.plannedLeave] }
                 )
             }
         } else if refusals.isEmpty, gap.after == nil {
@@ -190,7 +197,7 @@ struct PresenceEvidence {
             else { continue }
             let text = "\(wording.host(host)) started, joined the ring by the sizes of its packets, and ended at once"
             evidence.observations.append(
-                Observation(.saidGoodbye, [host], from: joined.first, until: last, text).with {
+                Observation(.saidGoodbye, [host], from: joined.first, until: last, text).inferred.with {
                     $0.suggests.insert(.configMismatch)
                     $0.settings = [.configVersion]
                 }
@@ -313,10 +320,14 @@ struct PresenceEvidence {
         for (complaint, spells) in complaints.values.joined() {
             let path = "from \(complaint.source) to \(complaint.destination):\(complaint.port)"
             let hosts = [roster[complaint.destination]]
+            let route = TrafficWatch.Route(source: complaint.source, destination: complaint.destination)
+            let lastSent = analysis.traffic.routes[route].map { analysis.traffic.flows[$0].packets.last.time } ?? end.time
             for spell in spells.all {
                 if complaint.failure == .prohibited {
                     let text = "\(complaint.reporter) rejected packets \(path) as administratively prohibited"
-                    evidence.observations.append(Observation(.rejectedByFirewall, hosts, from: spell.first, until: spell.last, text))
+                    // The rule stands until a packet passes. A sender that has given the host up draws no more errors.
+                    let until = lastSent - spell.last.time < 3 * Span.second / 2 ? end : spell.last
+                    evidence.observations.append(Observation(.rejectedByFirewall, hosts, from: spell.first, until: until, text))
                 } else if complaint.failure == .tooBig, !analysis.usesKnet {
                     // knet finds the path MTU by itself, and draws such errors on purpose.
                     let text = "packets \(path) are too big" + (analysis.network.pathMTUs[complaint].map { " for an MTU of \($0)" } ?? "")

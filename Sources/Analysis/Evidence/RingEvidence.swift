@@ -192,7 +192,7 @@ struct RingEvidence {
         let hosts = strangers.map { Host.node($0.node) }
         let text = "\(wording.hosts(hosts)) expected \(strangers[0].state.expected) votes, but joined a ring of \(last.members.count) nodes"
         evidence.observations.append(
-            Observation(.foreignRing, hosts, from: since, until: evidence.end, text).with {
+            Observation(.foreignRing, hosts, from: since, until: evidence.end, text).inferred.with {
                 ($0.suggests, $0.settings) = ([.foreignCluster, .configMismatch], [.nodelist])
             }
         )

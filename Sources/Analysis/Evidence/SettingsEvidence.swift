@@ -121,6 +121,7 @@ struct SettingsEvidence {
                 odd.append(
                     observation.with {
                         ($0.settings, $0.isOpen) = (settings, true)
+                        $0.isInferred = profile.protection == .locked && usual.profile.protection == .locked
                         if mayBeForeign { $0.suggests.insert(.foreignCluster) }
                     }
                 )
@@ -130,7 +131,7 @@ struct SettingsEvidence {
             {
                 let hosts = odd.flatMap(\.hosts).sorted()
                 let text = "\(wording.hosts(hosts)) send to the cluster's multicast address with another configuration"
-                odd = [Observation(.foreignRing, hosts, from: Moment(time: odd.map(\.from).min() ?? 0), until: evidence.end, text)]
+                odd = [Observation(.foreignRing, hosts, from: Moment(time: odd.map(\.from).min() ?? 0), until: evidence.end, text).inferred]
             }
             evidence.observations += odd
         }
@@ -257,7 +258,7 @@ struct SettingsEvidence {
                     until: flow.packets.last,
                     text
                 ).with {
-                    $0.settings = [.nodelist]
+                    ($0.settings, $0.isInferred) = ([.nodelist], true)
                     // Over multicast, any host with the key gets into the ring, whatever its nodelist.
                     guard analysis.usesMulticast else { return }
                     $0.suggests.insert(.foreignCluster)
@@ -283,7 +284,7 @@ struct SettingsEvidence {
             analysis.usableLinks(roster).filter { $0.value.slowAnswers.all.count { $0.delay >= 200 * Span.millisecond } >= 3 }.keys.flatMap
             { [$0.source, $0.destination] }
         )
-        var intervals: [Host: (interval: Int64, last: Moment)] = [:]
+        var intervals: [Host: (interval: Int64, shortest: Int64, last: Moment)] = [:]
         for (route, counts) in analysis.usableLinks(roster).sorted(by: {
             ($0.key.source, $0.key.destination) < ($1.key.source, $1.key.destination)
         }) {
@@ -293,17 +294,19 @@ struct SettingsEvidence {
             guard roster.link(of: route.source) == 0, recent.count >= 3, counts.pongs >= 3, !isSlow, let last = counts.lastPong,
                 recent[recent.count - 2] - recent[recent.count / 4] < recent[recent.count / 2] / 8
             else { continue }
-            intervals[roster[route.source]] = (recent[recent.count / 2], last)
+            intervals[roster[route.source]] = (recent[recent.count / 2], recent[0], last)
         }
         let sorted = intervals.values.map(\.interval).sorted()
         guard sorted.count > 1 else { return }
         let usual = sorted[(sorted.count - 1) / 2]
-        for (host, (interval, last)) in intervals.sorted(by: { $0.key < $1.key }) where max(interval, usual) / 7 > min(interval, usual) / 4
-        {
+        for (host, (interval, shortest, last)) in intervals.sorted(by: { $0.key < $1.key }) {
+            // Lost pings double or triple the interval, but not every time.
+            let mayBeLoss = abs(shortest - usual) <= usual / 8 && interval / 7 < usual / 2
+            guard max(interval, usual) / 7 > min(interval, usual) / 4, !mayBeLoss else { continue }
             let text = "\(wording.host(host)) pings every \(Wording.duration(interval)), the others every \(Wording.duration(usual))"
             let since = (roster.addresses[host] ?? []).compactMap { analysis.traffic[$0]?.profile?.packets.first }.first ?? evidence.start
             evidence.observations.append(
-                Observation(.timersDiffer, [host], from: since, until: last, text).with { $0.settings = [.timeouts] }
+                Observation(.timersDiffer, [host], from: since, until: last, text).inferred.with { $0.settings = [.timeouts] }
             )
         }
     }
@@ -319,7 +322,9 @@ struct SettingsEvidence {
             let text =
                 "the idle ring timed out \(run.count) times while its representative, \(wording.host(host)), was running, and lost nobody"
             evidence.observations.append(
-                Observation(.timersDiffer, [host], from: run[0].from, until: run[run.count - 1].to, text).with { $0.settings = [.timeouts] }
+                Observation(.timersDiffer, [host], from: run[0].from, until: run[run.count - 1].to, text).inferred.with {
+                    $0.settings = [.timeouts]
+                }
             )
         }
     }

@@ -21,6 +21,7 @@ public struct Incident: Sendable {
     var lastTime: Int64
     /// Whether only symptoms of the whole ring show it.
     var isIndirect = false
+    var confidence = Confidence.shown
 
     /// How many details and frames an incident lists.
     static let listLimit = 10
@@ -74,11 +75,18 @@ public struct Incident: Sendable {
     /// Among incidents of one severity, faults come before planned changes, and those before remarks about the input.
     var rank: Int { candidates == [.recording] ? 2 : candidates.allSatisfy(\.isPlanned) ? 1 : 0 }
 
+    /// The severity to report. An unconfirmed fault is not critical, unless data is at stake whatever the cause.
+    var severity: Finding.Severity {
+        let isDataAtStake = consequences.contains { $0.kind == .splitBrain || $0.kind == .fencingFailed }
+        return confidence == .unconfirmed && !isDataAtStake ? max(finding.severity, .warning) : finding.severity
+    }
+
     /// Folds incidents with the same cause and hosts into the first of them. One whose cause is open joins one that has decided it.
     static func folded(_ incidents: [Incident]) -> [Incident] {
         var result: [Incident] = []
         var byHosts: [[Host]: [Int]] = [:]
-        for incident in incidents.sorted(by: { ($0.candidates.count, $0.time) < ($1.candidates.count, $1.time) }) {
+        func order(_ incident: Incident) -> (Int, Confidence, Int64) { (incident.candidates.count, incident.confidence, incident.time) }
+        for incident in incidents.sorted(by: { order($0) < order($1) }) {
             let same = byHosts[incident.hosts]?.first { index in
                 let known = result[index]
                 let isAlike =

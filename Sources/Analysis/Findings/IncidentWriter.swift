@@ -3,8 +3,11 @@ import Reporting
 /// Puts an episode into words.
 struct IncidentWriter {
     let episode: Episode
+    let confidence: Confidence
     let roster: Roster
     let wording: Wording
+
+    private var isProbable: Bool { confidence != .shown }
 
     var incident: Incident {
         let candidates = Cause.allCases.filter(episode.candidates.contains)
@@ -25,15 +28,15 @@ struct IncidentWriter {
             candidates,
             of: episode.culprits,
             at: start,
-            candidates.count == 1 ? summary(candidates[0]) : openSummary(candidates),
+            candidates.count == 1 ? (isProbable ? "probable cause: " : "") + summary(candidates[0]) : openSummary(candidates),
             details: details,
             frames: frames,
             advice: advice(candidates)
         )
-        (incident.consequences, incident.isIndirect) = (episode.consequences, episode.topic == .symptom)
+        (incident.consequences, incident.isIndirect, incident.confidence) = (episode.consequences, episode.topic == .symptom, confidence)
         incident.links = candidates == [.linkDown] || episode.topic == .quality ? Set(episode.observations.flatMap(\.links)).sorted() : []
         incident.settings = candidates.contains(.configMismatch) ? settings : []
-        if candidates.count > 1 || (episode.culprits.isEmpty && !episode.isPlanned) { incident.next = next }
+        if candidates.count > 1 || isProbable || (episode.culprits.isEmpty && !episode.isPlanned) { incident.next = next }
         return incident
     }
 
@@ -123,16 +126,16 @@ struct IncidentWriter {
             case .messagesStuck: "some messages never arrive"
             default: "the ring lost touch with \(name)"
             }
-        return "\(fact), and the evidence leaves \(candidates.count) causes: \(candidates.map(\.possibility).joined(separator: "; "))"
+        let causes = isProbable ? "the probable causes are" : "the evidence leaves \(candidates.count) causes"
+        return "\(fact), and \(causes): \(candidates.map(\.possibility).joined(separator: "; "))"
     }
 
     private func advice(_ candidates: [Cause]) -> String {
         guard candidates.count == 1 else { return "find the cause first: \(next)" }
         if episode.isPlanned, has(.quorumLost) { return "start enough nodes again, unless the whole cluster is being shut down" }
-        if candidates == [.configMismatch], settings == [.version] {
-            return "run the same major version on all nodes, or upgrade through the relay"
-        }
-        return candidates[0].advice
+        let isVersion = candidates == [.configMismatch] && settings == [.version]
+        let advice = isVersion ? "run the same major version on all nodes, or upgrade through the relay" : candidates[0].advice
+        return isProbable ? "\(advice). To confirm the cause, \(next)" : advice
     }
 
     private var next: String {

@@ -9,6 +9,8 @@ struct Connectivity {
     private let usesMulticast: Bool
     private let usesKnet: Bool
     private let serverOutages: [Observation]
+    /// How many breaks left a pair without any link.
+    private let totalBreaks: Int
     /// For each host, the times at which its own state explains its breaks.
     private var excuses: [Host: [Spell]] = [:]
 
@@ -17,6 +19,7 @@ struct Connectivity {
 
     init(_ evidence: Evidence, _ roster: Roster, _ wording: Wording, usesMulticast: Bool, usesKnet: Bool) {
         self.usesKnet = usesKnet
+        totalBreaks = evidence.breaks.count { $0.link == nil }
         serverOutages = evidence.observations.filter { $0.sign == .quorumServerSilent }.sorted { $0.from < $1.from }
         (self.evidence, self.roster, self.wording, self.usesMulticast) = (evidence, roster, wording, usesMulticast)
         for observation in evidence.observations.sorted(by: { $0.from < $1.from })
@@ -154,6 +157,12 @@ struct Connectivity {
         return [cut] + history(of: outside, round)
     }
 
+    /// Whether knet's pings show that these links failed for good, and that no others did.
+    private func isClearCut(_ breaks: [Break]) -> Bool {
+        usesKnet && breaks.allSatisfy { $0.isOpen && $0.lastContact != nil && $0.until.time - $0.onset.time > Self.together }
+            && breaks.count == totalBreaks
+    }
+
     /// A link that worked a moment ago is not misconfigured.
     private func history(of hosts: [Host], _ breaks: [Break]) -> [Observation] {
         guard breaks.allSatisfy({ $0.lastContact != nil && $0.manner == .mutual }) else { return [] }
@@ -170,6 +179,7 @@ struct Connectivity {
         if manners.contains(.oneWay), !isExplained {
             let what = inbound.isEmpty ? "heard \(others), but got no answers" : "was heard, but did not answer \(others)"
             result = Self.observation(.halfConnected, hosts, breaks) { "\(name) \(what) for \($0)" }
+            result.isInferred = !isClearCut(breaks)
         } else if manners.contains(.mutual), !isExplained {
             result = Self.observation(.ignored, hosts, breaks) {
                 "\(name) and \(others) pinged each other for \($0), and neither side answered"

@@ -20,17 +20,23 @@ struct Diagnosis {
         let orphans = attachConsequences(to: &episodes, analysis)
         // Folding in portions bounds the memory that repeats take.
         var found: [Incident] = []
+        let assessor = Assessor(episodes, evidence, roster)
         while !episodes.isEmpty {
-            found += Incident.folded(episodes.suffix(256).map { IncidentWriter(episode: $0, roster: roster, wording: wording).incident })
+            found += Incident.folded(
+                episodes.suffix(256).map {
+                    IncidentWriter(episode: $0, confidence: assessor.confidence(in: $0), roster: roster, wording: wording).incident
+                }
+            )
             episodes.removeLast(min(256, episodes.count))
         }
         found += orphans.compactMap { Incident($0) }
         found += LegacyFindings(analysis: analysis, wording: wording).findings()
         incidents = Incident.folded(found) + RecordingFindings(analysis: analysis).findings()
-        func order(_ incident: Incident) -> (Finding.Severity, Int, Int, Int64, String) {
-            (incident.finding.severity, incident.rank, incident.isIndirect ? 1 : 0, incident.time, incident.finding.summary)
+        func order(_ one: Incident) -> (Finding.Severity, Finding.Severity, Int, Int, Int64, String) {
+            (one.severity, one.finding.severity, one.rank, one.isIndirect ? 1 : 0, one.time, one.finding.summary)
         }
         incidents.sort { order($0) < order($1) }
+        for index in incidents.indices { incidents[index].finding.severity = incidents[index].severity }
     }
 
     private mutating func collect(_ analysis: CaptureAnalysis) {

@@ -16,6 +16,8 @@ struct QuorumReckoning {
     private let expected: UInt64
     private var votes: [Host: UInt64] = [:]
     private var hasLostQuorum = false
+    /// The members of each host's latest view.
+    private var companions: [Host: [Host]] = [:]
     /// Whether each host has quorum after the latest view; missing if that is not known.
     private(set) var verdicts: [Host: Bool] = [:]
 
@@ -86,7 +88,10 @@ struct QuorumReckoning {
             result.append(Consequence(kind: kind, moment: view.moment, hosts: hosts, text: text))
         }
         let time = view.moment.time
-        let (ours, theirs) = (isQuorate(view.members, at: time), isQuorate(view.left, at: time))
+        // Those that have left may be in a ring with nodes that this side never saw.
+        let otherSide = Set(view.left + (view.left.first.flatMap { companions[$0] } ?? [])).subtracting(view.members).sorted()
+        for host in view.members { companions[host] = view.members }
+        let (ours, theirs) = (isQuorate(view.members, at: time), isQuorate(otherSide, at: time))
         let (members, left) = (wording.hosts(view.members), wording.hosts(view.left))
         let hadQuorum = !view.left.isEmpty && isQuorate(view.members + view.left, at: time) != false
         if !view.isLogged, ours == false, hadQuorum, view.members.contains(where: { verdicts[$0] != false }) {

@@ -104,6 +104,15 @@ enum Sign: Int, Comparable, CaseIterable {
         }
     }
 
+    /// Whether faults that it does not suggest can produce it too.
+    var isCircumstantial: Bool {
+        switch self {
+        case .pairApart, .halfConnected, .ignored, .unmissed, .keepsReforming, .recorderSilent, .unsettled, .staysApart: true
+        case .largeMessagesStuck, .multicastStuck, .messagesStuck, .pingsLost: true
+        default: meaning.topic == .symptom
+        }
+    }
+
     /// Whether the sign by itself explains why other nodes miss this host, and why this host misses them.
     var explainsAbsence: Bool { self <= .restarted || self == .appeared }
 }

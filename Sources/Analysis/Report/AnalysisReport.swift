@@ -30,6 +30,8 @@ public struct AnalysisReport: Encodable, Sendable {
         public var cause: String
         /// The causes that fit the evidence, the most common first.
         public var candidates: [String]
+        /// Whether the evidence only makes the cause, or the list of candidates, probable.
+        public var isProbable: Bool
         /// The hosts at fault, as far as they are known.
         public var nodes: [UInt32]
         public var addresses: [String]
@@ -199,6 +201,7 @@ extension CaptureAnalysis {
             localTime: local(incident.time),
             cause: incident.candidates.count == 1 ? incident.candidates[0].rawValue : "undecided",
             candidates: incident.candidates.map(\.rawValue),
+            isProbable: incident.confidence != .shown,
             nodes: incident.hosts.compactMap(\.node),
             addresses: incident.hosts.flatMap { diagnosis.roster.addresses[$0] ?? [] }.map(\.description),
             names: incident.hosts.compactMap { if case .name(let name) = $0 { name.visible } else { diagnosis.roster.names[$0]?.visible } },

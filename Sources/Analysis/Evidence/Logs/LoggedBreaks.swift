@@ -8,7 +8,7 @@ struct LoggedBreaks {
     func refined(_ observation: Observation) -> Observation {
         if observation.sign == .groupSilent, keepsReforming(since: observation.from) {
             // The sides of a split network leave each other in peace.
-            return observation.with {
+            return observation.inferred.with {
                 $0.suggests = [.pairBlocked]
                 if $0.hosts.count > 2 { $0.hosts = [] }
             }
@@ -43,6 +43,7 @@ struct LoggedBreaks {
             let isHeard = !others.isEmpty && others.allSatisfy { has($0.reformations) } || others.contains { has($0.skippedRings) }
             let hearsAll = has(course.reformations) || has(course.skippedRings)
             let hearsSome = hearsAll || has(course.promptedRings)
+            result.isInferred = true
             switch (isHeard, hearsSome) {
             case (true, true) where roster.members.count > 2:
                 (result.hosts, result.suggests) = (brokenHop(of: host, since: observation.from), [.pairBlocked])
@@ -52,8 +53,9 @@ struct LoggedBreaks {
             case (false, true) where hearsAll: result.suggests = [.oneWay]
             // The others may not have tried to merge with it yet.
             case (false, true): (result.suggests, result.mayBeBystanders) = ([.oneWay, .pairBlocked], true)
-            // A mute node shows that it hears the others only at its next attempt to merge, which the logs may not reach.
-            case (false, false): result.suggests = others.isEmpty ? deaf.union([.nodeIsolated]) : [.nodeIsolated, .oneWay]
+            // A mute node hears the others' joins, unless its ARP replies are missed first. Then it looks isolated too.
+            case (false, false) where !others.isEmpty: result.suggests = [.nodeIsolated]
+            case (false, false): (result.suggests, result.isInferred) = (deaf.union([.nodeIsolated]), false)
             }
         }
         let cameBack = courses.values.contains {

@@ -1,0 +1,54 @@
+/// How well the evidence supports a diagnosis, best first.
+enum Confidence: Comparable {
+    case shown
+    /// The fault was seen to begin, but its cause or its hosts follow from circumstances.
+    case probable
+    /// Circumstances are all there is: the fault is older than the recording.
+    case unconfirmed
+}
+
+/// Tells the diagnoses that the evidence shows from those that it only makes probable.
+///
+/// A ring that does not come to rest looks much the same from one node whether a path is blocked, one-way or lossy, and sizes and rhythms only
+/// hint at settings. Such a diagnosis is usually right, but not safe to act on without a second look.
+struct Assessor {
+    private let start: Int64
+    private let nodes: Int
+    /// The faults that blame hosts, in order of time.
+    private let faults: [(from: Int64, until: Int64, hosts: [Host])]
+
+    /// Signs that nodes still hear something of each other, or that packets get lost by chance.
+    private static let unrest: Set<Sign> = [.pairApart, .halfConnected, .keepsReforming, .unsettled, .reformed, .pingsLost, .tokensLost]
+
+    init(_ episodes: [Episode], _ evidence: Evidence, _ roster: Roster) {
+        (start, nodes) = (evidence.start.time, roster.members.count)
+        faults = episodes.filter { !$0.isPlanned && $0.topic == .presence && !$0.hosts.isEmpty }.map { ($0.from, $0.until, $0.hosts) }
+    }
+
+    func confidence(in episode: Episode) -> Confidence {
+        guard isCircumstantial(episode) else { return .shown }
+        // Stuck messages show a fault at work, whenever it began.
+        return episode.lead.from < start + Episode.slack && episode.topic != .quality ? .unconfirmed : .probable
+    }
+
+    private func isCircumstantial(_ episode: Episode) -> Bool {
+        guard !episode.isPlanned else { return false }
+        let lead = episode.lead
+        guard !lead.isInferred else { return true }
+        guard episode.topic == .presence, !episode.accepted.contains(where: { $0.sign <= .carrierLost && !$0.isInferred }) else {
+            return false
+        }
+        // What is left is a silence. Of three nodes, the one that is missing here may still be talking to the third.
+        if nodes > 2, lead.from <= start + Episode.slack / 4 { return true }
+        return (episode.observations + episode.explained).contains { Self.unrest.contains($0.sign) && $0.sign != lead.sign }
+            || hasRival(episode)
+    }
+
+    /// Whether another host is blamed for the same time. One fault that was misread is more common than two at once.
+    private func hasRival(_ episode: Episode) -> Bool {
+        let hosts = episode.hosts
+        return faults.from(episode.from - 30 * Span.second, by: \.from).prefix(64).contains {
+            $0.from <= episode.until + 5 * Episode.slack && episode.from <= $0.until + 5 * Episode.slack && $0.hosts != hosts
+        }
+    }
+}
