@@ -118,6 +118,9 @@ import Testing
     @Test("After a stall, the echo of a dropped proxy's last HELLO made it a native member, and the bridge took that node's Totem address")
     func echoesOfDroppedProxies() throws { try check("bridge-kernel-everything", [403628, 405501, 500124]) }
 
+    @Test("Dropped proxies stayed members for ever, because the only native member that they knew left without telling them")
+    func proxiesThatOutliveTheirCluster() throws { try check("bridge-kernel-everything", [609288]) }
+
     @Test("A proxy only ever asked the one kernel that still had it as a joining node, and was never admitted")
     func kernelsThatKeepAJoiner() throws { try check("bridge-kernel-everything", [404508]) }
 

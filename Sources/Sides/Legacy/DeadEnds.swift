@@ -16,6 +16,8 @@ struct DeadEnds: Sendable {
     var outsider: (first: Instant, last: Instant)?
     /// When a quorate HELLO was heard last while no proxy was a member.
     var lastQuorateHello: Instant?
+    /// Since when the proxies have listed native members of which none is heard.
+    var unheardSince: Instant?
 }
 
 extension LegacySide {
@@ -24,6 +26,16 @@ extension LegacySide {
 
     /// When `leaveDeadEnds` has something to do.
     var deadEndDeadline: Instant? { deadEnds.contradictedSince.map { $0 + longestDisagreement } }
+
+    /// Whether any native member of the proxies' own cluster still says HELLO. Hosts outside it do not count.
+    var hearsNatives: Bool { observer.members.contains { natives[$0] != nil } }
+
+    /// When the proxies give up a cluster whose native members have all left. Members that have dropped the proxies do not tell them.
+    var silenceDeadline: Instant? { deadEnds.unheardSince.map { $0 + configuration.legacy.timers.deadNode } }
+
+    mutating func noteSilence(at now: Instant) {
+        deadEnds.unheardSince = natives.isEmpty || hearsNatives ? nil : deadEnds.unheardSince ?? now
+    }
 
     private var settledProxies: [Int] {
         proxies.indices.filter { proxies[$0].isMember && !proxies[$0].isLeaving && proxies[$0].end == nil }

@@ -227,8 +227,9 @@ struct LegacySide: EngineSide {
     mutating func advance(to now: Instant, into effects: inout BridgeEffects) {
         if observer.advance(to: now) {
             isStale = true
-            if observer.members.isEmpty { resignAll(at: now, into: &effects) }
+            if !hearsNatives { resignAll(at: now, into: &effects) }
         }
+        if let deadline = silenceDeadline, deadline <= now { resignAll(at: now, into: &effects) }
         for index in proxies.indices where proxies[index].nextDeadline.map({ $0 <= now }) ?? false {
             run(index, at: now, into: &effects) { $0.advance(to: now, into: &$1) }
         }
@@ -240,6 +241,7 @@ struct LegacySide: EngineSide {
     /// No native member has been heard for longer than one can be silent: they are dead, or this host is cut off from them. Whichever it is,
     /// proxies have no place among them, and must not judge them when they are heard again.
     private mutating func resignAll(at now: Instant, into effects: inout BridgeEffects) {
+        deadEnds.unheardSince = nil
         for index in proxies.indices where proxies[index].isMember {
             run(index, at: now, into: &effects) { $0.resign(at: now, into: &$1) }
         }
@@ -250,6 +252,7 @@ struct LegacySide: EngineSide {
         if let farewell = farewellDeadline { earliest = earliest.map { min($0, farewell) } ?? farewell }
         if let test = linkTest?.deadline { earliest = earliest.map { min($0, test) } ?? test }
         if let deadEnd = deadEndDeadline { earliest = earliest.map { min($0, deadEnd) } ?? deadEnd }
+        if let silence = silenceDeadline { earliest = earliest.map { min($0, silence) } ?? silence }
         if let succession, succession.isWaiting { earliest = earliest.map { min($0, succession.deadline) } ?? succession.deadline }
         if authority != nil, let probe = prober.nextDeadline { earliest = earliest.map { min($0, probe) } ?? probe }
         for index in proxies.indices {
@@ -369,6 +372,7 @@ struct LegacySide: EngineSide {
         isStale = false
         compareProxies(at: now)
         reportMembers()
+        noteSilence(at: now)
         reportQuorum()
         let isOperational = authority.map { !proxies[$0].node.isInTransition } ?? false
         if isOperational != wasOperational {
