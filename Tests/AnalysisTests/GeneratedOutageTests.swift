@@ -7,7 +7,7 @@ import WireFormat
 @Suite struct GeneratedOutageTests {
     private static let keyed: Set = [
         "recorder-hangs", "lossy-multicast", "short-nodelist", "restarted-with-another-key", "cut-off-with-device", "larger-cluster",
-        "short-list-stuck", "split-long-ago", "unseen-member", "every-other-ping-lost",
+        "short-list-stuck", "split-long-ago", "unseen-member", "every-other-ping-lost", "port-rebound", "reboot-over-multicast",
     ]
     /// For those that come with corosync.conf: the addresses of node 1 without their last number, that number, and the number of nodes.
     private static let nodelists: [String: (networks: [String], first: UInt32, count: UInt32)] = [
@@ -73,7 +73,7 @@ import WireFormat
             ("signed-only", "cipher", [2]), ("loss-like-a-pair", "packet-loss", [3]),
             ("deaf-node-accused-first", "one-way", [1]), ("restarted-on-another-port", "port", [3]), ("unlisted-over-udpu", "nodelist", []),
             ("locked-overload", "node-overloaded", []), ("every-other-ping-lost", "packet-loss", [1]),
-            ("rejected-once", "firewall-reject", []),
+            ("rejected-once", "firewall-reject", []), ("reboot-over-multicast", "host-down", [2]),
         ] as [(String, String, [UInt32])]
     )
     func aCauseIsToldFromItsLookalike(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
@@ -110,6 +110,11 @@ import WireFormat
     @Test func aMemberThatTheRecorderNeverSawStillVotes() throws {
         let losses = try Self.alarms("unseen-member").flatMap(\.consequences).filter { $0.kind == "quorum-lost" }
         #expect(losses.allSatisfy { $0.nodes == [3] }, "\(losses.map(\.summary))")
+    }
+
+    @Test func aPortThatClosesForAnInstantIsNoCrash() throws {
+        let alarms = try Self.alarms("port-rebound")
+        #expect(!alarms.isEmpty && alarms.allSatisfy { $0.nodes != [4] }, "\(alarms.map(\.summary))")
     }
 
     @Test func aNodeThatWaitsForTheCommitTokenIsNotBlamed() throws {

@@ -121,6 +121,11 @@ import Testing
         )
     }
 
+    @Test(arguments: [1.0, 60]) func retransmissionsAsARingFormsAreNoLoss(_ time: Double) {
+        let lines: [Line] = (1...5).map { (time + Double($0) / 250, 1, .retransmitList(count: 1)) }
+        #expect(Self.alarms(of: 3, over: "knet", lines).map(\.cause) == (time == 1 ? [] : ["packet-loss"]))
+    }
+
     @Test func aSplitBrainIsCriticalWhateverItsCause() {
         var incident = Incident(.critical, "one-way-link", [.oneWay], at: 0, "", frames: [])
         incident.confidence = .unconfirmed

@@ -71,7 +71,9 @@ struct PresenceEvidence {
     private func add(_ gap: TrafficWatch.Gap, of sender: TrafficWatch.Sender, hasPings: Bool, to evidence: inout Evidence) {
         let (host, from, until) = (roster[sender.address], gap.before ?? evidence.start, gap.after ?? end)
         let pings = gap.pings.flatMap { hasPings && Self.isBreak($0) ? $0 : nil }
+        // corosync 2 rebinds its port when it loses the token (totemsrp.c:1768, totemudpu.c:697).
         let refusals = errors(.portUnreachable, about: sender.address, from.time + 1, until.time - 1)
+            .filter { gap.after == nil || until.time - $0.first.time > 20 * Span.millisecond }
         let unreachable = errors(.unreachable, about: sender.address, from.time + Span.second, until.time - 1)
         let missed = gatherings.missed(by: host, from.time, until.time)
         let hasQueue = hasPings && until.time - from.time >= Span.second && gap.queuedAnswers >= max(2, (gap.pings?.count ?? 0) / 2)
@@ -139,7 +141,9 @@ struct PresenceEvidence {
                 refusal,
                 isLate ? "\(text), but only after a time without any answer" : "\(text), so the host was up"
             )
-        } else if (complaints[sender.address] ?? []).allSatisfy({ $0.key.failure != .prohibited }), isAskedByUnicast(pings, missed) {
+        } else if (complaints[sender.address] ?? []).allSatisfy({ $0.key.failure != .prohibited }),
+            isAskedByUnicast(pings, missed) || (gap.before != nil && !missed.isEmpty && getsEveryToken(host))
+        {
             note(
                 .noPortError,
                 nil,
@@ -215,6 +219,9 @@ struct PresenceEvidence {
     private func isAskedByUnicast(_ pings: Spell?, _ gatherings: [Spell]) -> Bool {
         pings != nil || (!gatherings.isEmpty && !analysis.usesMulticast)
     }
+
+    /// Whether the recorder has nobody else to pass the token to.
+    private func getsEveryToken(_ host: Host) -> Bool { roster.members.count == 2 && !roster.recorders.subtracting([host]).isEmpty }
 
     private func isSilent(_ address: IPAddress, from: Int64, until: Int64) -> Bool {
         gap(of: address, from: from, until: until) != nil

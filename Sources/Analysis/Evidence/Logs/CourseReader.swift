@@ -334,6 +334,9 @@ struct CourseReader {
                 for number in event.text.drop(while: { $0 != ":" }).split(separator: " ").dropFirst() { attempts[number, default: 0] += 1 }
             }
             let isStuck = attempts.values.contains { $0 >= 18 }
+            // The first messages of a new ring can overtake a link that is still coming up.
+            let formation = course.views.from(spell[spell.count - 1].time - Span.second / 2, by: \.moment.time).first?.moment.time
+            guard isStuck || formation ?? .max > spell[0].time else { continue }
             evidence.observations.append(
                 over(spell, isStuck ? .messagesStuck : .retransmissions, about: []).with {
                     if course.settings[.transport].map({ $0 != "udp" }) ?? course.usesKnet { $0.suggests.remove(.multicastBlocked) }
