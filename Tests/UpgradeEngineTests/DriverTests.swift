@@ -191,7 +191,8 @@ import UpgradeEngine
     @Test func theLastOldNodeIsLockedOutWhileAnotherOneReturns() throws {
         let admin = Administrator(size: 2)
         admin.cluster.interruption = { if admin.cluster.journal.last?.step == .online { admin.cluster.nodes[0].active = [] } }
-        #expect(try admin.apply().reason == .pointOfNoReturn)
+        let hold = try admin.apply()
+        #expect(hold.reason == .pointOfNoReturn && hold.summary.contains("has passed"))
         admin.cluster.interruption = {}
         #expect(try admin.complete().outcome == .finished)
         admin.expectRestored(isUpgraded: true)

@@ -65,7 +65,13 @@ extension Driver {
         guard !options.passesPointOfNoReturn, node.name == plan.pointOfNoReturn || progress.upgraded.count == size - 1 else { return nil }
         // Only a healthy cluster tells its versions.
         let gates = try pass(.leave, node) { $0.health(excusing: $0.isPastPointOfNoReturn ? node : nil) }
-        return gates.isPointOfNoReturn(node) ? pointOfNoReturn(node) : nil
+        guard gates.isPointOfNoReturn(node) else { return nil }
+        var outcome = pointOfNoReturn(node)
+        if gates.isLockedOut(node) {
+            outcome.summary = "The point of no return has passed: \(node.name) has left, and cannot rejoin before it is upgraded."
+            outcome.remedy = "Run `ringbridge upgrade apply` with --no-way-back."
+        }
+        return outcome
     }
 
     func pointOfNoReturn(_ node: Rollout.Node) -> DriverOutcome {

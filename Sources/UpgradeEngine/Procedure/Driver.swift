@@ -33,7 +33,7 @@ package final class Driver {
 
     /// How often one run starts over after a lost connection.
     private static let reconnections = 3
-    /// For how many seconds daemons may need after a step. A remedy would mislead during that time.
+    /// How many seconds daemons may need after a step. A remedy would mislead during that time.
     private static let ordinaryWait = 15.0
 
     let plan: Rollout
@@ -125,7 +125,7 @@ package final class Driver {
             if seen.isEmpty, isDue { return gates }
             since = Dictionary(seen.map { ($0, since[$0] ?? now) }) { first, _ in first }
             if seen.contains(where: { now - start >= options.timeout || now - (since[$0] ?? now) >= $0.patience ?? .infinity }) {
-                throw failure(at: gate, node, seen)
+                throw failure(at: gate, node, seen, isCommitted: gates.isPastPointOfNoReturn)
             }
             let isOverdue = gate == .leave || now - start >= Self.ordinaryWait
             if let first = seen.first, seen != told || isOverdue != wasOverdue {
@@ -137,10 +137,12 @@ package final class Driver {
         }
     }
 
-    func failure(at gate: Gate?, _ node: Rollout.Node?, _ seen: [Obstacle]) -> DriverOutcome {
+    /// - Parameter isCommitted: whether the point of no return has passed. Without a survey, the plan's last old node is taken to be past it.
+    func failure(at gate: Gate?, _ node: Rollout.Node?, _ seen: [Obstacle], isCommitted: Bool? = nil) -> DriverOutcome {
         let summary = gate.map { "The gate `\($0.rawValue)`, \($0.purpose), has failed" } ?? "A step has failed"
         var outcome = DriverOutcome(.failed, "\(summary)\(node.map { " for \($0.name)" } ?? ""):", node: node?.name)
-        let mayReturn = progress.visit.map { $0.hasStarted(.stop) && $0.purpose == .upgrade && $0.node != plan.pointOfNoReturn } == true
+        let isAway = progress.visit.map { $0.hasStarted(.stop) && $0.purpose == .upgrade } == true
+        let mayReturn = isAway && !(isCommitted ?? (progress.visit?.node == plan.pointOfNoReturn))
         let alternative = mayReturn ? " To roll the node back, run `ringbridge upgrade rollback` with its name." : ""
         (outcome.gate, outcome.seen, outcome.remedy) = (gate, seen, "Fix the cause, then repeat the command.\(alternative)")
         return outcome
