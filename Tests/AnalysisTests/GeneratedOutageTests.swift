@@ -1,3 +1,5 @@
+import ClusterLogs
+import TestSupport
 import Testing
 import WireFormat
 
@@ -112,6 +114,23 @@ import WireFormat
         #expect(losses.allSatisfy { $0.nodes == [3] }, "\(losses.map(\.summary))")
     }
 
+    @Test(
+        arguments: [
+            ("isolated-recorder", "node-isolated", 2), ("quiet-bystander", "config-mismatch", 2), ("logs-reach-back", "node-isolated", 1),
+        ]
+            as [(String, String, UInt32)]
+    )
+    func logsDoNotSpoilWhatACaptureShows(_ name: String, _ cause: String, _ node: UInt32) throws {
+        var analysis = try Self.analysis(name)
+        var reader = LogReader()
+        reader.year = 2026
+        analysis.log = try reader.read([LogInput(path: TestSupport.path(of: "outages/generated/\(name).logs.tar.gz"))])
+        let alarms = RebuiltOutageTests.alarms(analysis.report())
+        try #require(alarms.count == 1, "\(alarms.map(\.summary))")
+        #expect(alarms[0].candidates.contains(cause) && alarms[0].nodes == [node] && alarms[0].severity == "critical")
+        #expect(!alarms[0].advice.contains("--log"))
+    }
+
     @Test func aPortThatClosesForAnInstantIsNoCrash() throws {
         let alarms = try Self.alarms("port-rebound")
         #expect(!alarms.isEmpty && alarms.allSatisfy { $0.nodes != [4] }, "\(alarms.map(\.summary))")
@@ -125,7 +144,10 @@ import WireFormat
     @Test(arguments: ["unseen-member", "waiting-for-commit", "still-gathering", "long-token-timeout", "loss-like-a-pair"])
     func aGuessSaysSoAndHowToConfirmIt(_ name: String) throws {
         let first = try #require(try Self.alarms(name).first)
-        #expect(first.isProbable && first.summary.contains("probable cause") && first.next != nil)
+        #expect(
+            first.isProbable && first.summary.contains(first.candidates.count == 1 ? "(probable cause)" : "possible causes include")
+                && first.next != nil
+        )
     }
 
     @Test(arguments: ["reboot-of-two", "restarted-with-another-key", "rejected-once", "resumed-and-accusing"])

@@ -73,6 +73,11 @@ class Tables(unittest.TestCase):
 
 
 class FirstFinding(unittest.TestCase):
+    def test_both_sources_must_do_as_well_as_either(self):
+        case, vague, wrong = truth("crash", [PING, REFUSAL]), finding("daemon-died node-paused"), finding("node-isolated")
+        self.assertEqual([outcome(case, vague, source=name) for name in ("packets", "both")], [Outcome.VAGUE, Outcome.UNDECIDABLE])
+        self.assertEqual(judge([wrong], case, "both"), Verdict(Outcome.WRONG, (wrong,)))
+
     def test_cause_and_node_must_be_right(self):
         case = truth("crash", [PING, REFUSAL])
         self.assertIs(outcome(case, finding("daemon-died")), Outcome.NAMED)

@@ -12,6 +12,8 @@ struct Observation {
     var frames: [Int]
     /// Whether it lasts until the evidence ends.
     var isOpen = false
+    /// Whether it is about breaks that no packets show.
+    var isOnlyLogged = false
     /// Whether the fault may as well be on another host, from which `hosts` only suffer.
     var mayBeBystanders: Bool
     /// Whether its causes or its hosts are only a guess from circumstances, such as sizes, rhythms or the absence of other signs.

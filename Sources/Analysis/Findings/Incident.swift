@@ -101,6 +101,7 @@ public struct Incident: Sendable {
                 continue
             }
             result[same].count += incident.count
+            result[same].confidence = min(result[same].confidence, max(incident.confidence, .probable))
             result[same].finding.severity = min(result[same].finding.severity, incident.finding.severity)
             (result[same].time, result[same].lastTime) = (
                 min(result[same].time, incident.time), max(result[same].lastTime, incident.lastTime)

@@ -4,6 +4,7 @@ import Reporting
 struct IncidentWriter {
     let episode: Episode
     let confidence: Confidence
+    let hasLogs: Bool
     let roster: Roster
     let wording: Wording
 
@@ -28,7 +29,7 @@ struct IncidentWriter {
             candidates,
             of: episode.culprits,
             at: start,
-            candidates.count == 1 ? (isProbable ? "probable cause: " : "") + summary(candidates[0]) : openSummary(candidates),
+            candidates.count == 1 ? summary(candidates[0]) + (isProbable ? " (probable cause)" : "") : openSummary(candidates),
             details: details,
             frames: frames,
             advice: advice(candidates)
@@ -84,7 +85,7 @@ struct IncidentWriter {
         case .diskSlow: "\(name) waited for its disk"
         case .nodeIsolated: "\(name) was cut off from the network"
         case .partition: "the network split: \(name) lost contact with the other nodes"
-        case .oneWay: "packets pass in one direction only\(place)"
+        case .oneWay: "packets pass in one direction only" + (episode.hosts.count == 1 ? " between \(name) and the others" : place)
         case .pairBlocked:
             episode.hosts.count <= 2
                 ? "\(episode.hosts.isEmpty ? "two nodes" : name) cannot reach each other, but reach the other nodes"
@@ -126,7 +127,7 @@ struct IncidentWriter {
             case .messagesStuck: "some messages never arrive"
             default: "the ring lost touch with \(name)"
             }
-        let causes = isProbable ? "the probable causes are" : "the evidence leaves \(candidates.count) causes"
+        let causes = isProbable ? "possible causes include" : "the evidence leaves \(candidates.count) causes"
         return "\(fact), and \(causes): \(candidates.map(\.possibility).joined(separator: "; "))"
     }
 
@@ -135,17 +136,17 @@ struct IncidentWriter {
         if episode.isPlanned, has(.quorumLost) { return "start enough nodes again, unless the whole cluster is being shut down" }
         let isVersion = candidates == [.configMismatch] && settings == [.version]
         let advice = isVersion ? "run the same major version on all nodes, or upgrade through the relay" : candidates[0].advice
-        return isProbable ? "\(advice). To confirm the cause, \(next)" : advice
+        return isProbable ? "\(advice); to confirm the cause, \(next)" : advice
     }
 
     private var next: String {
         let unseen = episode.hosts.filter { !roster.recorders.contains($0) }
-        guard !unseen.isEmpty, !roster.vantages.isEmpty else {
-            return roster.vantages.isEmpty
-                ? "add the whole journal of \(episode.hosts.isEmpty ? "every node" : name) with the kernel's messages, or a capture"
-                : "add the logs of all nodes with --log, or a capture from a second node"
-        }
-        return "add the journal of \(wording.hosts(unseen)) with --log, or capture there too"
+        let whole = "the whole journal of \(episode.hosts.isEmpty ? "every node" : name) with the kernel's messages"
+        if roster.vantages.isEmpty { return "add \(whole), or a capture" }
+        if hasLogs { return "capture on \(unseen.isEmpty ? "a second node" : wording.hosts(unseen)) too, or add \(whole)" }
+        return unseen.isEmpty
+            ? "add the logs of all nodes with --log, or a capture from a second node"
+            : "add the journal of \(wording.hosts(unseen)) with --log, or capture there too"
     }
 
     /// The identifiers that reports had before they named causes.

@@ -91,7 +91,8 @@ enum Cause: String, CaseIterable {
         case .mtu: "find the largest size that passes with `ping -M do -s SIZE`, then fix the MTU on the path or set `netmtu`"
         case .multicastBlocked: "run an IGMP querier or turn off snooping on the switches, or use transport knet or udpu"
         case .diskSlow: "check the disk under /var/lib/corosync for latency, errors, snapshots and backups"
-        case .configMismatch: "copy corosync.conf and authkey from a working node, and restart corosync there"
+        case .configMismatch:
+            "compare corosync.conf and authkey on all nodes, correct those that are wrong, and restart corosync where you changed them"
         case .foreignCluster:
             "give each cluster its own `mcastaddr` or `mcastport` and its own key; if these hosts belong here, add them to the nodelist"
         case .duplicateAddress: "find the second host with `arping -D`, and change its address"

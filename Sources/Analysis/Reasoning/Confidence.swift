@@ -20,15 +20,16 @@ struct Assessor {
     /// Signs that nodes still hear something of each other, or that packets get lost by chance.
     private static let unrest: Set<Sign> = [.pairApart, .halfConnected, .keepsReforming, .unsettled, .reformed, .pingsLost, .tokensLost]
 
-    init(_ episodes: [Episode], _ evidence: Evidence, _ roster: Roster) {
-        (start, nodes) = (evidence.start.time, roster.members.count)
+    /// - Parameter start: when the packets or the logs begin, whichever is earlier.
+    init(_ episodes: [Episode], _ roster: Roster, since start: Int64) {
+        (self.start, nodes) = (start, roster.members.count)
         faults = episodes.filter { !$0.isPlanned && $0.topic == .presence && !$0.hosts.isEmpty }.map { ($0.from, $0.until, $0.hosts) }
     }
 
     func confidence(in episode: Episode) -> Confidence {
         guard isCircumstantial(episode) else { return .shown }
         // Stuck messages show a fault at work, whenever it began.
-        return episode.lead.from < start + Episode.slack && episode.topic != .quality ? .unconfirmed : .probable
+        return episode.lead.from < start + Span.second && episode.topic != .quality ? .unconfirmed : .probable
     }
 
     private func isCircumstantial(_ episode: Episode) -> Bool {
@@ -44,7 +45,7 @@ struct Assessor {
             || hasRival(episode)
     }
 
-    /// Whether another host is blamed for the same time. One fault that was misread is more common than two at once.
+    /// Whether another host is blamed at about the same time. One fault that was misread is more common than two at once.
     private func hasRival(_ episode: Episode) -> Bool {
         let hosts = episode.hosts
         return faults.from(episode.from - 30 * Span.second, by: \.from).prefix(64).contains {

@@ -175,6 +175,9 @@ struct Connectivity {
         let others = wording.hosts(Set(breaks.flatMap { [$0.asker, $0.target] }).subtracting(hosts).sorted())
         let manners = Set(breaks.map(\.manner))
         let isFromStart = breaks.allSatisfy { $0.lastContact == nil }
+        // The others log that they miss a recorder, whose capture shows that it still sends.
+        let isUnheardOnlyInLogs =
+            manners != [.logged] && hosts.allSatisfy(roster.recorders.contains) && inbound.allSatisfy { $0.manner == .logged }
         var result: Observation
         if manners.contains(.oneWay), !isExplained {
             let what = inbound.isEmpty ? "heard \(others), but got no answers" : "was heard, but did not answer \(others)"
@@ -187,7 +190,7 @@ struct Connectivity {
             result.settings = [.key, .cipher, .hash]
             // Packets that were recorded on a node have arrived there.
             if !roster.recorders.isEmpty { result.suggests = [.configMismatch] } else if hosts.count > 1 { result.suggests = [.partition] }
-        } else if inbound.isEmpty {
+        } else if inbound.isEmpty || isUnheardOnlyInLogs {
             result = Self.observation(.hearsNobody, hosts, breaks) { "\(name) heard none of \(others) for \($0)" }
             // Nodes ignore a host that their nodelist lacks.
             if isFromStart, roster.members.count > 2 {
@@ -232,7 +235,7 @@ struct Connectivity {
             ?? breaks[0].onset
         let until = breaks.map(\.until).max { $0.time < $1.time } ?? from
         return Observation(sign, hosts, from: from, until: until, text(Wording.duration(until.time - from.time))).with {
-            $0.isOpen = breaks.contains(where: \.isOpen)
+            ($0.isOpen, $0.isOnlyLogged) = (breaks.contains(where: \.isOpen), breaks.allSatisfy { $0.manner == .logged })
         }
     }
 }

@@ -20,11 +20,17 @@ struct Diagnosis {
         let orphans = attachConsequences(to: &episodes, analysis)
         // Folding in portions bounds the memory that repeats take.
         var found: [Incident] = []
-        let assessor = Assessor(episodes, evidence, roster)
+        let assessor = Assessor(episodes, roster, since: min(evidence.start.time, analysis.log.events.first?.time ?? .max))
         while !episodes.isEmpty {
             found += Incident.folded(
                 episodes.suffix(256).map {
-                    IncidentWriter(episode: $0, confidence: assessor.confidence(in: $0), roster: roster, wording: wording).incident
+                    IncidentWriter(
+                        episode: $0,
+                        confidence: assessor.confidence(in: $0),
+                        hasLogs: !analysis.log.events.isEmpty,
+                        roster: roster,
+                        wording: wording
+                    ).incident
                 }
             )
             episodes.removeLast(min(256, episodes.count))

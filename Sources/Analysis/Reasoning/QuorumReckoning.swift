@@ -125,7 +125,7 @@ struct QuorumReckoning {
                 note(
                     isLost ? .quorumLost : .quorumAtRisk,
                     view.left,
-                    "\(left) \(isLost ? "lost" : "had too few votes for") quorum on the other side"
+                    "\(left) \(isLost ? "lost" : "had too few votes for") quorum"
                 )
             }
             if othersRun { for host in view.left { verdicts[host] = theirs } }

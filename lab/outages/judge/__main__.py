@@ -11,7 +11,7 @@ from lab.outages.judge.truth import Truth, read
 from lab.outages.judge.twins import twins
 from lab.outages.judge.verdict import RIGHT, Outcome, Verdict, judge
 
-SOURCES = ("packets", "logs")
+SOURCES = ("packets", "logs", "both")
 TEST_BUILD = Path(__file__).resolve().parents[3] / ".build-test/debug/ringbridge"
 
 
@@ -55,7 +55,7 @@ def _judge(analyser: Analyser, directory: Path, truth: Truth, source: str, optio
         print(f"{head}: {verdict.outcome} ({truth})")
         for finding in dict.fromkeys([*findings[:1], *verdict.false_criticals]):
             print(f"    {'FALSE ' * (finding in verdict.false_criticals)}{_describe(finding)}")
-        if others := twins(truth, source):
+        if source != "both" and (others := twins(truth, source)):
             print(f"    the same {source}: {', '.join(sorted(others))}")
     return verdict
 
@@ -67,7 +67,7 @@ def main() -> int:
         recordings = [recording for directory in options.directories for recording in _recordings(directory)]
         analyser = Analyser(options.program)
         figures = {source: Figures() for source in SOURCES if options.only in (None, source)}
-        if "logs" in figures and not analyser.reads_logs:
+        if set(figures) != {"packets"} and not analyser.reads_logs:
             raise ValueError(f"{options.program} reads no logs: pass `--only packets`")
         if options.keep:
             options.keep.mkdir(parents=True, exist_ok=True)

@@ -111,13 +111,15 @@ class Analyser:
         return done.stdout
 
     def report(self, directory: Path, source: str) -> str:
-        """What it prints about the `packets` or the `logs` of a recording. It is never told which node recorded."""
+        """What it prints about the `packets`, the `logs` or `both` of a recording. It is never told which node recorded."""
         arguments: list[str | Path] = ["--json"]
         if self._reads_config and (directory / "corosync.conf").exists():
             arguments += ["--config", directory / "corosync.conf"]
-        if source == "logs":
+        if source != "packets":
             files = sorted(path for path in (directory / "logs").rglob("*") if path.is_file())
-            return self._run(*arguments, *(word for path in files for word in ("--log", str(path))))
+            arguments += [word for path in files for word in ("--log", str(path))]
+        if source == "logs":
+            return self._run(*arguments)
         if (directory / "authkey").exists():
             arguments += ["--key", directory / "authkey"]
         return self._run(*arguments, directory / "capture.pcap.gz")

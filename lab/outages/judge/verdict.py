@@ -1,7 +1,7 @@
 """Compares the findings about one recording with its truth."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from lab.outages.judge.answers import Finding
@@ -148,7 +148,11 @@ def _outcome(findings: Sequence[Finding], truth: Truth, source: str) -> Outcome:
 
 
 def judge(findings: Sequence[Finding], truth: Truth, source: str) -> Verdict:
-    """`source` is `packets` or `logs`."""
+    """`source` is `packets`, `logs` or `both`. Both together must do as well as either one would have to."""
+    if source == "both":
+        packets, logs = judge(findings, truth, "packets"), judge(findings, truth, "logs")
+        shared = tuple(finding for finding in packets.false_criticals if finding in logs.false_criticals)
+        return replace(logs if logs.outcome in RIGHT and packets.outcome not in RIGHT else packets, false_criticals=shared)
     outcome = _outcome(findings, truth, source)
     false = tuple(finding for finding in findings if finding.severity == "critical" and not is_true(finding, truth, source))
     excluded = findings[0].causes - true_names(truth) - twins(truth, source) if outcome is Outcome.UNDECIDABLE else frozenset()

@@ -40,7 +40,7 @@ struct LogEvidence {
         if observation.suggests.count > 1, !observation.settings.isEmpty, agreed.isSuperset(of: observation.settings) {
             return observation.with { $0.suggests.remove(.configMismatch) }
         }
-        return roster.vantages.isEmpty ? LoggedBreaks(roster: roster, courses: courses).refined(observation) : observation
+        return observation.isOnlyLogged ? LoggedBreaks(roster: roster, courses: courses).refined(observation) : observation
     }
 
     /// A cloned node has one id, and a second cluster has its own set. Its hosts may join one by one.
@@ -81,6 +81,8 @@ struct LogEvidence {
             log.hosts.map { ($0.node.map(Host.node) ?? .name($0.name), Moment(time: $0.last).time) },
             uniquingKeysWith: max
         )
+        // A healthy corosync logs nothing either, so the end of a log matters only if another node has logged a loss.
+        let missed = Set(evidence.breaks.filter { $0.manner == .logged }.map(\.target))
         var seen: Set<[Int64]> = []
         for gap in evidence.breaks where gap.link == nil {
             guard let course = courses[gap.target], let node = gap.target.node,
@@ -91,9 +93,10 @@ struct LogEvidence {
                 evidence.observations.append(Observation(sign, [gap.target], from: gap.onset, until: gap.until, text))
             }
             let activity = course.activity.from(gap.onset.time - Span.second, by: \.time).first
-            if let activity, activity.time < gap.until.time - Span.second || gap.isOpen {
+            // A log can go on long after a capture has ended, and says nothing then about a silence in it.
+            if let activity, activity.time < gap.until.time + (gap.isOpen ? 30 * Span.second : -Span.second) {
                 note(.ranOn, "corosync on \(name) kept logging meanwhile")
-            } else if gap.isOpen, course.isRunning != false, let last = course.last {
+            } else if gap.isOpen, missed.contains(gap.target), course.isRunning != false, let last = course.last {
                 note(.logEnds, "corosync on \(name) logged nothing after \(last.file.visible):\(last.line)")
                 // corosync 2 logs nothing while it waits for nodes that it hears, and that do not hear it.
                 if !course.usesKnet, course.settings[.version] != "3" {
