@@ -117,6 +117,7 @@ import WireFormat
     @Test(
         arguments: [
             ("isolated-recorder", "node-isolated", 2), ("quiet-bystander", "config-mismatch", 2), ("logs-reach-back", "node-isolated", 1),
+            ("logs-on-another-clock", "node-paused", 2),
         ]
             as [(String, String, UInt32)]
     )
@@ -129,6 +130,17 @@ import WireFormat
         try #require(alarms.count == 1, "\(alarms.map(\.summary))")
         #expect(alarms[0].candidates.contains(cause) && alarms[0].nodes == [node] && alarms[0].severity == "critical")
         #expect(!alarms[0].advice.contains("--log"))
+    }
+
+    @Test(
+        arguments: [
+            ("pings-cross", "config-mismatch", "10.84.0.13"), ("silent-recorder", "node-paused", "10.84.0.102"),
+            ("brief-one-way", "packet-loss", "10.84.0.12"), ("endless-gathering", "pair-blocked", "10.84.0.101"),
+        ]
+    )
+    func sizesAndTimesAloneShowTheCause(_ name: String, _ cause: String, _ address: String) throws {
+        let alarms = try Self.alarms(name)
+        #expect(alarms.map(\.candidates.first) == [cause] && alarms.first?.addresses.first == address, "\(alarms.map(\.summary))")
     }
 
     @Test func aPortThatClosesForAnInstantIsNoCrash() throws {

@@ -57,8 +57,10 @@ struct GatheringEvidence {
         let rounds = gatherings[recorder] ?? []
         let others = roster.members.subtracting([recorder])
         guard analysis.tokens.count == 0, others.count > 1, !evidence.breaks.contains(where: \.isOpen) else { return }
-        for run in rounds.runs({ $1.first.time - $0[$0.count - 1].last.time < 30 * Span.second }) where run.count > 1 {
-            let text = "the ring gathered \(run.count) times, although \(wording.host(recorder)) heard all other nodes"
+        for run in rounds.runs({ $1.first.time - $0[$0.count - 1].last.time < 30 * Span.second })
+        where run.count > 1 || run[0].duration >= 8 * Span.second {
+            let extent = run.count > 1 ? "\(run.count) times" : "for \(Wording.duration(run[0].duration))"
+            let text = "the ring gathered \(extent), although \(wording.host(recorder)) heard all other nodes"
             guard others.isSubset(of: run.flatMap { company(of: recorder, in: $0) }) else { continue }
             let unrest = Observation(
                 .reformed,

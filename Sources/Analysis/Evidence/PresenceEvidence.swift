@@ -77,8 +77,9 @@ struct PresenceEvidence {
         let unreachable = errors(.unreachable, about: sender.address, from.time + Span.second, until.time - 1)
         let missed = gatherings.missed(by: host, from.time, until.time)
         let hasQueue = hasPings && until.time - from.time >= Span.second && gap.queuedAnswers >= max(2, (gap.pings?.count ?? 0) / 2)
+        let ignored = gap.before == nil && gap.after == nil ? firstIgnoredPacket(to: sender.address) : nil
         let signs: [Moment?] = [
-            pings?.first, refusals.first?.first, unreachable.first?.first, missed.first?.first, hasQueue ? gap.pings?.first : nil,
+            pings?.first, refusals.first?.first, unreachable.first?.first, missed.first?.first, hasQueue ? gap.pings?.first : nil, ignored,
         ]
         guard var onset = signs.compactMap({ $0 }).min(by: { $0.time < $1.time }) else {
             return redundancy.add(gap, of: sender, to: &evidence)
@@ -142,7 +143,7 @@ struct PresenceEvidence {
                 isLate ? "\(text), but only after a time without any answer" : "\(text), so the host was up"
             )
         } else if (complaints[sender.address] ?? []).allSatisfy({ $0.key.failure != .prohibited }),
-            isAskedByUnicast(pings, missed) || (gap.before != nil && !missed.isEmpty && getsEveryToken(host))
+            isAskedByUnicast(pings, missed) || ignored != nil || (gap.before != nil && !missed.isEmpty && getsEveryToken(host))
         {
             note(
                 .noPortError,
@@ -218,6 +219,13 @@ struct PresenceEvidence {
     /// Only a packet to the host's own address draws an ICMP error. With multicast that is the token, which one neighbour sends.
     private func isAskedByUnicast(_ pings: Spell?, _ gatherings: [Spell]) -> Bool {
         pings != nil || (!gatherings.isEmpty && !analysis.usesMulticast)
+    }
+
+    /// A recorder that never sends should have answered whatever kept arriving for it.
+    private func firstIgnoredPacket(to address: IPAddress) -> Moment? {
+        guard roster.recorders.contains(roster[address]) else { return nil }
+        return analysis.traffic.routes.filter { $0.key.destination == address }.map { analysis.traffic.flows[$0.value].packets }
+            .filter { $0.count >= 4 && $0.duration >= 2 * Span.second }.map(\.first).min { $0.frame < $1.frame }
     }
 
     /// Whether the recorder has nobody else to pass the token to.

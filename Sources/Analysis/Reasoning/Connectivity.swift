@@ -183,6 +183,8 @@ struct Connectivity {
             let what = inbound.isEmpty ? "heard \(others), but got no answers" : "was heard, but did not answer \(others)"
             result = Self.observation(.halfConnected, hosts, breaks) { "\(name) \(what) for \($0)" }
             result.isInferred = !isClearCut(breaks)
+            // Nobody repairs a firewall or a cable this fast.
+            if usesKnet, !result.isOpen, result.until - result.from <= 5 * Span.second { result.suggests = [.packetLoss] }
         } else if manners.contains(.mutual), !isExplained {
             result = Self.observation(.ignored, hosts, breaks) {
                 "\(name) and \(others) pinged each other for \($0), and neither side answered"

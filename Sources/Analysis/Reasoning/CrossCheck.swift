@@ -10,6 +10,18 @@ struct CrossCheck {
         clearNodelists(starts, &evidence)
         doubtStuckMessages(starts, &evidence)
         weighLosses(&evidence)
+        blameRestartedRecorder(&evidence)
+    }
+
+    /// Without the key, pings that happen to cross look like answers. So a recorder that has just restarted with other settings can seem to
+    /// work with some of its peers.
+    private func blameRestartedRecorder(_ evidence: inout Evidence) {
+        let returns = evidence.observations.filter { $0.sign == .recorderSilent && !$0.isOpen }.sorted { $0.until < $1.until }
+        for (index, observation) in evidence.observations.enumerated() where observation.sign == .ignored {
+            guard let restart = returns.from(observation.from - 5 * Episode.slack, by: \.until).first, restart.until <= observation.from
+            else { continue }
+            evidence.observations[index] = observation.with { ($0.hosts, $0.from) = (restart.hosts, restart.until) }
+        }
     }
 
     /// A configuration changes at a start. Nodes that had been working together until they fell apart have no mismatch.

@@ -81,10 +81,10 @@ struct LogEvidence {
             log.hosts.map { ($0.node.map(Host.node) ?? .name($0.name), Moment(time: $0.last).time) },
             uniquingKeysWith: max
         )
-        // A healthy corosync logs nothing either, so the end of a log matters only if another node has logged a loss.
+        // Logs are compared with each other where possible, because a capture may have another clock.
         let missed = Set(evidence.breaks.filter { $0.manner == .logged }.map(\.target))
         var seen: Set<[Int64]> = []
-        for gap in evidence.breaks where gap.link == nil {
+        for gap in evidence.breaks where gap.link == nil && (gap.manner == .logged || !missed.contains(gap.target)) {
             guard let course = courses[gap.target], let node = gap.target.node,
                 seen.insert([Int64(node), gap.onset.time / (2 * Span.second)]).inserted
             else { continue }
@@ -96,7 +96,8 @@ struct LogEvidence {
             // A log can go on long after a capture has ended, and says nothing then about a silence in it.
             if let activity, activity.time < gap.until.time + (gap.isOpen ? 30 * Span.second : -Span.second) {
                 note(.ranOn, "corosync on \(name) kept logging meanwhile")
-            } else if gap.isOpen, missed.contains(gap.target), course.isRunning != false, let last = course.last {
+            } else if gap.isOpen, gap.manner == .logged, course.isRunning != false, let last = course.last {
+                // A healthy corosync logs nothing either, so this counts only if another node has logged the loss.
                 note(.logEnds, "corosync on \(name) logged nothing after \(last.file.visible):\(last.line)")
                 // corosync 2 logs nothing while it waits for nodes that it hears, and that do not hear it.
                 if !course.usesKnet, course.settings[.version] != "3" {
