@@ -40,7 +40,9 @@ import WireFormat
 
     private static func alarms(_ name: String) throws -> [AnalysisReport.Entry] { RebuiltOutageTests.alarms(try analysis(name).report()) }
 
-    @Test(arguments: ["restart-alone-first", "restart-links-come-up", "idle-under-load", "rare-pings"])
+    @Test(arguments: [
+        "restart-alone-first", "restart-links-come-up", "idle-under-load", "rare-pings", "passive-rings", "messages-like-pings",
+    ])
     func healthyClustersRaiseNoAlarm(_ name: String) throws { #expect(try Self.alarms(name).map(\.summary) == []) }
 
     @Test(
@@ -117,7 +119,7 @@ import WireFormat
     @Test(
         arguments: [
             ("isolated-recorder", "node-isolated", 2), ("quiet-bystander", "config-mismatch", 2), ("logs-reach-back", "node-isolated", 1),
-            ("logs-on-another-clock", "node-paused", 2),
+            ("logs-on-another-clock", "node-paused", 2), ("deaf-locked-recorder", "one-way", 2),
         ]
             as [(String, String, UInt32)]
     )
@@ -136,6 +138,7 @@ import WireFormat
         arguments: [
             ("pings-cross", "config-mismatch", "10.84.0.13"), ("silent-recorder", "node-paused", "10.84.0.102"),
             ("brief-one-way", "packet-loss", "10.84.0.12"), ("endless-gathering", "pair-blocked", "10.84.0.101"),
+            ("deaf-locked-recorder", "one-way", "10.84.0.2"),
         ]
     )
     func sizesAndTimesAloneShowTheCause(_ name: String, _ cause: String, _ address: String) throws {

@@ -60,8 +60,11 @@ struct QualityEvidence {
         var (slow, lost): ([Sample], [Sample]) = ([], [])
         for (route, counts) in analysis.usableLinks(roster) {
             slow += counts.slowAnswers.all.filter { isCalm(route, $0.moment) }.map { (route, $0.moment, $0.delay, $0.place) }
-            let missing: [Sample] = counts.closedSilences.all.filter {
-                $0.pings.first.time > counts.firstPong?.time ?? .max && isCalm(route, $0.pings.first)
+            let interval = counts.intervals.sorted().dropFirst(counts.intervals.count / 2).first ?? 0
+            let missing: [Sample] = counts.closedSilences.all.filter { pings, end in
+                // The end of a long message can have the size of a ping, but not its rhythm.
+                let isOnTime = counts.number != nil || (end?.time ?? .max) - pings.last.time >= interval - interval / 8
+                return isOnTime && pings.first.time > counts.firstPong?.time ?? .max && isCalm(route, pings.first)
             }
             .map { (route, $0.pings.first, 0, 0) }
             if counts.number != nil, !roster.recorders.contains(roster[route.source]), counts.slowAnswers.all.isEmpty {

@@ -159,6 +159,9 @@ struct SettingsEvidence {
         }
         guard beacons.count > 1, let latest = beacons.last else { return }
         let all = beacons.map { $0.host }.sorted()
+        // Hosts that pass the token to each other are in one ring, whatever else they send in a rhythm.
+        let passing = analysis.traffic.routes.keys.filter { analysis.traffic.lastData(of: $0) > end.time - Span.second }
+        if all.count == 2, passing.contains(where: { Set([roster[$0.source], roster[$0.destination]]) == Set(all) }) { return }
         let strangers = all.filter { !roster.members.contains($0) }
         var odd = strangers.isEmpty ? beacons.filter { $0.isAlone }.map { $0.host } : strangers
         if odd.isEmpty, all.contains(where: roster.recorders.contains) { odd = all.filter { !roster.recorders.contains($0) } }

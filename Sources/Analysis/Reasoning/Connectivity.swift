@@ -62,6 +62,8 @@ struct Connectivity {
                     Self.observation(.linkSilent, hosts, breaks) { "\(text) for \($0), while another link worked" }.with {
                         $0.links = [link]
                         if isBlip { $0.suggests.formUnion(Cause.poorService) }
+                        // After a start, the links come up within seconds.
+                        if $0.isOpen, $0.until - $0.from > 2 * Self.together { $0.admits.remove(.nodeJoined) }
                     }
                 )
             }
@@ -129,9 +131,12 @@ struct Connectivity {
                 $0.from <= round[0].onset.time + 2 * Self.together
             }.flatMap(\.hosts)
         )
+        // knet logs a link as down at both ends. Packets show which end does not answer.
+        let unanswering = Set(round.filter { $0.manner == .oneWay }.map(\.target))
+        let suspects = unanswering.isEmpty ? targets : unanswering
         func weight(_ group: [Host]) -> (Int, Int, Int, Int) {
             (
-                group.count, cutOff.isDisjoint(with: group) ? 1 : 0, group.contains(where: targets.contains) ? 0 : 1,
+                group.count, cutOff.isDisjoint(with: group) ? 1 : 0, group.contains(where: suspects.contains) ? 0 : 1,
                 group.contains(where: roster.recorders.contains) ? 1 : 0
             )
         }

@@ -14,6 +14,8 @@ struct PingGuess {
     private var ownPing: Moment?
     /// The latest incoming packet, until the next packet shows what it was.
     private var undecided: Moment?
+    /// A packet that left late after `undecided`. It is a pong of a busy host, unless the peer answers it.
+    private var lateAnswer: Moment?
     /// Packets sent since an answer was last prompt. Two hosts that ignore each other's pings must not look like a slow link.
     private var sincePrompt = Self.patience
 
@@ -26,19 +28,29 @@ struct PingGuess {
 
     mutating func takeIncoming(_ now: Moment) -> [Event] {
         defer { undecided = now }
-        return decide()
+        guard let late = lateAnswer else { return decide() }
+        return now.time - late.time <= Self.prompt ? takePing(late) : takePong(late)
     }
 
     mutating func takeOutgoing(_ now: Moment) -> [Event] {
+        let earlier = lateAnswer.map { takePong($0) } ?? []
         let limit = !isWorking ? Self.prompt : ownPing == nil ? 2 * Span.second : 3 * Self.prompt
-        if let ping = undecided, now.time - ping.time <= limit {
-            sincePrompt = now.time - ping.time <= Self.prompt ? 0 : sincePrompt + 1
-            undecided = nil
-            return [Event(isOwn: false, moment: ping), Event(isOwn: false, moment: now, answers: ping)]
-        }
+        guard let ping = undecided, now.time - ping.time <= limit else { return earlier + takePing(now) }
+        if now.time - ping.time <= Self.prompt { return earlier + takePong(now) }
+        lateAnswer = now
+        return earlier
+    }
+
+    private mutating func takePing(_ moment: Moment) -> [Event] {
         let earlier = decide()
-        (ownPing, sincePrompt) = (now, sincePrompt + 1)
-        return earlier + [Event(isOwn: true, moment: now)]
+        (ownPing, lateAnswer, sincePrompt) = (moment, nil, sincePrompt + 1)
+        return earlier + [Event(isOwn: true, moment: moment)]
+    }
+
+    private mutating func takePong(_ moment: Moment) -> [Event] {
+        guard let ping = undecided else { return [] }
+        (undecided, lateAnswer, sincePrompt) = (nil, nil, moment.time - ping.time <= Self.prompt ? 0 : sincePrompt + 1)
+        return [Event(isOwn: false, moment: ping), Event(isOwn: false, moment: moment, answers: ping)]
     }
 
     /// The undecided packet got no answer: it was a pong, or a ping that this host ignored.
