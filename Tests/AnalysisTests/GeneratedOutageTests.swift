@@ -146,6 +146,12 @@ import WireFormat
         #expect(alarms.map(\.candidates.first) == [cause] && alarms.first?.addresses.first == address, "\(alarms.map(\.summary))")
     }
 
+    @Test(arguments: [("one-stranger-left", "foreign-cluster"), ("unseen-side", "partition")])
+    func hostsThatWereNeverSeenKeepACauseOpen(_ name: String, _ cause: String) throws {
+        let first = try #require(try Self.alarms(name).first)
+        #expect(first.cause == "undecided" && first.candidates.contains(cause), "\(first.summary)")
+    }
+
     @Test func aPortThatClosesForAnInstantIsNoCrash() throws {
         let alarms = try Self.alarms("port-rebound")
         #expect(!alarms.isEmpty && alarms.allSatisfy { $0.nodes != [4] }, "\(alarms.map(\.summary))")

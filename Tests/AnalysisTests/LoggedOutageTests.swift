@@ -9,13 +9,15 @@ import Testing
     private typealias Line = (seconds: Double, node: UInt32, kind: LogEvent.Kind)
 
     /// The alarms of a cluster that starts at 0 s, and then logs `lines`.
-    private static func alarms(of count: UInt32, over transport: String, _ lines: [Line]) -> [AnalysisReport.Entry] {
+    private static func alarms(of count: UInt32, over transport: String, _ lines: [Line], withoutLinksOf quiet: UInt32? = nil)
+        -> [AnalysisReport.Entry]
+    {
         let nodes = Array(1...count)
         var all: [Line] = []
         for node in nodes {
             let peers = nodes.filter { $0 != node }
             all += [(0, node, .started(version: "3.1.7")), (0, node, .transport(transport)), (0.1, node, ring(node, 5, joined: [node]))]
-            if transport == "knet" { all += peers.map { (0.5, node, .link(peer: $0, link: 0, isUp: true)) } }
+            if transport == "knet", node != quiet { all += peers.map { (0.5, node, .link(peer: $0, link: 0, isUp: true)) } }
             all += [(1, node, ring(1, 9, joined: peers)), (1, node, .members(nodes))]
         }
         var analysis = CaptureAnalysis(inputs: [])
@@ -124,6 +126,13 @@ import Testing
     @Test(arguments: [1.0, 60]) func retransmissionsAsARingFormsAreNoLoss(_ time: Double) {
         let lines: [Line] = (1...5).map { (time + Double($0) / 250, 1, .retransmitList(count: 1)) }
         #expect(Self.alarms(of: 3, over: "knet", lines).map(\.cause) == (time == 1 ? [] : ["packet-loss"]))
+    }
+
+    @Test func aLogWithoutLinksIsFromAKnetNodeIfTheOthersAre() {
+        var lines = Self.down(2, 3, at: 60) + Self.down(3, 2, at: 60) + [(61, 1, .tokenLost), (61, 3, .tokenLost)]
+        lines += Self.drop(1, [2], at: 68) + Self.drop(3, [2], at: 68) + Self.drop(2, [1, 3], at: 72)
+        let alarms = Self.alarms(of: 3, over: "knet", lines, withoutLinksOf: 1)
+        #expect(alarms.map(\.nodes) == [[2, 3]] && alarms.first?.candidates.contains("pair-blocked") == true)
     }
 
     @Test func aSplitBrainIsCriticalWhateverItsCause() {

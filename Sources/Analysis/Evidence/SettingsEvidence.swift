@@ -341,7 +341,9 @@ struct SettingsEvidence {
                 continue
             }
             // All hosts of a second cluster send when it starts. Later its representative is all that there is to see of an idle one.
-            let hasSeenAll = [conflict.first, conflict.second].contains { analysis.traffic[$0]?.gatherings.all.isEmpty == false }
+            // Its other hosts take no part in a gathering if they have aborted, so the start itself must be in the capture.
+            let hasGathered = [conflict.first, conflict.second].contains { analysis.traffic[$0]?.gatherings.all.isEmpty == false }
+            let hasSeenAll = hasGathered && conflict.begin.time > evidence.start.time + Span.second
             evidence.observations.append(
                 Observation(.sharedNodeID, [.node(conflict.node)], from: conflict.begin, until: conflict.last, text).with {
                     guard analysis.usesMulticast, !hasSeenAll else { return }

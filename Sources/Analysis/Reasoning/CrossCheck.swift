@@ -11,6 +11,16 @@ struct CrossCheck {
         doubtStuckMessages(starts, &evidence)
         weighLosses(&evidence)
         blameRestartedRecorder(&evidence)
+        allowForUnseenMembers(&evidence)
+    }
+
+    /// Over multicast, most members of an idle ring send nothing that the recorder sees. Without a list of members, a host that falls silent
+    /// may be one of several.
+    private func allowForUnseenMembers(_ evidence: inout Evidence) {
+        guard analysis.usesMulticast, analysis.cluster == nil, analysis.tokens.count == 0, roster.members.count > 2 else { return }
+        for index in evidence.observations.indices where evidence.observations[index].sign == .silent {
+            evidence.observations[index].suggests.insert(.partition)
+        }
     }
 
     /// Without the key, pings that happen to cross look like answers. So a recorder that has just restarted with other settings can seem to

@@ -9,14 +9,22 @@ struct CourseReader {
     private let quotes: LogQuotes
     /// When any node lost the token.
     private let tokenLosses: [Moment]
+    /// Whether any node has logged one of knet's links.
+    private let hasLinks: Bool
 
     init(_ log: ClusterLog, _ roster: Roster, _ wording: Wording) {
         (self.roster, self.wording, quotes) = (roster, wording, LogQuotes(roster: roster, wording: wording))
         tokenLosses = log.events.filter { $0.kind == .tokenLost }.map { Moment(time: $0.time) }
+        hasLinks = log.events.contains(where: Self.isAboutLink)
     }
 
+    private static func isAboutLink(_ event: LogEvent) -> Bool { if case .link = event.kind { true } else { false } }
+
     func read(_ events: [LogEvent], of host: Host, into evidence: inout Evidence) -> NodeCourse {
-        var course = NodeCourse(host: host, usesKnet: events.contains { if case .link = $0.kind { true } else { false } })
+        // A node whose links all stay up logs nothing about them.
+        let transport = events.lazy.compactMap { if case .transport(let name) = $0.kind { name } else { nil } }.last
+        let usesKnet = events.contains(where: Self.isAboutLink) || (hasLinks && transport ?? "knet" == "knet")
+        var course = NodeCourse(host: host, usesKnet: usesKnet)
         for index in events.indices { take(events[index], following: events[(index + 1)...], &course, &evidence) }
         finish(&course, &evidence)
         return course
