@@ -23,6 +23,8 @@ struct ConversationTable {
         var failures = 0
         /// How many packets have come since they are not tried any more.
         var skipped = 0
+        /// When its latest packet without a key came, in nanoseconds.
+        var time: Int64?
     }
 
     /// How many conversations are remembered; when there are more, all are forgotten and found again.
@@ -30,7 +32,9 @@ struct ConversationTable {
     /// A conversation has so many packets tried in vain with all keys; from then on only every 256th one is.
     static let failureLimit = 4
     static let retryInterval = 256
-    /// The same over all conversations, so that a flood of new ones costs no more.
+    /// A node that restarts may have another key, so the first packet after a pause of this many nanoseconds is tried too.
+    static let pause: Int64 = 1_000_000_000
+    /// The failure limit over all conversations, so that a flood of new ones costs no more.
     static let totalFailureLimit = 1024
 
     private var memories: [Conversation: Memory] = [:]
@@ -65,13 +69,15 @@ struct ConversationTable {
     }
 
     /// Whether a packet of `conversation` is to be tried with all keys. To be followed by `remember` or `noteFailure`.
-    mutating func isWorthTrying(_ conversation: Conversation) -> Bool {
+    mutating func isWorthTrying(_ conversation: Conversation, at time: Int64?) -> Bool {
         makeRoom()
         var memory = memories[conversation, default: Memory()]
         guard memory.failures >= Self.failureLimit else { return Self.isWorthTrying(&total, limit: Self.totalFailureLimit) }
-        let result = Self.isWorthTrying(&memory, limit: Self.failureLimit)
-        memories[conversation] = memory
-        return result
+        defer { memories[conversation] = memory }
+        let previous = memory.time
+        memory.time = time
+        if let time, time &- (previous ?? time &- Self.pause) >= Self.pause { return true }
+        return Self.isWorthTrying(&memory, limit: Self.failureLimit)
     }
 
     /// No key fits a packet of `conversation`.

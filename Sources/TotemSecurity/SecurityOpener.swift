@@ -22,18 +22,20 @@ public struct SecurityOpener {
     }
 
     /// Opens `datagram`, or says why not. A `wholeCount` above the number of bytes says that the recording cut the datagram: what is
-    /// there is decrypted when it then begins as a packet does, but cannot be authenticated.
+    /// there is decrypted when it then begins as a packet does, but cannot be authenticated. With the `time` of the datagram, in
+    /// nanoseconds, a key that comes into use after a pause is found at once.
     public mutating func open(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
         to destination: Endpoint,
-        wholeCount: Int? = nil
+        wholeCount: Int? = nil,
+        time: Int64? = nil
     ) -> OpenedEnvelope {
         guard datagram.count <= PlaintextBuffer.capacity else { return .plain }
         let conversation = Conversation(source: source.address, destination: destination)
         let known = conversations.isEmpty ? nil : conversations.fit(of: conversation)
         if let wholeCount, wholeCount > datagram.count, wholeCount <= PlaintextBuffer.capacity {
-            return openPart(datagram, wholeCount: wholeCount, conversation, known)
+            return openPart(datagram, wholeCount: wholeCount, conversation, known, at: time)
         }
         if let known, let content = open(datagram, known) { return .opened(content) }
         let recognition = EnvelopeRecognition(datagram)
@@ -41,7 +43,7 @@ public struct SecurityOpener {
         case .plain, .other:
             return .plain
         case .corosync2, .knet, .random:
-            return search(datagram, recognition, conversation, known)
+            return search(datagram, recognition, conversation, known, at: time)
         }
     }
 
@@ -50,9 +52,10 @@ public struct SecurityOpener {
         _ datagram: UnsafeRawBufferPointer,
         _ recognition: EnvelopeRecognition,
         _ conversation: Conversation,
-        _ known: ConversationTable.Fit?
+        _ known: ConversationTable.Fit?,
+        at time: Int64?
     ) -> OpenedEnvelope {
-        let wasTried = canFit(recognition) && conversations.isWorthTrying(conversation)
+        let wasTried = canFit(recognition) && conversations.isWorthTrying(conversation, at: time)
         if wasTried {
             if let latest = conversations.latestFit, latest != known, let content = open(datagram, latest) {
                 conversations.remember(latest, in: conversation)
@@ -161,13 +164,14 @@ public struct SecurityOpener {
         _ datagram: UnsafeRawBufferPointer,
         wholeCount: Int,
         _ conversation: Conversation,
-        _ known: ConversationTable.Fit?
+        _ known: ConversationTable.Fit?,
+        at time: Int64?
     ) -> OpenedEnvelope {
         for fit in [known, latestPartFit, conversations.latestFit] {
             if let fit, let content = part(of: datagram, wholeCount: wholeCount, fit) { return .opened(content) }
         }
         let recognition = EnvelopeRecognition(datagram)
-        if canFit(recognition), conversations.isWorthTrying(conversation) {
+        if canFit(recognition), conversations.isWorthTrying(conversation, at: time) {
             for candidate in recognition.candidates(datagram, wholeCount: wholeCount) {
                 for cipher in candidate.ciphers where cipher != .none {
                     let scheme = SecurityScheme(candidate.envelope, cipher: cipher, hash: candidate.hash)

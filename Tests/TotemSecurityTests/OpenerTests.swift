@@ -97,6 +97,16 @@ import WireFormat
         #expect((0..<ConversationTable.retryInterval).contains { _ in opener.outcome(right).isOpened })
     }
 
+    @Test func aNodeThatRestartsWithTheKeyIsReadAtOnce() throws {
+        let plaintext = Schemes.plaintext(of: Self.scheme)
+        let wrong = try EnvelopeSealer(Self.scheme, key: Schemes.wrongKey).seal(plaintext, salt: Schemes.salt)
+        let right = try EnvelopeSealer(Self.scheme, key: Self.key).seal(plaintext, salt: Schemes.salt)
+        var opener = SecurityOpener(keys: [Self.key])
+        for time in Int64(0)..<100 { _ = opener.outcome(wrong, time: time) }
+        #expect(!opener.outcome(right, time: 100).isOpened)
+        #expect(opener.outcome(right, time: 100 + ConversationTable.pause).isOpened)
+    }
+
     /// Other protocols begin with small numbers too.
     @Test func whatIsNotMixedIsLeftAlone() {
         var opener = SecurityOpener(keys: [Self.key])

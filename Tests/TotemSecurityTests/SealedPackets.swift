@@ -39,10 +39,11 @@ extension SecurityOpener {
         _ datagram: [UInt8],
         from source: Endpoint = first,
         to destination: Endpoint = second,
-        wholeCount: Int? = nil
+        wholeCount: Int? = nil,
+        time: Int64? = nil
     ) -> Outcome {
         datagram.withUnsafeBytes { bytes in
-            switch open(bytes, from: source, to: destination, wholeCount: wholeCount) {
+            switch open(bytes, from: source, to: destination, wholeCount: wholeCount, time: time) {
             case .plain: .plain
             case .opened(let content):
                 .opened(

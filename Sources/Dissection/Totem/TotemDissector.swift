@@ -174,7 +174,7 @@ struct TotemDissector {
             DecodedGreeting.dissect(payload, into: result)
             return .recognised
         }
-        switch opener.open(payload, from: arrival.source, to: arrival.destination, wholeCount: result.content.length) {
+        switch opener.open(payload, from: arrival.source, to: arrival.destination, wholeCount: result.content.length, time: result.time) {
         case .plain:
             return .foreign
         case .unknownKey(let suspicion):
