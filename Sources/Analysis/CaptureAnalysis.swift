@@ -109,8 +109,10 @@ public struct CaptureAnalysis {
             if let delay = links.takePong(on: link, clock: packet.facts.pingTime, at: Moment(packet)) { history?.take(packet, link, delay) }
             keep(packet, kind, isRemarkable: false)
         default:
-            // knet's copies over other links say nothing new of the ring.
-            if packet.facts.repetition?.kind != .copy { takeTotem(packet, kind, from: node) }
+            // Copies over other links say nothing new of the ring. But passive rings take turns, also with a token that is resent.
+            if packet.facts.repetition?.kind != .copy || kind == .token && tokens.isResent(packet, to: nodes[destination]) {
+                takeTotem(packet, kind, from: node)
+            }
         }
     }
 

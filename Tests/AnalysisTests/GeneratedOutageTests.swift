@@ -1,4 +1,5 @@
 import ClusterLogs
+import Foundation
 import TestSupport
 import Testing
 import WireFormat
@@ -7,10 +8,6 @@ import WireFormat
 
 /// Captures from one node (captures/outages/generated), each for a step of the reasoning that the others do not need.
 @Suite struct GeneratedOutageTests {
-    private static let keyed: Set = [
-        "recorder-hangs", "lossy-multicast", "short-nodelist", "restarted-with-another-key", "cut-off-with-device", "larger-cluster",
-        "short-list-stuck", "split-long-ago", "unseen-member", "every-other-ping-lost", "port-rebound", "reboot-over-multicast",
-    ]
     /// For those that come with corosync.conf: the addresses of node 1 without their last number, that number, and the number of nodes.
     private static let nodelists: [String: (networks: [String], first: UInt32, count: UInt32)] = [
         "recorder-hangs": (["fd84:1::"], 11, 2), "token-skips-a-node": (["10.84.0."], 11, 5), "firewall-drops": (["10.84.0."], 11, 2),
@@ -23,7 +20,7 @@ import WireFormat
     ]
 
     private static func analysis(_ name: String) throws -> CaptureAnalysis {
-        let hasKey = keyed.contains(name)
+        let hasKey = FileManager.default.fileExists(atPath: TestSupport.path(of: "outages/generated/\(name).key"))
         var analysis = try RebuiltOutageTests.analysis(
             "generated/\(name)",
             hasKey: hasKey,
@@ -42,6 +39,7 @@ import WireFormat
 
     @Test(arguments: [
         "restart-alone-first", "restart-links-come-up", "idle-under-load", "rare-pings", "passive-rings", "messages-like-pings",
+        "hold-cancels", "quick-restart",
     ])
     func healthyClustersRaiseNoAlarm(_ name: String) throws { #expect(try Self.alarms(name).map(\.summary) == []) }
 
@@ -77,7 +75,11 @@ import WireFormat
             ("signed-only", "cipher", [2]), ("loss-like-a-pair", "packet-loss", [3]),
             ("deaf-node-accused-first", "one-way", [1]), ("restarted-on-another-port", "port", [3]), ("unlisted-over-udpu", "nodelist", []),
             ("locked-overload", "node-overloaded", []), ("every-other-ping-lost", "packet-loss", [1]),
-            ("rejected-once", "firewall-reject", []), ("reboot-over-multicast", "host-down", [2]),
+            ("rejected-once", "firewall-reject", []), ("reboot-over-multicast", "host-down", [2]), ("deaf-to-arp", "one-way", [2]),
+            ("commit-token-stops", "pair-blocked", [2, 3]),
+            ("large-multicasts-lost", "mtu", [2]), ("knet-among-udpu", "transport", [1]), ("alone-with-knet", "transport", [1]),
+            ("recorder-pauses", "node-paused", [1]), ("resumed-late", "node-paused", [4]), ("mute-by-turns", "one-way", [1]),
+            ("port-reopened", "nodelist", [3]), ("join-in-loss", "packet-loss", [1]), ("stranger-aborts-node", "foreign-cluster", []),
         ] as [(String, String, [UInt32])]
     )
     func aCauseIsToldFromItsLookalike(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
@@ -95,7 +97,8 @@ import WireFormat
             ("clusters-merge", "foreign-cluster", [3, 4, 5]), ("slow-neighbour", "node-overloaded", [1]),
             ("pause-and-retort", "node-paused", [4]),
             ("merged-stranger", "foreign-cluster", [5]), ("still-gathering", "config-mismatch", [2]),
-            ("loss-like-one-way", "packet-loss", [1]),
+            ("loss-like-one-way", "packet-loss", [1]), ("firewall-unseen", "firewall-reject", [1]), ("lone-ring", "one-way", [4]),
+            ("cable-out", "node-isolated", [1]), ("idle-beside-strangers", "foreign-cluster", []),
         ] as [(String, String, [UInt32])]
     )
     func theTrueCauseStaysAmongTheCandidates(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
@@ -138,7 +141,10 @@ import WireFormat
         arguments: [
             ("pings-cross", "config-mismatch", "10.84.0.13"), ("silent-recorder", "node-paused", "10.84.0.102"),
             ("brief-one-way", "packet-loss", "10.84.0.12"), ("endless-gathering", "pair-blocked", "10.84.0.101"),
-            ("deaf-locked-recorder", "one-way", "10.84.0.2"),
+            ("deaf-locked-recorder", "one-way", "10.84.0.2"), ("locked-pause", "node-paused", "10.84.0.11"),
+            ("locked-timeouts", "config-mismatch", "10.84.0.11"), ("locked-crash", "daemon-died", "10.84.0.2"),
+            ("locked-pair", "pair-blocked", "10.84.0.38"), ("pings-like-answers", "config-mismatch", "10.84.0.104"),
+            ("fatal-join", "foreign-cluster", "10.84.0.57"), ("other-port-refused", "config-mismatch", "10.84.0.6"),
         ]
     )
     func sizesAndTimesAloneShowTheCause(_ name: String, _ cause: String, _ address: String) throws {
@@ -150,6 +156,18 @@ import WireFormat
     func hostsThatWereNeverSeenKeepACauseOpen(_ name: String, _ cause: String) throws {
         let first = try #require(try Self.alarms(name).first)
         #expect(first.cause == "undecided" && first.candidates.contains(cause), "\(first.summary)")
+    }
+
+    @Test func nobodyIsBlamedIfTheJoinsListMoreHostsThanWereSeen() throws {
+        #expect(try Self.alarms("unseen-members").map { $0.candidates.contains("partition") && $0.addresses.isEmpty } == [true])
+    }
+
+    @Test func aNodeWhosePacketsDrawNoJoinsIsUnlisted() throws {
+        #expect(try Self.alarms("ignored-stranger").map { $0.candidates == ["config-mismatch"] && $0.nodes == [2] } == [true])
+    }
+
+    @Test func tokensThatAreResentOnTheOtherRingShowADeadOne() throws {
+        #expect(try Self.alarms("passive-ring-dead").map { "\($0.cause) \($0.addresses[0])" } == ["link-down 10.84.0.102"])
     }
 
     @Test func aPortThatClosesForAnInstantIsNoCrash() throws {

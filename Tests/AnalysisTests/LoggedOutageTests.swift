@@ -104,9 +104,11 @@ import Testing
     @Test(arguments: [true, false]) func aNodeThatGathersWithoutATimeoutHearsSomebody(_ timesOut: Bool) {
         var lines: [Line] = [(60, 1, .tokenLost)] + (timesOut ? [(60, 3, .tokenLost)] : [])
         lines += Self.drop(1, [3], at: 64) + Self.drop(2, [3], at: 64) + Self.drop(3, [1, 2], at: 64)
-        let expected = timesOut ? ["node-isolated"] : ["one-way", "pair-blocked"]
+        let expected = timesOut ? ["node-isolated", "one-way", "firewall-reject", "duplicate-address"] : ["one-way", "pair-blocked"]
         let alarms = Self.alarms(of: 3, over: "udpu", lines)
-        #expect(alarms.map(\.candidates) == [expected] && alarms.first?.nodes == (timesOut ? [3] : []) && alarms.first?.isProbable == true)
+        #expect(
+            alarms.map(\.candidates) == [expected] && alarms.first?.nodes == (timesOut ? [3] : []) && alarms.first?.isProbable == !timesOut
+        )
     }
 
     @Test func twoNodesThatAreEachAloneAreNoSideOfASplit() {
@@ -114,6 +116,36 @@ import Testing
         lines +=
             Self.drop(1, [2, 3, 4], at: 64) + Self.drop(2, [1, 3, 4], at: 64) + Self.drop(3, [1, 2], at: 64) + Self.drop(4, [1, 2], at: 64)
         #expect(Self.alarms(of: 4, over: "udpu", lines).map { $0.candidates.contains("pair-blocked") && $0.nodes == [1, 2] } == [true])
+    }
+
+    @Test func nodesThatAllEndUpAloneAreAllSuspect() {
+        let lines: [Line] =
+            [(60, 1, .tokenLost)] + Self.drop(3, [1, 2], at: 64) + Self.drop(2, [1, 3], at: 67) + Self.drop(1, [2, 3], at: 67)
+        #expect(Self.alarms(of: 3, over: "udpu", lines).map { $0.candidates.contains("duplicate-address") && $0.nodes.isEmpty } == [true])
+    }
+
+    @Test func aNodeThatIsStillGatheringIsNotBlamed() {
+        let lines: [Line] = [(60, 1, .tokenLost), (60, 2, .tokenLost)] + Self.drop(2, [1], at: 66)
+        #expect(Self.alarms(of: 2, over: "udpu", lines).map { $0.candidates.contains("firewall-reject") && $0.nodes.isEmpty } == [true])
+    }
+
+    @Test func aNodeThatHasGivenItsPeerUpIsNotTakenForDead() {
+        var lines = Self.down(1, 3, at: 60) + Self.down(2, 3, at: 60) + Self.down(3, 1, at: 62) + Self.down(3, 2, at: 62)
+        lines += Self.down(2, 1, at: 64) + Self.drop(2, [1, 3], at: 68) + Self.drop(3, [1, 2], at: 68)
+        lines += Self.down(1, 2, at: 71) + Self.drop(1, [2, 3], at: 72)
+        let alarms = Self.alarms(of: 3, over: "knet", lines)
+        #expect(!alarms.isEmpty && alarms.allSatisfy { !$0.candidates.contains("host-down") }, "\(alarms.map(\.summary))")
+    }
+
+    @Test func nodesThatAreDroppedWithoutATimeoutAreNotDown() {
+        let lines = Self.drop(2, [1, 3], at: 60) + Self.drop(4, [1, 3], at: 60) + Self.drop(5, [1, 3], at: 60)
+        #expect(Self.alarms(of: 5, over: "udp", lines).map { $0.candidates.contains("foreign-cluster") && $0.nodes.isEmpty } == [true])
+    }
+
+    @Test func aRingThatWasMarkedFaultyCanCostANode() {
+        var lines: [Line] = [(60, 1, .tokenLost), (60, 3, .tokenLost), (62, 1, .ringFaulty(ring: 1, isFaulty: true))]
+        lines += Self.drop(1, [3], at: 64) + Self.drop(2, [3], at: 64) + Self.drop(3, [1, 2], at: 64)
+        #expect(Self.alarms(of: 3, over: "udpu", lines).map { $0.candidates.contains("link-down") } == [true])
     }
 
     @Test func aRingWithoutANodeBlamesNobodyByItself() {

@@ -57,6 +57,7 @@ struct GatheringEvidence {
         let rounds = gatherings[recorder] ?? []
         let others = roster.members.subtracting([recorder])
         guard analysis.tokens.count == 0, others.count > 1, !evidence.breaks.contains(where: \.isOpen) else { return }
+        if analysis.usesKnet, addRestlessPeers(others, to: &evidence) { return }
         for run in rounds.runs({ $1.first.time - $0[$0.count - 1].last.time < 30 * Span.second })
         where run.count > 1 || run[0].duration >= 8 * Span.second {
             let extent = run.count > 1 ? "\(run.count) times" : "for \(Wording.duration(run[0].duration))"
@@ -71,6 +72,23 @@ struct GatheringEvidence {
             )
             evidence.observations.append(unrest.with { ($0.suggests, $0.settings) = ([.pairBlocked, .configMismatch], [.nodelist]) })
         }
+    }
+
+    /// Where the commit token does not get from one node to the next, only the nodes behind that hop gather for long, and they take turns.
+    private func addRestlessPeers(_ others: Set<Host>, to evidence: inout Evidence) -> Bool {
+        let rounds = others.flatMap { gatherings[$0] ?? [] }.sorted { $0.first.frame < $1.first.frame }
+        let runs = rounds.runs { $1.first.time - $0[$0.count - 1].last.time < 15 * Span.second }.filter { run in
+            let end = run.map(\.last.time).max() ?? 0
+            return end - run[0].first.time >= 7 * Span.second
+                && !evidence.breaks.contains { $0.until.time > run[0].first.time && $0.onset.time < end }
+        }
+        for run in runs {
+            let until = run.map(\.last).max { $0.time < $1.time } ?? run[0].last
+            let text = "other nodes gathered for \(Wording.duration(until.time - run[0].first.time)), although all of them answered pings"
+            let unrest = Observation(.reformed, others.count == 2 ? others.sorted() : [], from: run[0].first, until: until, text)
+            evidence.observations.append(unrest.with { ($0.suggests, $0.settings) = ([.pairBlocked, .configMismatch], [.nodelist]) })
+        }
+        return !runs.isEmpty
     }
 
     /// The hosts that announce a ring of their own while the recorder gathers, and since when. They do not hear the recorder.
@@ -110,9 +128,11 @@ struct GatheringEvidence {
     /// Whether other nodes still hear a host that stays silent here: one observation if they do or may, and none if they do not.
     func reach(of host: Host, silentSince before: Moment?, onset: Moment, pings: Spell?) -> [Observation] {
         guard roster.members.count > 2, let recorder, recorder != host else { return [] }
+        // The representative of another ring may send only every few seconds.
+        guard analysis.usesKnet || end.time - (before?.time ?? 0) >= 3 * Span.second else { return [] }
         let hasPartner = analysis.traffic.senders.contains {
             ![host, recorder].contains(roster[$0.address])
-                && $0.last?.time ?? 0 > min(end.time - 5 * Span.second, onset.time + 12 * Span.second)
+                && $0.last?.time ?? 0 > min(end.time - 5 * Span.second, onset.time + 8 * Span.second)
         }
         guard hasPartner else { return [] }
         let rounds = Array((gatherings[recorder] ?? []).overlapping(before?.time ?? 0, end.time))
@@ -121,18 +141,18 @@ struct GatheringEvidence {
         }
         let isGathering = rounds.last.map { end.time - $0.last.time < Span.second } ?? false
         let hasToken = analysis.traffic.flows.contains {
-            $0.lastData > end.time - 3 * Span.second && $0.receiver != $0.sender
+            $0.lastData > end.time - 3 * Span.second && $0.receiver != $0.sender && !$0.endsWithLongToken
                 && roster[analysis.traffic.senders[$0.sender].address] == recorder
         }
-        guard let last = rounds.last, isGathering || !hasToken, !company(of: recorder, in: last).isEmpty || analysis.usesKnet else {
-            return []
-        }
+        guard let last = rounds.last, isGathering || !hasToken else { return [] }
+        let isDeserted = company(of: recorder, in: last).isEmpty && !analysis.usesKnet
+        guard !isDeserted || analysis.tokens.count == 0 else { return [] }
         let text = "the ring had not come to rest when the recording ended, so other nodes may still hear \(wording.host(host))"
         return [
             Observation(.unsettled, [host], from: onset, until: end, text).with {
                 if before == nil { ($0.suggests, $0.settings) = ([.pairBlocked, .configMismatch], [.nodelist]) }
                 // The first gathering is part of any silence.
-                $0.mayBeBystanders = !isGathering || analysis.membership.changes.all.last?.moment.time ?? 0 > onset.time
+                $0.mayBeBystanders = !isGathering || isDeserted || analysis.membership.changes.all.last?.moment.time ?? 0 > onset.time
             }
         ]
     }
@@ -141,25 +161,31 @@ struct GatheringEvidence {
     private func unrest(_ rounds: [Spell], without host: Host, since before: Moment?) -> String? {
         guard let recorder, let first = rounds.first else { return nil }
         let conclusion = "so other nodes still hear \(wording.host(host))"
+        let others = roster.members.subtracting([recorder, host])
         // A gathering that a further node misses has a reason of its own.
         let partners = company(of: recorder, in: first).subtracting([host])
         let repeats = rounds.dropFirst().count { round in
             let present = company(of: recorder, in: round).subtracting([host])
-            return !present.isEmpty && present.isSuperset(of: partners)
+            return !present.isEmpty && present.isSuperset(of: partners) || analysis.usesKnet && arePinging(others, at: round.last)
         }
         if repeats > 0 { return "the ring gathered \(repeats + 1) times, \(conclusion)" }
-        let others = roster.members.subtracting([recorder, host])
         if others.allSatisfy({ gatherings(of: $0, before?.time ?? 0, end.time).count > 1 }) {
             return "the other nodes gathered again and again, \(conclusion)"
         }
-        guard !partners.isEmpty else { return nil }
+        let began = others.compactMap { gatherings(of: $0, before?.time ?? 0, first.last.time).first?.first.time }.min() ?? .max
+        guard !partners.isEmpty || began < first.first.time || analysis.usesKnet else { return nil }
+        let duration = first.last.time - min(began, first.first.time)
         // Dropping a node takes the consensus timeout, which is 1.2 token timeouts. The token timed out after the node's last packet.
-        if let token = analysis.cluster?.token ?? before.map({ first.first.time - $0.time }), token >= Span.second,
-            first.duration > 3 * token
+        if let token = analysis.cluster?.token ?? before.map({ min(began, first.first.time) - $0.time }), token >= Span.second,
+            duration > 2 * token - token / 8
         {
-            return "the ring gathered for \(Wording.duration(first.duration)), \(conclusion)"
+            return "the ring gathered for \(Wording.duration(duration)), \(conclusion)"
         }
         return nil
+    }
+
+    private func arePinging(_ hosts: Set<Host>, at moment: Moment) -> Bool {
+        hosts.allSatisfy { (roster.addresses[$0] ?? []).contains { analysis.traffic[$0]?.last?.time ?? 0 > moment.time - 2 * Span.second } }
     }
 
     /// What readable rings say of a host that is silent here.
@@ -189,8 +215,8 @@ struct GatheringEvidence {
     /// The port is open again and the other nodes keep trying to take the host in, but it has nothing to say to the recorder.
     func addReopenedPort(of host: Host, after closed: Moment, to evidence: inout Evidence) {
         guard let recorder, recorder != host else { return }
-        let rounds = (gatherings[recorder] ?? []).filter { $0.first.time > closed.time }
-        guard rounds.count >= 2 || rounds.contains(where: { $0.duration >= 8 * Span.second }) else { return }
+        let hasGathered = gatherings.values.contains { $0.last?.first.time ?? 0 > closed.time + Span.second }
+        guard hasGathered || analysis.rotations.stalls.last?.from.time ?? 0 > closed.time else { return }
         let text = "\(wording.host(host)) opened its port and keeps the ring gathering, but sends nothing to \(wording.host(recorder))"
         evidence.observations.append(
             Observation(.settingDiffers, [host], from: closed, until: end, text).inferred.with { $0.settings = [.nodelist] }

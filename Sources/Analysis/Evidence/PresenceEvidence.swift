@@ -17,6 +17,9 @@ struct PresenceEvidence {
     private let gatherings: GatheringEvidence
     private let redundancy: RedundantRingEvidence
     private let stalls: [(from: Moment, to: Moment)]
+    /// Whether the hosts of the first link disagree about the port.
+    private let hasSeveralPorts: Bool
+    private let unheardReplies: [Host: [Spell]]
     /// The hosts that each host exchanges packets with.
     private var partners: [Host: Set<Host>] = [:]
 
@@ -34,6 +37,8 @@ struct PresenceEvidence {
         gatherings = GatheringEvidence(analysis, roster, wording)
         redundancy = RedundantRingEvidence(analysis: analysis, roster: roster, wording: wording, gaps: gaps)
         stalls = analysis.rotations.stalls
+        hasSeveralPorts = Set(analysis.traffic.senders.filter { roster.link(of: $0.address) == 0 }.compactMap(\.profile?.port)).count > 1
+        unheardReplies = analysis.unheardReplies(roster)
         var pairs = analysis.traffic.routes.keys.filter { !$0.destination.isForMany && roster.isVisible($0) }.map {
             (roster[$0.source], roster[$0.destination])
         }
@@ -58,13 +63,23 @@ struct PresenceEvidence {
         gatherings.add(to: &evidence)
         TokenRouteEvidence(analysis: analysis, roster: roster, wording: wording).add(to: &evidence)
         redundancy.addDeafRings(to: &evidence)
+        redundancy.addLossyRing(to: &evidence)
         addRejections(to: &evidence)
     }
 
     // MARK: Silence
 
     private func errors(_ failure: ICMPMessage.Failure, about address: IPAddress, _ from: Int64, _ until: Int64) -> [Spell] {
-        (complaints[address] ?? []).filter { $0.key.failure == failure }.flatMap { $0.value.all.overlapping(from, until) }
+        // A port on which the host does not listen by its configuration says nothing about its daemon.
+        let profile = analysis.traffic[address]?.profile
+        func isItsPort(_ port: UInt16) -> Bool {
+            guard let profile else { return false }
+            let start = profile.packets.first.time
+            return profile.port == port || from <= start && start > (analysis.recording.first?.time ?? 0) + 2 * Span.second
+        }
+        return (complaints[address] ?? []).filter {
+            $0.key.failure == failure && (!hasSeveralPorts || failure != .portUnreachable || isItsPort($0.key.port))
+        }.flatMap { $0.value.all.overlapping(from, until) }
             .sorted { $0.first.frame < $1.first.frame }
     }
 
@@ -76,7 +91,10 @@ struct PresenceEvidence {
             .filter { gap.after == nil || until.time - $0.first.time > 20 * Span.millisecond }
         let unreachable = errors(.unreachable, about: sender.address, from.time + Span.second, until.time - 1)
         let missed = gatherings.missed(by: host, from.time, until.time)
-        let hasQueue = hasPings && until.time - from.time >= Span.second && gap.queuedAnswers >= max(2, (gap.pings?.count ?? 0) / 2)
+        // Without the key, a host's own pings to several peers look like answers. A queue has several pings of one peer.
+        let hasQueue =
+            hasPings && until.time - from.time >= Span.second && gap.queuedAnswers >= max(2, (gap.pings?.count ?? 0) / 2)
+            && (sender.profile?.protection != .locked || gap.pings?.duration ?? 0 >= Span.second / 2)
         let ignored = gap.before == nil && gap.after == nil ? firstIgnoredPacket(to: sender.address) : nil
         let signs: [Moment?] = [
             pings?.first, refusals.first?.first, unreachable.first?.first, missed.first?.first, hasQueue ? gap.pings?.first : nil, ignored,
@@ -89,15 +107,33 @@ struct PresenceEvidence {
         // more joins once it waits for the commit token.
         if let after = gap.after, pings == nil, refusals.isEmpty, unreachable.isEmpty, !hasQueue, comeback?.0 != .restarted {
             let began = missed.first?.first.time ?? .max
-            let hasTakenPart =
-                gap.before.map { !sender.gatherings.all.overlapping(min($0.time, began) - Span.second / 2, $0.time).isEmpty } ?? false
+            let hasTakenPart = (roster.addresses[host] ?? []).contains {
+                let joins = analysis.traffic[$0]?.gatherings.all ?? []
+                return !joins.overlapping(min(from.time, began) - Span.second / 2, min(max(from.time, began + Span.second), after.time - 1))
+                    .isEmpty
+            }
             if comeback == nil && (analysis.usesKnet || hasTakenPart) { return }
             if comeback == nil || hasTakenPart, gatherings.goOn(after: after) { return }
         }
+        if pings == nil, refusals.isEmpty, unreachable.isEmpty, !hasQueue, comeback?.0 != .restarted, staysMember(host, since: onset) {
+            return
+        }
         if onset.time < from.time { onset = from }
+        // A host that is missed so early was gone before.
+        if gap.before == nil, onset.time < from.time + 3 * Span.second { onset.time = from.time }
         let others = (roster.addresses[host] ?? []).filter { $0 != sender.address && gaps[$0] != nil }
-        let margin = min(4 * Span.second, (until.time - onset.time) / 2)
-        let isTotal = others.allSatisfy { isSilent($0, from: onset.time + margin, until: until.time - margin) }
+        let length = until.time - onset.time
+        let margin = analysis.usesKnet ? min(4 * Span.second, length / 2) : min(2 * Span.second, length / 3)
+        let isDeaf = !analysis.usesKnet && missesReplies(host, from.time, until.time)
+        // An idle member is silent on every ring. If nobody misses it, only the ring on which ARP fails is down.
+        let isOnlyOneRing =
+            !analysis.usesKnet && missed.isEmpty && refusals.isEmpty && roster.members.count > 2 && isInRing
+            && others.contains { errors(.unreachable, about: $0, from.time, until.time).isEmpty }
+        let isTotal =
+            isDeaf || (gap.after != nil && !refusals.isEmpty)
+            || !isOnlyOneRing && others.allSatisfy { isSilent($0, from: onset.time + margin, until: until.time - margin) }
+        // While nodes gather, redundant rings are used by fits and starts.
+        if !isTotal, !analysis.usesKnet, refusals.isEmpty, unreachable.isEmpty { return redundancy.add(gap, of: sender, to: &evidence) }
         // Without pings, an idle node can be silent for long before it fails.
         let stall = stalls.from(onset.time, by: \.to.time).first.flatMap { $0.from.time <= onset.time ? $0.from : nil }
         let contact = gap.before.map { before in pings == nil ? stall.flatMap { $0.time > before.time ? $0 : nil } ?? before : before }
@@ -106,7 +142,7 @@ struct PresenceEvidence {
                 Break(
                     asker: asker,
                     target: host,
-                    manner: .silent,
+                    manner: isDeaf ? .oneWay : .silent,
                     link: isTotal ? nil : roster.link(of: sender.address),
                     lastContact: contact ?? (pings == nil ? stall : nil),
                     onset: onset,
@@ -115,7 +151,7 @@ struct PresenceEvidence {
                 )
             )
         }
-        guard isTotal else { return }
+        guard isTotal, !isDeaf else { return }
         func note(_ sign: Sign, _ moment: Moment?, _ text: String) {
             let observation = Observation(sign, [host], from: onset, until: until, text)
             evidence.observations.append(
@@ -143,7 +179,8 @@ struct PresenceEvidence {
                 isLate ? "\(text), but only after a time without any answer" : "\(text), so the host was up"
             )
         } else if (complaints[sender.address] ?? []).allSatisfy({ $0.key.failure != .prohibited }),
-            isAskedByUnicast(pings, missed) || ignored != nil || (gap.before != nil && !missed.isEmpty && getsEveryToken(host))
+            isAskedByUnicast(pings, missed) || ignored != nil || isSentTo(sender.address, in: gap)
+                || (gap.before != nil && !missed.isEmpty && getsEveryToken(host))
         {
             note(
                 .noPortError,
@@ -170,7 +207,7 @@ struct PresenceEvidence {
         } else if sender.profile?.protection == .locked, gap.before != nil, hasClosedAtOnce, missed.isEmpty {
             if wouldSeeGathering(for: host) {
                 note(.unmissed, nil, "the ring did not gather for long, as it does to wait for a node that has crashed")
-            } else {
+            } else if gap.after != nil || mayHaveSentLeave(host, at: from) {
                 let text = "without the key, a leave message of \(name) may have gone unnoticed"
                 evidence.observations.append(
                     Observation(.portClosed, [host], from: onset, until: until, text).inferred.with { $0.suggests = [.plannedLeave] }
@@ -195,7 +232,9 @@ struct PresenceEvidence {
             let gap = sender.closedGaps.all.last {
                 !errors(.portUnreachable, about: sender.address, $0.before?.time ?? 0, $0.after?.time ?? 0).isEmpty
             }
-            guard let started = [gap?.after?.time, sender.lastOwnToken].compactMap({ $0 }).max(), last.time - started < 15 * Span.second,
+            let newcomer = analysis.usesMulticast && sender.bursts.all.count <= 1 && last.time - (sender.first?.time ?? 0) < Span.second
+            guard let started = [gap?.after?.time, sender.lastOwnToken, newcomer ? sender.first?.time : nil].compactMap({ $0 }).max(),
+                last.time - started < 15 * Span.second,
                 let joined = analysis.traffic.senders.compactMap({ $0.bursts.all.overlapping(started, last.time).first }).min(by: {
                     $0.first.frame < $1.first.frame
                 }), last.time - joined.first.time < 5 * Span.second
@@ -207,6 +246,48 @@ struct PresenceEvidence {
                     $0.settings = [.configVersion]
                 }
             )
+        }
+    }
+
+    /// Whether the last packets of a host to each of its peers include one with the size of a leave message. With more than four nodes,
+    /// that can be the size of a token.
+    private func mayHaveSentLeave(_ host: Host, at last: Moment) -> Bool {
+        guard analysis.usesKnet else { return true }
+        let routes = analysis.traffic.routes.filter { roster[$0.key.source] == host && roster.isVisible($0.key) }
+        let told = routes.filter {
+            let flow = analysis.traffic.flows[$0.value]
+            return max(flow.lastMessage, roster.members.count > 4 ? flow.lastData : 0) > last.time - Span.second
+        }
+        return Set(told.keys.map { roster[$0.destination] }).count >= (roster.members.count > 4 ? 2 : 1)
+    }
+
+    /// Whether a recorder still gets the token from another host when the recording ends.
+    private var isInRing: Bool {
+        analysis.traffic.routes.keys.contains {
+            roster.recorders.contains(roster[$0.destination]) && roster[$0.source] != roster[$0.destination]
+                && analysis.traffic.lastData(of: $0) > end.time - 3 * Span.second
+        }
+    }
+
+    /// Whether the next ring that the recorder is in has this host too. Then it was only waiting, for the commit token or in an idle ring.
+    private func staysMember(_ host: Host, since onset: Moment) -> Bool {
+        let next = analysis.membership.changes.all.from(onset.time, by: \.moment.time).prefix(16).first {
+            roster.recorders.isSubset(of: $0.members.map(Host.node))
+        }
+        guard let next, let node = host.node, !roster.recorders.contains(host) else { return false }
+        return next.members.contains(node) && !next.joined.contains(node)
+    }
+
+    /// Whether a host kept repeating ARP requests that had been answered. It then lacks the addresses that it would need to send.
+    private func missesReplies(_ host: Host, _ from: Int64, _ until: Int64) -> Bool {
+        !(unheardReplies[host] ?? []).overlapping(from - Span.second, until).isEmpty
+    }
+
+    /// Whether packets were still sent to an address that stays silent.
+    private func isSentTo(_ address: IPAddress, in gap: TrafficWatch.Gap) -> Bool {
+        guard gap.after == nil, let before = gap.before, roster.recorders.contains(roster[address]) else { return false }
+        return analysis.traffic.routes.contains {
+            $0.key.destination == address && analysis.traffic.flows[$0.value].packets.last.time > before.time + Span.second
         }
     }
 
@@ -254,18 +335,29 @@ struct PresenceEvidence {
     /// A ring's sequence number grows by 4 with each ring, and by 1 when corosync starts (totemsrp.c:5132@cs3).
     private func comeback(_ gap: TrafficWatch.Gap, _ sender: TrafficWatch.Sender, hasOutlasted: Bool) -> (Sign, String)? {
         guard gap.after != nil else { return nil }
+        let former = analysis.membership.formerSequence
         let known =
             gap.ringBefore
             ?? analysis.membership.first.flatMap { first in
                 roster[sender.address].node.map(first.members.contains) == true ? first.id.sequence : nil
-            }
+            } ?? (gap.before == nil && hasOutlasted && gap.ringAfter == former ? former : nil)
         guard let before = known, let after = gap.ringAfter else {
             return hasOutlasted && isBackWithoutStart(gap, sender) ? (.resumed, "came back without the first join of a start") : nil
         }
         if after == before { return hasOutlasted ? (.resumed, "came back still in its old ring") : nil }
+        // The other nodes take over the ring number of one that has started.
+        if after > before, (after - before) % 4 != 0, hasAnotherStarted(than: sender.address, in: gap) { return nil }
         if after < before || (after - before) % 4 != 0 { return (.restarted, "came back with the ring number of a fresh start") }
         let countsStarts = sender.profile?.dialect == .corosync3 || sender.profile?.dialect == .corosync2
         return countsStarts ? (.ranOn, "came back from a ring of its own") : nil
+    }
+
+    private func hasAnotherStarted(than address: IPAddress, in gap: TrafficWatch.Gap) -> Bool {
+        let (from, until) = ((gap.before?.time ?? 0) - 20 * Span.second, gap.after?.time ?? 0)
+        guard errors(.portUnreachable, about: address, gap.before?.time ?? 0, until).isEmpty else { return false }
+        let starts = analysis.membership.starts.all.from(from, by: \.moment.time).prefix { $0.moment.time < until }
+        return starts.contains { Host.node($0.node) != roster[address] }
+            || complaints.keys.contains { roster[$0] != roster[address] && !errors(.portUnreachable, about: $0, from, until).isEmpty }
     }
 
     /// Only on the node itself is that join sure to be seen, and over knet it is never sent.
@@ -307,6 +399,10 @@ struct PresenceEvidence {
                 }
                 if answer == nil, links[route]?.number == nil, carrying >= (pings.duration >= 8 * Span.second ? 1 : 2) { continue }
                 let isTotal = (byHosts[[asker, target]] ?? []).allSatisfy { $0 == route || isUnanswered($0, at: late) }
+                // A restart can be so short that it shows on one link only.
+                if !isTotal, let answer, !errors(.portUnreachable, about: route.destination, pings.first.time, answer.time).isEmpty {
+                    continue
+                }
                 // The pings of a node's downtime are explained. Those that go unanswered after its start are another fault.
                 let restart = [route.source, route.destination].compactMap { address in
                     gaps[address]?.from(pings.first.time - Span.second) { $0.after?.time ?? .max }.prefix(16).last { gap in
@@ -350,28 +446,5 @@ struct PresenceEvidence {
                 }
             }
         }
-    }
-}
-
-extension CaptureAnalysis {
-    var usesMulticast: Bool { traffic.senders.contains { $0.profile?.transport == .udp } }
-
-    var usesKnet: Bool {
-        traffic.senders.contains { $0.profile?.transport == .knet && ($0.profile?.protection != .locked || traffic.lockedIsKnet) }
-    }
-
-    /// The pings that are readable, and otherwise those guessed from the end of the link at which they were recorded.
-    func usableLinks(_ roster: Roster) -> [TrafficWatch.Route: LinkWatch.Counts] {
-        let allowsGuesses = traffic.lockedIsKnet
-        func trust(_ link: LinkWatch.Link) -> Int {
-            guard let viewer = link.viewer else { return 3 }
-            return !allowsGuesses ? 0 : roster.recorders.contains(roster[viewer]) ? 2 : viewer == min(link.from, link.to) ? 1 : 0
-        }
-        var result: [TrafficWatch.Route: LinkWatch.Counts] = [:]
-        for (link, counts) in links.links.filter({ trust($0.key) > 0 }).sorted(by: { trust($0.key) < trust($1.key) }) {
-            let route = TrafficWatch.Route(source: link.from, destination: link.to)
-            if roster.isVisible(route) { result[route] = counts }
-        }
-        return result
     }
 }

@@ -21,6 +21,7 @@ struct QualityEvidence {
         addMessages(to: &evidence)
         addLongTokens(to: &evidence)
         addLockedTokens(to: &evidence)
+        LapseEvidence(analysis: analysis, roster: roster, wording: wording).add(to: &evidence)
         addPlaces(to: &evidence)
         for (address, client) in analysis.network.quorumClients {
             for (attempts, answer) in client.outages.all + (client.openOutage.map { [($0, nil)] } ?? []) {
@@ -113,6 +114,8 @@ struct QualityEvidence {
 
     /// The time between two tokens is the node's own only if both were recorded at that node, or on a switch that has shown no delay.
     private func addTokenPauses(to evidence: inout Evidence) {
+        // A token that cannot leave for want of an ARP reply seems to be kept.
+        guard !evidence.breaks.contains(where: { $0.link != nil && !analysis.usesKnet }) else { return }
         guard analysis.inputs.count == 1, !roster.recorders.isEmpty || roster.members.count > 2 else { return }
         let trusted = analysis.tokens.pauses.all.filter { roster.recorders.isEmpty || roster.recorders.contains(.node($0.node)) }
         for (node, pauses) in Dictionary(grouping: trusted, by: \.node) {
@@ -127,7 +130,8 @@ struct QualityEvidence {
                     )
                     continue
                 }
-                for pause in spell where pause.to.time - pause.from.time >= Span.second {
+                // knet sends nothing to a peer whose links are down.
+                for pause in spell where pause.to.time - pause.from.time >= Span.second && !lacksPongs(.node(node), pause.from, pause.to) {
                     let text = "\(name) kept the token for \(Wording.duration(pause.to.time - pause.from.time)), and then passed it on"
                     evidence.observations.append(Observation(.resumed, [.node(node)], from: pause.from, until: pause.to, text))
                 }
@@ -135,18 +139,21 @@ struct QualityEvidence {
         }
     }
 
-    /// The node that had to wait for nearly all the messages that were lost, if there is one.
-    private var receiverOfLosses: [Host] {
-        let counts = analysis.rotations.lackedMessages
-        let total = counts.values.reduce(0, +)
-        return counts.filter { $0.value >= 2 && $0.value * 4 >= total * 3 }.map { .node($0.key) }
+    private func lacksPongs(_ host: Host, _ from: Moment, _ until: Moment) -> Bool {
+        analysis.links.links.contains { link, counts in
+            roster[link.from] == host
+                && counts.closedSilences.all.from(from.time - 2 * Span.second, by: \.pings.last.time).first?.pings.first.time ?? .max
+                    < until.time
+        }
     }
 
     /// Without the key, a retransmit list shows in the length of the token.
     private func addLongTokens(to evidence: inout Evidence) {
         let traffic = analysis.traffic
         guard let flow = traffic.flows.min(by: { $0.longTokens?.tokens.first.frame ?? .max < $1.longTokens?.tokens.first.frame ?? .max }),
-            let (tokens, hasLarge) = flow.longTokens, tokens.duration >= 2 * Span.second
+            let (tokens, hasLarge) = flow.longTokens, tokens.duration >= 2 * Span.second,
+            // A ring that lacks a message passes the token without a rest.
+            tokens.duration < Int64(tokens.count) * Self.longDelay
         else { return }
         let sender = roster[traffic.senders[flow.sender].address]
         let sign: Sign = !analysis.usesMulticast ? .largeMessagesStuck : hasLarge ? .messagesStuck : .multicastStuck
@@ -199,7 +206,7 @@ struct QualityEvidence {
                 evidence.observations.append(
                     Observation(
                         sign,
-                        sign == .tokensLost ? receiverOfLosses : sign == .rotationsErratic ? holder : [],
+                        sign == .tokensLost ? analysis.receiverOfLosses : sign == .rotationsErratic ? holder : [],
                         from: first.from,
                         until: last.to,
                         text
@@ -225,6 +232,14 @@ struct QualityEvidence {
         }
     }
 
+    /// Whether multicasts of other hosts kept arriving.
+    private func hasMulticast(after moment: Moment) -> Bool {
+        analysis.traffic.flows.contains {
+            $0.receiver == nil && $0.packets.last.time > moment.time + Span.second
+                && !roster.recorders.contains(roster[analysis.traffic.senders[$0.sender].address])
+        }
+    }
+
     private func addMessages(to evidence: inout Evidence) {
         let messages = analysis.messages
         for spell in analysis.rotations.stuck.all.runs({ $1.requests.first.time - $0[$0.count - 1].requests.last.time < Self.pause }) {
@@ -232,9 +247,7 @@ struct QualityEvidence {
             let lacking = Set(spell.map(\.lacking)).subtracting([0]).map(Host.node)
             var text = "message \(spell[0].sequence) was still missing after \(spell[0].requests.count) passes of the token"
             // Whether short messages pass tells an MTU from multicast.
-            let othersArrive = messages.lastMessages.contains {
-                !roster.recorders.contains(.node($0.key)) && $0.value > first.time + Span.second
-            }
+            let othersArrive = hasMulticast(after: first)
             var sign = Sign.messagesStuck
             if let length = messages.shortestStuck {
                 let isLarge = length > 900 || (length > 200 && messages.areMostShorter(than: length))
@@ -251,7 +264,9 @@ struct QualityEvidence {
         }
         for spell in messages.repeats.all where spell.count >= 5 && spell.duration >= Span.second / 2 {
             let text = "messages were retransmitted \(spell.count) times"
-            evidence.observations.append(Observation(.retransmissions, receiverOfLosses, from: spell.first, until: spell.last, text))
+            evidence.observations.append(
+                Observation(.retransmissions, analysis.receiverOfLosses, from: spell.first, until: spell.last, text)
+            )
         }
     }
 
@@ -265,6 +280,12 @@ struct QualityEvidence {
 }
 
 extension CaptureAnalysis {
+    /// The node that had to wait for nearly all the messages that were lost, if there is one.
+    var receiverOfLosses: [Host] {
+        let total = rotations.lackedMessages.values.reduce(0, +)
+        return rotations.lackedMessages.filter { $0.value >= 2 && $0.value * 4 >= total * 3 }.map { .node($0.key) }
+    }
+
     /// The node at which the token waited, in a ring of two or three. A node that has passed the token on sends it again; one that keeps it
     /// does not.
     func tokenHolder(from: Moment, until: Moment, _ roster: Roster) -> [Host] {

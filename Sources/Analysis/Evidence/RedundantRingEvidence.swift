@@ -22,6 +22,44 @@ struct RedundantRingEvidence {
         }
     }
 
+    /// Passive rings take turns. So a dead one costs the token a retransmit timeout in nearly every rotation, which chance would not do.
+    /// The other breaks must be in `evidence` already.
+    func addLossyRing(to evidence: inout Evidence) {
+        guard !analysis.usesKnet, let recorder = roster.recorders.first, roster.addresses[recorder]?.count ?? 0 > 1,
+            !evidence.breaks.contains(where: { $0.link == nil && $0.isOpen })
+        else { return }
+        let delays = analysis.rotations.delays.all
+        let spells = delays.runs { $1.place - $0[$0.count - 1].place <= 2 && $1.from.time - $0[$0.count - 1].to.time < 3 * Span.second }
+        for spell in spells where spell.count >= 4 && spell.count(where: { $0.duration >= 3 * Span.second / 10 }) * 10 >= spell.count * 8 {
+            let (from, until) = (spell[0].from, spell[spell.count - 1].to)
+            // Chance and overload give times of any length. A timer gives a few.
+            guard Set(spell.map { $0.duration / (40 * Span.millisecond) }).count <= max(2, min(4, spell.count / 3)) else { continue }
+            let suspects = suspects(beside: recorder, after: from.time + 2 * Span.second)
+            if let index = evidence.breaks.firstIndex(where: { $0.link != nil && $0.isOpen }) {
+                // The recorder misses only its predecessor, but is itself the one that lacks messages.
+                guard suspects == [recorder] else { continue }
+                for host in roster.members.subtracting([recorder, evidence.breaks[index].target]).sorted() {
+                    var other = evidence.breaks[index]
+                    (other.asker, other.target) = (recorder, host)
+                    evidence.breaks.append(other)
+                }
+                continue
+            }
+            let text = "over redundant rings, \(spell.count) rotations of the token in a row each waited for a retransmit timeout"
+            evidence.observations.append(Observation(.linkSilent, suspects, from: from, until: until, text).inferred)
+        }
+    }
+
+    /// The one host whose ring may be dead, because all others are heard on both rings or it alone lacks messages.
+    private func suspects(beside recorder: Host, after time: Int64) -> [Host] {
+        guard roster.members.count > 2 else { return [] }
+        let heard = roster.members.subtracting([recorder]).filter { host in
+            (roster.addresses[host] ?? []).count { analysis.traffic[$0]?.last?.time ?? 0 > time } > 1
+        }
+        let rest = roster.members.subtracting(heard.isEmpty ? [] : heard + [recorder])
+        return rest.count == 1 ? Array(rest) : analysis.receiverOfLosses.filter(rest.contains)
+    }
+
     /// A ring is down if a host sends on another one all the time, and not on this one.
     func add(_ gap: TrafficWatch.Gap, of sender: TrafficWatch.Sender, to evidence: inout Evidence) {
         let (from, until) = (gap.before ?? evidence.start, gap.after ?? evidence.end)

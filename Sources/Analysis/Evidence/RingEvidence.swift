@@ -106,7 +106,13 @@ struct RingEvidence {
             } else if heard.contains(where: roster.recorders.contains) {
                 note(.halfConnected, heard)
             } else {
-                note(.pairApart, (heard + [accuser]).sorted())
+                // The list may be a copy of one that was sent while the accused node was waiting for the commit token.
+                let source = accusations.from(first.moment.time - 8 * Span.second, by: \.moment.time).prefix(64).first {
+                    $0.failed == first.failed
+                }
+                // In a list that is older than the recording, nothing shows whose it was.
+                let origin = source.flatMap { $0.moment.time > evidence.start.time + Span.second ? Host.node($0.by) : nil }
+                note(.pairApart, (heard + [origin ?? accuser]).sorted())
             }
         }
     }
@@ -158,6 +164,8 @@ struct RingEvidence {
             else { continue }
             outsiders.append((node, packets))
         }
+        // Nodes that gather together are no outsiders of one that is alone.
+        if main.members.count == 1, outsiders.count(where: { standings[$0.node]?.joins != nil }) > 1 { return }
         let listed = analysis.cluster.map { Set($0.nodes.map(\.id)) }
         let strangers = outsiders.filter { !everMembers.contains($0.node) && listed?.contains($0.node) != true }
         if analysis.usesMulticast, strangers.count > 1 || (listed?.isEmpty == false && !strangers.isEmpty) {
@@ -168,6 +176,11 @@ struct RingEvidence {
             return evidence.observations.append(Observation(.foreignRing, hosts, from: first, until: end, text))
         }
         let stopped = Set(analysis.membership.leaves.all.map { $0.node })
+        let hasLead = evidence.observations.contains { $0.sign == .pairApart || $0.sign == .halfConnected }
+        let accused = Set(analysis.membership.accusations.all.flatMap(\.aloof))
+        let lastJoin =
+            analysis.traffic.senders.filter { roster.recorders.contains(roster[$0.address]) }.compactMap(\.gatherings.all.last?.last.time)
+            .max() ?? 0
         for (node, packets) in outsiders {
             let text =
                 "\(wording.node(node)) kept sending for \(Wording.duration(packets.duration)) without joining ring \(wording.ring(main.id))"
@@ -176,6 +189,19 @@ struct RingEvidence {
                     ($0.isOpen, $0.settings) = (true, [.nodelist])
                     if !roster.recorders.isEmpty { $0.suggests = [.configMismatch, .oneWay] }
                     if everMembers.contains(node), !stopped.contains(node) { $0.suggests.remove(.configMismatch) }
+                    // A deaf node comes to rest alone. One that keeps proposing others may hear all but one of them.
+                    if roster.members.count > 2, standings[node]?.joins != nil, standings[node]?.proposal.count ?? 0 > 1,
+                        !analysis.usesMulticast, !hasLead
+                    {
+                        ($0.suggests, $0.mayBeBystanders) = ($0.suggests.union([.pairBlocked]), true)
+                    }
+                    // The recorder answers the packets of a node that it accepts with joins, and ignores those of an unlisted one.
+                    guard main.members.count > 1, own.contains(main.id) else { return }
+                    if accused.contains(node) {
+                        $0.suggests.remove(.configMismatch)
+                    } else if lastJoin < packets.first.time, $0.suggests.contains(.configMismatch) {
+                        $0.suggests.remove(.oneWay)
+                    }
                 }
             )
         }

@@ -95,7 +95,12 @@ struct Roster {
 
     /// The sets of addresses that talk among themselves: one for each link or redundant ring.
     private static func networks(_ traffic: TrafficWatch) -> [[IPAddress]] {
-        let pairs = traffic.routes.keys.map { ($0.source, $0.destination) }
+        var pairs = traffic.routes.keys.map { ($0.source, $0.destination) }
+        // The members of an idle ring need not use its multicast address.
+        if pairs.contains(where: { $0.1.isForMany }) {
+            let addresses = traffic.senders.map(\.address).filter { $0.family == .ipv4 }.sorted()
+            pairs += zip(addresses, addresses.dropFirst()).filter { ($0.ipv4Number ?? 0) >> 8 == ($1.ipv4Number ?? 0) >> 8 }
+        }
         return components(of: Set(pairs.flatMap { [$0.0, $0.1] }), joinedBy: pairs).map { $0.filter { !$0.isForMany } }.sorted {
             $0.lexicographicallyPrecedes($1)
         }

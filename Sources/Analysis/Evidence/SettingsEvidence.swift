@@ -4,7 +4,7 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// What packets show of configurations that differ, and of identities that two hosts share.
+/// What packets show of configurations that differ.
 struct SettingsEvidence {
     let analysis: CaptureAnalysis
     let roster: Roster
@@ -14,9 +14,6 @@ struct SettingsEvidence {
         addProfiles(to: &evidence)
         addUnreadableRings(to: &evidence)
         addNodelists(to: &evidence)
-        addPingIntervals(to: &evidence)
-        addIdleTimeouts(to: &evidence)
-        addSharedIdentities(to: &evidence)
         for conflict in analysis.quorum.versionConflicts.all {
             let groups = Dictionary(grouping: conflict.values.keys.sorted()) { conflict.values[$0] ?? 0 }
             let highest = groups.keys.max() ?? 0
@@ -83,20 +80,27 @@ struct SettingsEvidence {
             let sample = network.prefix(64)
             // If nobody was seen to start, a node that sends the token to itself is the one that is left out.
             let hasStart = sample.contains { $0.profile.packets.first.time - evidence.start.time >= 2 * Span.second }
+            // Of a ring that works, a node outside it hears only the representative.
+            let isLeftOut =
+                !roster.recorders.isEmpty && !passers.contains { roster.recorders.contains(roster[$0]) } && !analysis.usesMulticast
+            let unheard = isLeftOut ? roster.members.subtracting(senders.map { roster[$0.address] }).count : 0
             func weight(_ sender: (address: IPAddress, profile: TrafficWatch.Profile)) -> (Int, Int, Int, Int64, Int, Int) {
                 let isListed = analysis.cluster?.nodes.contains { $0.addresses.contains(sender.address) } ?? true
-                let allies = isListed ? sample.count { difference($0.profile, sender.profile) == nil } : 0
+                let isRecorder = roster.recorders.contains(roster[sender.address])
+                let allies = isListed ? sample.count { difference($0.profile, sender.profile) == nil } + (isRecorder ? 0 : unheard) : 0
                 // Another cluster on the multicast address may be the larger one.
-                let isAtHome =
-                    analysis.usesMulticast && roster.recorders.contains(roster[sender.address]) && passers.contains(sender.address)
+                let isAtHome = analysis.usesMulticast && isRecorder && passers.contains(sender.address)
                 let seconds = (sender.profile.packets.first.time - evidence.start.time) / (2 * Span.second)
+                let hasChanged = sender.profile.packets.first != analysis.traffic[sender.address]?.first
                 let isAlone = !hasStart && analysis.traffic[sender.address]?.lastOwnToken ?? 0 > evidence.end.time - 3 * Span.second
                 return (
-                    isAtHome ? 1 : 0, allies, sender.profile.protection == .locked || isAlone ? 0 : 1, -seconds, isAlone ? 0 : 1,
-                    roster.recorders.contains(roster[sender.address]) ? 1 : 0
+                    isAtHome ? 1 : 0, 2 * allies - (hasChanged ? 1 : 0), sender.profile.protection == .locked || isAlone ? 0 : 1, -seconds,
+                    isAlone ? 0 : 1, isRecorder ? 1 : 0
                 )
             }
-            guard let usual = sample.max(by: { weight($0) < weight($1) }) else { continue }
+            // Tokens alone do not show a transport.
+            let known = sample.filter { $0.profile.transport != nil }
+            guard let usual = (known.isEmpty ? Array(sample) : known).max(by: { weight($0) < weight($1) }) else { continue }
             let allies = network.filter { difference($0.profile, usual.profile) == nil }
             let usualRings = Set(allies.compactMap { ring(of: $0.address) })
             let lastUsual = allies.map(\.profile.packets.last.time).max() ?? 0
@@ -216,7 +220,7 @@ struct SettingsEvidence {
         return last?.time ?? 0 < analysis.traffic[address]?.profile?.packets.first.time ?? 0
     }
 
-    // MARK: Nodelists and timeouts
+    // MARK: Nodelists
 
     /// knet pings every node of its nodelist, whether or not that answers. udpu sends joins and merge detects to all of them.
     private func addNodelists(to evidence: inout Evidence) {
@@ -279,114 +283,5 @@ struct SettingsEvidence {
     private func isAccepted(_ host: Host, apartFrom other: Host) -> Bool {
         guard let node = host.node else { return false }
         return analysis.membership.standings.contains { $0.key != node && Host.node($0.key) != other && $0.value.proposal.contains(node) }
-    }
-
-    /// corosync derives knet's ping interval from the token timeout.
-    private func addPingIntervals(to evidence: inout Evidence) {
-        let slow = Set(
-            analysis.usableLinks(roster).filter { $0.value.slowAnswers.all.count { $0.delay >= 200 * Span.millisecond } >= 3 }.keys.flatMap
-            { [$0.source, $0.destination] }
-        )
-        var intervals: [Host: (interval: Int64, shortest: Int64, last: Moment)] = [:]
-        for (route, counts) in analysis.usableLinks(roster).sorted(by: {
-            ($0.key.source, $0.key.destination) < ($1.key.source, $1.key.destination)
-        }) {
-            // A starved node pings late, and guesses go wrong on a slow link.
-            let isSlow = slow.contains(route.source)
-            let recent = counts.intervals.suffix(5).sorted()
-            guard roster.link(of: route.source) == 0, recent.count >= 3, counts.pongs >= 3, !isSlow, let last = counts.lastPong,
-                recent[recent.count - 2] - recent[recent.count / 4] < recent[recent.count / 2] / 8
-            else { continue }
-            intervals[roster[route.source]] = (recent[recent.count / 2], recent[0], last)
-        }
-        let sorted = intervals.values.map(\.interval).sorted()
-        guard sorted.count > 1 else { return }
-        let usual = sorted[(sorted.count - 1) / 2]
-        for (host, (interval, shortest, last)) in intervals.sorted(by: { $0.key < $1.key }) {
-            // Lost pings double or triple the interval, but not every time.
-            let mayBeLoss = abs(shortest - usual) <= usual / 8 && interval / 7 < usual / 2
-            guard max(interval, usual) / 7 > min(interval, usual) / 4, !mayBeLoss else { continue }
-            let text = "\(wording.host(host)) pings every \(Wording.duration(interval)), the others every \(Wording.duration(usual))"
-            let since = (roster.addresses[host] ?? []).compactMap { analysis.traffic[$0]?.profile?.packets.first }.first ?? evidence.start
-            evidence.observations.append(
-                Observation(.timersDiffer, [host], from: since, until: last, text).inferred.with { $0.settings = [.timeouts] }
-            )
-        }
-    }
-
-    /// The representative holds an idle token for a fifth of its own token timeout (totemconfig.c:347@cs3). If that outlasts the timeout of
-    /// the others, the ring breaks whenever it is idle, and forms again at once. Loss would not spare a busy ring.
-    private func addIdleTimeouts(to evidence: inout Evidence) {
-        let runs = analysis.rotations.idleTimeouts.all.runs {
-            $1.representative == $0[0].representative && $1.from.time - $0[$0.count - 1].to.time < 10 * Span.second
-        }
-        for run in runs where run.count >= 3 {
-            let host = Host.node(run[0].representative)
-            let text =
-                "the idle ring timed out \(run.count) times while its representative, \(wording.host(host)), was running, and lost nobody"
-            evidence.observations.append(
-                Observation(.timersDiffer, [host], from: run[0].from, until: run[run.count - 1].to, text).inferred.with {
-                    $0.settings = [.timeouts]
-                }
-            )
-        }
-    }
-
-    private func addSharedIdentities(to evidence: inout Evidence) {
-        let isForeign = analysis.hasForeignNodeIDs
-        for conflict in analysis.identities.conflicts.values where analysis.isShared(conflict) || isForeign {
-            let text = "\(conflict.first) and \(conflict.second) both say that they are node \(conflict.node)"
-            guard !isForeign else {
-                evidence.observations.append(Observation(.foreignRing, roster.intruders, from: conflict.begin, until: evidence.end, text))
-                continue
-            }
-            // All hosts of a second cluster send when it starts. Later its representative is all that there is to see of an idle one.
-            // Its other hosts take no part in a gathering if they have aborted, so the start itself must be in the capture.
-            let hasGathered = [conflict.first, conflict.second].contains { analysis.traffic[$0]?.gatherings.all.isEmpty == false }
-            let hasSeenAll = hasGathered && conflict.begin.time > evidence.start.time + Span.second
-            evidence.observations.append(
-                Observation(.sharedNodeID, [.node(conflict.node)], from: conflict.begin, until: conflict.last, text).with {
-                    guard analysis.usesMulticast, !hasSeenAll else { return }
-                    $0.suggests.insert(.foreignCluster)
-                    $0.mayBeBystanders = true
-                }
-            )
-        }
-        for (place, station) in analysis.network.stations where station.hasMovedInARP && analysis.traffic.knows(place.address) {
-            for moves in station.moves.all where moves.count >= 2 {
-                let text = "the hardware address of \(place.address) changed \(moves.count) times"
-                evidence.observations.append(
-                    Observation(.sharedAddress, [roster[place.address]], from: moves.first, until: moves.last, text)
-                )
-            }
-        }
-    }
-}
-
-extension CaptureAnalysis {
-    /// Whether several node ids are used twice on the multicast address. A cloned node has one id, and a second cluster has its own set.
-    var hasForeignNodeIDs: Bool {
-        identities.conflicts.count > 1 && identities.conflicts.values.contains(where: isShared) && usesMulticast
-    }
-
-    /// Whether both addresses were in use at once. One change is a host that moved, and two may be one that moved back.
-    func isShared(_ conflict: IdentityWatch.Conflict) -> Bool {
-        conflict.turns >= 3 || conflict.turns == 2 && conflict.last.time - conflict.begin.time < Span.second
-    }
-
-    /// Of each two addresses with one node id, the other cluster's: it is not in the nodelist, began later, or gets no token here.
-    var intruders: [IPAddress] {
-        guard hasForeignNodeIDs else { return [] }
-        let listed = Set(cluster?.nodes.flatMap { $0.addresses.compactMap { $0 } } ?? [])
-        let partners = Set(traffic.routes.keys.filter { !$0.destination.isForMany }.flatMap { [$0.source, $0.destination] })
-        func isForeign(_ address: IPAddress, beside other: IPAddress) -> Bool {
-            if listed.contains(address) != listed.contains(other) { return listed.contains(other) }
-            func began(_ address: IPAddress) -> Int64 { traffic[address]?.first?.time ?? 0 }
-            if abs(began(address) - began(other)) > Span.second { return began(address) > began(other) }
-            return partners.contains(other) && !partners.contains(address)
-        }
-        return identities.conflicts.values.compactMap {
-            isForeign($0.first, beside: $0.second) ? $0.first : isForeign($0.second, beside: $0.first) ? $0.second : nil
-        }.sorted()
     }
 }

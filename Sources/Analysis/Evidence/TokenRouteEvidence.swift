@@ -48,16 +48,20 @@ struct TokenRouteEvidence {
 
     /// A recorder that passes the token to itself and hears nobody is more likely cut off than all the others are down.
     private func addLoneRecorder(to evidence: inout Evidence) -> Bool {
-        guard roster.members.count > 2, let recorder = roster.recorders.first, evidence.breaks.isEmpty else { return false }
-        let active = analysis.traffic.senders.filter { $0.first != nil }
-        guard active.allSatisfy({ roster[$0.address] == recorder }),
-            active.contains(where: { $0.lastOwnToken ?? 0 > evidence.end.time - 3 * Span.second })
+        guard roster.members.count > 2, let recorder = roster.recorders.first else { return false }
+        let senders = analysis.traffic.senders
+        let known = evidence.breaks.filter { $0.isOpen && $0.link == nil && $0.manner == .silent && $0.asker == recorder }
+        let lastHeard = senders.filter { roster[$0.address] != recorder }.compactMap(\.last?.time).max() ?? 0
+        guard known.count == evidence.breaks.count, lastHeard <= known.map(\.onset.time).min() ?? 0,
+            senders.contains(where: { $0.lastOwnToken ?? 0 > evidence.end.time - 3 * Span.second })
         else { return false }
-        for host in roster.members.subtracting([recorder]).sorted() {
+        var missing =
+            known.first
+            ?? Break(asker: recorder, target: recorder, manner: .silent, onset: evidence.start, until: evidence.end, isOpen: true)
+        for host in roster.members.subtracting([recorder] + known.map(\.target)).sorted() {
+            missing.target = host
             evidence.visiblePairs.insert(Pair(recorder, host))
-            evidence.breaks.append(
-                Break(asker: recorder, target: host, manner: .silent, onset: evidence.start, until: evidence.end, isOpen: true)
-            )
+            evidence.breaks.append(missing)
         }
         return true
     }

@@ -75,6 +75,7 @@ struct IncidentWriter {
 
     private func summary(_ cause: Cause) -> String {
         let place = episode.hosts.isEmpty ? "" : " \(episode.hosts.count == 2 ? "between" : "to and from") \(name)"
+        let links = episode.lead.links.map(\.description).joined(separator: ", ")
         let isBack = !episode.isOpen && has(.nodeRejoined)
         return switch cause {
         case .hostDown: "the host of \(name) went down" + (episode.isOpen ? "" : ", and was restarted")
@@ -91,7 +92,7 @@ struct IncidentWriter {
                 ? "\(episode.hosts.isEmpty ? "two nodes" : name) cannot reach each other, but reach the other nodes"
                 : "\(name) cannot reach some of the nodes"
         case .firewallReject: "a firewall rejects cluster packets to \(name)"
-        case .linkDown: "link \(episode.lead.links.map(\.description).joined(separator: ", "))\(place) was down, which leaves no redundancy"
+        case .linkDown: "\(links.isEmpty ? "a link" : "link \(links)")\(place) was down, which leaves no redundancy"
         case .slowLink: "the network\(place) is slow"
         case .packetLoss: "the network loses packets\(place)"
         case .mtu: "large packets do not pass\(place)"

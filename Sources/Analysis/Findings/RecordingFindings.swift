@@ -77,7 +77,8 @@ extension CaptureAnalysis {
     fileprivate var omittedEvents: Int {
         let lists = [
             traffic.omitted, links.omitted, network.omitted, membership.omitted, rotations.delays.omitted, rotations.closedStalls.omitted,
-            rotations.stuck.omitted, rotations.waits.omitted, traffic.lockedTokens.omitted, rotations.idleTimeouts.omitted,
+            rotations.stuck.omitted, rotations.waits.omitted, traffic.lockedTokens.omitted, traffic.resends.lapses.omitted,
+            rotations.idleTimeouts.omitted,
             tokens.pauses.omitted, messages.repeats.omitted, quorum.kills.omitted,
             quorum.versionConflicts.omitted,
             legacy.omitted, legacy.refusals.omitted, legacy.transitions.omitted,

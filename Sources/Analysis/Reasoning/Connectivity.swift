@@ -76,7 +76,9 @@ struct Connectivity {
             // Links that go down by turns, always to the same host, are that host's.
             let pairs = Set(spell.map { Pair($0.asker, $0.target) })
             let hub = roster.common(to: Array(pairs))
-            if pairs.count > 1, hub.count == 1, spell.allSatisfy({ $0.manner == .logged }), Self.rounds(spell).count > 1 {
+            // A mute recorder loses its peers one by one, as their ARP entries expire.
+            let isMute = pairs.count == roster.members.count - 1 && spell.allSatisfy(\.isOpen) && spell.contains { $0.manner == .oneWay }
+            if pairs.count > 1, hub.count == 1, isMute || spell.allSatisfy({ $0.manner == .logged }), Self.rounds(spell).count > 1 {
                 result.append(observation(of: hub, spell, isExplained: false))
             } else {
                 rest += spell
@@ -158,6 +160,10 @@ struct Connectivity {
             guard $0.sign == .groupSilent, broken.contains(where: { outside.contains($0.low) && outside.contains($0.high) }) else { return }
             $0.suggests.insert(.pairBlocked)
             $0.mayBeBystanders = outside.count > 2
+            // Where every node ends up alone, each is as suspect as the others.
+            if main.count == 1, $0.isOnlyLogged {
+                ($0.suggests, $0.mayBeBystanders) = ($0.suggests.union([.oneWay, .firewallReject, .duplicateAddress]), true)
+            }
         }
         return [cut] + history(of: outside, round)
     }
@@ -224,7 +230,9 @@ struct Connectivity {
             if usesKnet, !isExplained, !result.isOpen, result.until - result.from <= 3 * Span.second { result.suggests = [.packetLoss] }
         }
         // A link that recovers this soon may only have lost packets.
-        let isPassing = usesKnet && !isExplained && !result.isOpen && result.until - result.from <= 15 * Span.second
+        let isPassing =
+            (usesKnet || result.sign != .silent && result.sign != .recorderSilent) && !isExplained && !result.isOpen
+            && result.until - result.from <= 15 * Span.second
         if isPassing { result.suggests.insert(.packetLoss) }
         return result.with { if usesMulticast { $0.admits.insert(.multicastBlocked) } }
     }

@@ -1,4 +1,5 @@
 import Captures
+import ClusterLogs
 
 /// Weighs observations against the other evidence of their time, where one cause can pass for another.
 struct CrossCheck {
@@ -6,20 +7,103 @@ struct CrossCheck {
     let roster: Roster
 
     func apply(to evidence: inout Evidence) {
-        let starts = evidence.observations.filter { [.appeared, .saidGoodbye, .restarted].contains($0.sign) }.map(\.until).sorted()
+        // Logs also have the starts of the ring in which the capture begins.
+        let starts = evidence.observations.filter {
+            [.appeared, .saidGoodbye, .restarted].contains($0.sign) && $0.from >= evidence.start.time
+        }.map(\.until).sorted()
         clearNodelists(starts, &evidence)
         doubtStuckMessages(starts, &evidence)
         weighLosses(&evidence)
         blameRestartedRecorder(&evidence)
         allowForUnseenMembers(&evidence)
+        preferOneWay(&evidence)
+        doubtAccusations(&evidence)
+        allowForDeadRing(&evidence)
+        allowForUnseenRejections(&evidence)
     }
 
     /// Over multicast, most members of an idle ring send nothing that the recorder sees. Without a list of members, a host that falls silent
     /// may be one of several.
     private func allowForUnseenMembers(_ evidence: inout Evidence) {
-        guard analysis.usesMulticast, analysis.cluster == nil, analysis.tokens.count == 0, roster.members.count > 2 else { return }
-        for index in evidence.observations.indices where evidence.observations[index].sign == .silent {
-            evidence.observations[index].suggests.insert(.partition)
+        guard analysis.usesMulticast, analysis.tokens.count == 0 else { return }
+        let seen = Set(analysis.traffic.senders.map { roster[$0.address] }).count
+        guard let count = analysis.cluster?.nodes.count ?? joinedMembers, count > seen else { return }
+        for (index, observation) in evidence.observations.enumerated() where [.silent, .groupSilent].contains(observation.sign) {
+            guard !observation.isOnlyLogged else { continue }
+            evidence.observations[index] = observation.with { ($0.suggests, $0.mayBeBystanders) = ($0.suggests.union([.partition]), true) }
+        }
+    }
+
+    /// A join of corosync 2 has 44 bytes for each member, and is 24 bytes shorter than a merge detect without them.
+    private var joinedMembers: Int? {
+        let senders = analysis.traffic.senders
+        guard let join = senders.compactMap(\.joinLength).min(), let beacon = senders.flatMap(\.rhythms).map(\.length).min() else {
+            return nil
+        }
+        return (join - beacon + 24 + 22) / 44
+    }
+
+    /// A node that receives nothing is dropped and proposed again and again, as one of a blocked pair is. It soon falls silent too, for want
+    /// of ARP replies. But neither node of a pair misses all others, or is heard to ask for the other's address.
+    private func preferOneWay(_ evidence: inout Evidence) {
+        let deaf = analysis.unheardReplies(roster).filter { !$0.value.isEmpty }
+        guard !analysis.usesKnet, !deaf.isEmpty else { return }
+        evidence.observations.removeAll { observation in
+            [.pairApart, .unsettled].contains(observation.sign)
+                && deaf.values.contains {
+                    !$0.overlapping(observation.from - 5 * Episode.slack, observation.until + 5 * Episode.slack).isEmpty
+                }
+        }
+    }
+
+    /// Over knet, a broken path stays broken. Where links fail and recover, lost packets may be behind any break or failed list.
+    private func doubtAccusations(_ evidence: inout Evidence) {
+        guard analysis.usesKnet, roster.members.count > 2 else { return }
+        // A restart costs some pings too.
+        let enough = analysis.network.complaints.keys.contains { $0.failure == .portUnreachable } ? 2 : 1
+        let lossy = analysis.usableLinks(roster).filter { $0.value.number != nil && $0.value.closedSilences.all.count >= enough }.keys
+        let brief = evidence.breaks.filter { $0.manner != .silent && !$0.isOpen && $0.until.time - $0.onset.time <= 4 * Episode.slack }
+        let pairs = lossy.map { Pair(roster[$0.source], roster[$0.destination]) } + brief.map { Pair($0.asker, $0.target) }
+        guard !pairs.isEmpty else { return }
+        let suspects = roster.common(to: pairs)
+        for (index, observation) in evidence.observations.enumerated()
+        where [.pairApart, .halfConnected].contains(observation.sign) && observation.isInferred {
+            evidence.observations[index] = observation.with {
+                $0.suggests.insert(.packetLoss)
+                if $0.hosts != suspects { $0.mayBeBystanders = true }
+            }
+        }
+    }
+
+    /// corosync 2 can mark the wrong one of two rings as faulty. It then loses the node whose other ring is dead.
+    private func allowForDeadRing(_ evidence: inout Evidence) {
+        guard !analysis.usesKnet else { return }
+        let faults: [Int64] = analysis.log.events.compactMap { event in
+            guard case .ringFaulty(_, true) = event.kind else { return nil }
+            return event.time
+        }
+        for (index, observation) in evidence.observations.enumerated() where observation.sign == .silent && observation.isOnlyLogged {
+            let (from, until) = (observation.from - 5 * Episode.slack, observation.from + 2 * Episode.slack)
+            guard let fault = faults.from(from, by: \.self).first, fault < until else { continue }
+            evidence.observations[index] = observation.with { $0.suggests.insert(.linkDown) }
+        }
+    }
+
+    /// A firewall sends its ICMP errors only in answer to unicast. With multicast, most nodes send none to the host behind it.
+    private func allowForUnseenRejections(_ evidence: inout Evidence) {
+        guard analysis.usesMulticast, !roster.recorders.isEmpty else { return }
+        let deaf = analysis.unheardReplies(roster)
+        for (index, observation) in evidence.observations.enumerated()
+        where observation.suggests.contains(.oneWay) && [.halfConnected, .staysApart].contains(observation.sign) {
+            let wouldShow = observation.hosts.contains { host in
+                roster.recorders.contains(host) || deaf[host]?.isEmpty == false
+                    || analysis.traffic.routes.contains {
+                        roster[$0.key.destination] == host && roster.recorders.contains(roster[$0.key.source])
+                            && analysis.traffic.flows[$0.value].packets.last.time
+                                > max(evidence.start.time, observation.from - 2 * Episode.slack)
+                    }
+            }
+            if !wouldShow { evidence.observations[index] = observation.with { $0.suggests.insert(.firewallReject) } }
         }
     }
 
@@ -40,7 +124,7 @@ struct CrossCheck {
         let firstApart = evidence.observations.filter { $0.sign == .pairApart }.map(\.from).min() ?? 0
         let firstTrouble =
             evidence.observations.filter { ![.appeared, .pairApart, .halfConnected].contains($0.sign) }.map(\.from).min() ?? firstApart
-        let start = starts.from(firstApart - 2 * Episode.slack) { $0 }.first
+        let start = starts.from(firstApart - 5 * Episode.slack) { $0 }.first
         guard firstTrouble > evidence.start.time + Span.second, start.map({ $0 > firstApart + 5 * Episode.slack }) ?? true else { return }
         for index in evidence.observations.indices where evidence.observations[index].sign == .pairApart {
             evidence.observations[index].suggests.remove(.configMismatch)

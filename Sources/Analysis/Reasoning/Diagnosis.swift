@@ -53,15 +53,27 @@ struct Diagnosis {
         RingEvidence(analysis: analysis, roster: roster, wording: wording).add(to: &evidence)
         PresenceEvidence(analysis, roster, wording).add(to: &evidence)
         SettingsEvidence(analysis: analysis, roster: roster, wording: wording).add(to: &evidence)
+        TimerEvidence(analysis: analysis, roster: roster, wording: wording).add(to: &evidence)
+        IdentityEvidence(analysis: analysis, roster: roster, wording: wording).add(to: &evidence)
         QualityEvidence(analysis: analysis, roster: roster, wording: wording).add(to: &evidence)
+        let captured = evidence
         if let last = logTimes.max(), last > evidence.end.time { evidence.end = Moment(time: last) }
         var logs = LogEvidence(analysis.log, configured: analysis.configured, roster, wording)
         logs.add(to: &evidence)
         evidence.views.sort { $0.moment.time < $1.moment.time }
-        evidence.observations += Connectivity(evidence, roster, wording, usesMulticast: analysis.usesMulticast, usesKnet: analysis.usesKnet)
-            .observations().map(
-                logs.refined
-            )
+        // Without readable rings, the clocks of logs and packets may differ. A break in one is then no sign of a working path in the other.
+        var parts = [evidence]
+        if analysis.tokens.count == 0, !analysis.usesKnet, !captured.breaks.isEmpty,
+            evidence.breaks.contains(where: { $0.manner == .logged })
+        {
+            parts = [evidence, evidence]
+            (parts[0].breaks, parts[0].visiblePairs) = (captured.breaks, captured.visiblePairs)
+            parts[1].breaks.removeAll { $0.manner != .logged }
+        }
+        for part in parts {
+            let connectivity = Connectivity(part, roster, wording, usesMulticast: analysis.usesMulticast, usesKnet: analysis.usesKnet)
+            evidence.observations += connectivity.observations().map(logs.refined)
+        }
         CrossCheck(analysis: analysis, roster: roster).apply(to: &evidence)
     }
 
@@ -147,14 +159,16 @@ struct Diagnosis {
 
 /// Finds the episode behind an event. Events have to be asked for in order of time.
 private struct EpisodeFinder {
-    private let episodes: [(from: Int64, until: Int64, hosts: [Host], isPlanned: Bool, topic: Sign.Topic)]
+    private let episodes: [(from: Int64, until: Int64, hosts: [Host], isPlanned: Bool, isJoin: Bool, topic: Sign.Topic)]
     private var next = 0
     private var current: [Int] = []
 
     /// Fencing can take this long after the fault has passed.
     private static let aftermath = 120 * Span.second
 
-    init(_ episodes: [Episode]) { self.episodes = episodes.map { ($0.from, $0.until, $0.hosts, $0.isPlanned, $0.topic) } }
+    init(_ episodes: [Episode]) {
+        self.episodes = episodes.map { ($0.from, $0.until, $0.hosts, $0.isPlanned, $0.candidates == [.nodeJoined], $0.topic) }
+    }
 
     /// With `isOwn`, only a fault of one of `hosts` will do. With `needsVotes`, a lost quorum device comes before a planned stop.
     mutating func episode(at time: Int64, of hosts: [Host], isOwn: Bool = false, needsVotes: Bool = false) -> Int? {
@@ -171,6 +185,9 @@ private struct EpisodeFinder {
             let topic = needsVotes && episode.topic == .quorumDevice ? 2 : episode.topic == .presence ? 1 : 0
             return (isCurrent ? 1 : 0, topic, !needsVotes && isOfHosts(index) ? 1 : 0, episode.isPlanned ? 0 : 1, index)
         }
-        return current.filter { time <= episodes[$0].until + 5 * Episode.slack }.max { weight($0) < weight($1) }
+        // A join costs no quorum.
+        return current.filter { time <= episodes[$0].until + 5 * Episode.slack && !(needsVotes && episodes[$0].isJoin) }.max {
+            weight($0) < weight($1)
+        }
     }
 }

@@ -10,6 +10,8 @@ struct Episode {
     var consequences: [Consequence] = []
     /// The observations that agree with the more reliable ones.
     private(set) var accepted: [Observation] = []
+    /// Whether evidence that is no weaker blames other hosts.
+    private var isDisputed = false
 
     /// Observations belong together if no more than this lies between them.
     static let slack = 2 * Span.second
@@ -35,23 +37,29 @@ struct Episode {
     var lead: Observation { observations.first { !$0.suggests.isDisjoint(with: candidates) } ?? observations[0] }
 
     var hosts: [Host] {
+        let lead = lead
         let suspects = lead.hosts
         if suspects.isEmpty {
+            let alike = Set(observations.filter { $0.sign == lead.sign }.map(\.hosts)).subtracting([[]])
+            if topic == .symptom, alike.count == 1, let hosts = alike.first { return hosts }
             return (observations + explained).first {
                 !$0.hosts.isEmpty && $0.sign != .appeared && $0.sign != .ranOn && $0.sign.meaning.topic != .symptom
+                    && (topic != .quality || $0.sign.meaning.topic == .quality || !$0.isInferred)
             }?
             .hosts ?? []
         }
         if let unplugged = accepted.first(where: { $0.sign == .carrierLost }), suspects.count == 2 { return unplugged.hosts }
         // Of several nodes that disagree, the one that was just started has the new configuration.
-        let started = observations.first { ($0.sign == .saidGoodbye || $0.sign == .appeared) && $0.hosts.allSatisfy(suspects.contains) }
+        let started = (observations + explained).first {
+            ($0.sign == .saidGoodbye || $0.sign == .appeared) && $0.hosts.allSatisfy(suspects.contains)
+        }
         return candidates == [.configMismatch] ? started?.hosts ?? suspects : suspects
     }
 
     /// The hosts at fault: none unless all candidates have the same.
     var culprits: [Host] {
         let witnesses = candidates.compactMap { cause in observations.first { $0.suggests.contains(cause) } }
-        return observations.contains { $0.mayBeBystanders && !$0.suggests.isDisjoint(with: candidates) }
+        return isDisputed || observations.contains { $0.mayBeBystanders && !$0.suggests.isDisjoint(with: candidates) }
             || Set(witnesses.map(\.hosts).filter { !$0.isEmpty }).count > 1 ? [] : hosts
     }
 
@@ -91,7 +99,38 @@ struct Episode {
             for key in keys { latest[key] = index }
         }
         let episodes = groups.filter { $0.observations.contains { !$0.suggests.isEmpty } }.map { Episode($0.observations) }
-        return merge(episodes.sorted { ($0.rank, $0.lead.text) < ($1.rank, $1.lead.text) })
+        return joinRivals(merge(episodes.sorted { ($0.rank, $0.lead.text) < ($1.rank, $1.lead.text) }))
+    }
+
+    /// One fault that was misread is more common than two at once. So a guess does not stand beside another fault of its time: it yields to
+    /// direct evidence, and two guesses become one that leaves both open.
+    private static func joinRivals(_ episodes: [Episode]) -> [Episode] {
+        var result: [Episode] = []
+        for episode in episodes {
+            guard episode.isLoss, let index = result.indices.suffix(16).last(where: { result[$0].isRival(of: episode) }) else {
+                result.append(episode)
+                continue
+            }
+            let isFirstBetter =
+                (result[index].lead.isInferred ? 1 : 0, result[index].lead.sign) <= (episode.lead.isInferred ? 1 : 0, episode.lead.sign)
+            var (better, worse) = isFirstBetter ? (result[index], episode) : (episode, result[index])
+            if better.lead.isInferred, better.lead.sign >= .pairApart {
+                better.candidates.formUnion(worse.candidates)
+                better.isDisputed = better.isDisputed || better.hosts != worse.hosts
+            }
+            better.explained += worse.observations + worse.explained
+            (better.from, better.until) = (min(better.from, worse.from), max(better.until, worse.until))
+            result[index] = better
+        }
+        return result
+    }
+
+    private var isLoss: Bool { topic == .presence && !isPlanned }
+
+    private func isRival(of other: Episode) -> Bool {
+        guard isLoss, other.from <= until, other.from - from < 15 * Span.second else { return false }
+        // Once node ids are mixed up, daemons abort, and nothing that they say of each other holds.
+        return [lead, other.lead].contains { $0.isInferred || $0.sign == .foreignRing || $0.sign == .sharedNodeID }
     }
 
     /// Indirect evidence is noticed later than it begins, or begins before its cause is noticed. So it waits for direct evidence.
@@ -103,7 +142,15 @@ struct Episode {
         for var episode in episodes {
             recent = recent.filter { result[$0].until + 60 * Span.second >= episode.from }.suffix(256)
             let faults = recent.filter { !result[$0].isPlanned } + recent.filter { result[$0].isPlanned }
-            if let index = faults.first(where: { result[$0].explains(episode) }) {
+            // Where each would explain the other, the more reliable one does.
+            func yields(_ index: Int) -> Bool {
+                episode.lead.sign < min(.saidGoodbye, result[index].lead.sign) && result[index].lead.isInferred
+                    && episode.explains(result[index])
+            }
+            if let index = faults.first(where: yields) {
+                episode.absorb(result[index])
+                result[index] = episode
+            } else if let index = faults.first(where: { result[$0].explains(episode) }) {
                 result[index].absorb(episode)
             } else if let index = faults.first(where: { episode.from - result[$0].from < 8 * Span.second && episode.explains(result[$0]) })
             {
@@ -119,7 +166,9 @@ struct Episode {
 
     private func explains(_ other: Episode) -> Bool {
         // The ring waits for a node that has started until knet has brought up all of its links, one by one.
-        if isPlanned, other.observations.allSatisfy({ $0.sign == .gathered }), other.until - other.from < 3 * Self.slack {
+        if isPlanned, other.observations.allSatisfy({ $0.sign == .gathered }),
+            other.until - max(other.from, min(until, from + 3 * Self.slack)) < 3 * Self.slack
+        {
             return from <= other.from + Self.slack && other.from <= until + 5 * Self.slack
         }
         guard other.from <= until + Self.slack, from <= other.until + 3 * Self.slack, topic != .symptom || other.topic == .symptom else {

@@ -62,7 +62,7 @@ enum Sign: Int, Comparable, CaseIterable {
         case .portClosed: (.presence, [], Self.stops.union([.daemonDied, .duplicateAddress]))
         case .restarted: (.presence, [.hostDown, .daemonDied], Self.stops)
         case .carrierLost: (.presence, [], [.nodeIsolated, .linkDown])
-        case .ranOn: (.presence, [], Cause.network)
+        case .ranOn: (.presence, [], Cause.network.union([.linkDown]))
         case .pairApart:
             (
                 .presence, [.pairBlocked, .configMismatch],

@@ -93,7 +93,12 @@ struct MembershipWatch {
     /// The ring that the recording begins in.
     private(set) var first: Ring?
 
+    /// The ring sequence number in the recording's first join, if no ring was used before that.
+    private(set) var formerSequence: UInt64?
+
     private var commits: [RingID: Commit] = [:]
+    /// When a commit token was last sent.
+    private var lastCommit: Int64 = 0
     private var gathering: Moment?
     /// Who was called failed since the latest ring began, and when first.
     private var accused: [UInt32: Moment] = [:]
@@ -121,6 +126,7 @@ struct MembershipWatch {
     private mutating func takeCommit(_ packet: Dissection, from sender: UInt32, _ activity: NodeDirectory.Activity?) {
         guard let ring = packet.ring, !packet.facts.processors.isEmpty else { return }
         let (now, sequence) = (Moment(packet), packet.facts.tokenSequence)
+        lastCommit = now.time
         guard var commit = commits.removeValue(forKey: ring), commit.members == packet.facts.processors else {
             if commits.count >= Self.ringLimit { commits.removeAll() }
             return commits[ring] = Commit(members: packet.facts.processors, sequence: sequence, senders: [sender], first: now, last: now)
@@ -163,6 +169,7 @@ struct MembershipWatch {
         if standing.joins?.extend(to: now) == nil { standing.joins = Spell(now) }
         standing.proposal = facts.processors.filter { !failed.contains($0) }
         if gathering == nil { gathering = now }
+        if rings.isEmpty, formerSequence == nil, !standing.isStarting { formerSequence = packet.ringSequence(.join) }
         if let first, changes.all.isEmpty, packet.ringSequence(.join) == first.id.sequence {
             // A node that has been heard would have been in the ring with its packets.
             widenFirst(by: [sender] + failed.filter { standings[$0] == nil })
@@ -172,13 +179,18 @@ struct MembershipWatch {
         defer { standing.hasAccused = !suspects.isEmpty }
         guard !suspects.isEmpty, !standing.hasAccused else { return }
         func isRecent(_ moment: Moment?) -> Bool { moment.map { now.time - $0.time < Self.recently } ?? false }
+        // A node that has passed the commit token on sends no joins while it waits for its return.
+        func isGathering(_ node: UInt32) -> Bool {
+            guard let last = standings[node]?.joins?.last else { return false }
+            return isRecent(last) || (lastCommit >= last.time && now.time - lastCommit < 2 * Span.second)
+        }
         accusations.append(
             Accusation(
                 by: sender,
                 moment: now,
                 failed: suspects.sorted(),
                 isOfAll: standing.proposal == [sender],
-                gathering: suspects.filter { isRecent(standings[$0]?.joins?.last) }.sorted(),
+                gathering: suspects.filter(isGathering).sorted(),
                 aloof: suspects.filter { standings[$0]?.joins == nil && isRecent(standings[$0]?.lastInRing) }.sorted(),
                 unheard: standing.proposal.filter { $0 != sender && standings[$0]?.joins == nil }
             )

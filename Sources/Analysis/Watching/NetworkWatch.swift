@@ -48,6 +48,7 @@ struct NetworkWatch {
     /// Where the cluster packets went that the recording host took for its own, as long as it had sent none itself.
     private(set) var addressees: Set<Place> = []
     private var hasSent = false
+    private(set) var arp = ARPWatch()
     private(set) var quorumClients: [IPAddress: QuorumClient] = [:]
 
     private static let limit = 16_384
@@ -59,6 +60,7 @@ struct NetworkWatch {
         let header = LinkHeader(frame)
         if isCluster, !hasSent { takeDirection(header, packet) }
         let claim = packet.content.kind == .arp ? Self.claim(frame.bytes, at: packet.content.rest.start) : nil
+        if claim != nil { arp.take(frame.bytes, at: packet.content.rest.start, Moment(packet)) }
         guard let address = claim?.address ?? packet.content.source, address != packet.content.destination else { return }
         let place = Place(input: packet.input, address: address)
         guard stations.count < Self.limit || stations[place] != nil else { return }

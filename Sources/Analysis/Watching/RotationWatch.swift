@@ -99,10 +99,10 @@ struct RotationWatch {
     mutating func takeToken(_ packet: Dissection, from sender: UInt32) {
         guard let ring = packet.ring else { return }
         let (now, facts) = (Moment(packet), packet.facts)
-        if let repetition = facts.repetition {
+        if facts.repetition != nil {
             // A hold cancel makes the representative send its token again, whether or not it still has it.
             let isCalledFor = sender == ring.representative && now.time - lastHoldCancel.time < Self.slow
-            guard repetition.kind == .token, !isCalledFor else { return }
+            guard !isCalledFor else { return }
             lastResend = now
             if resenders[sender] == nil, resenders.count < Self.nodeLimit { resenders[sender] = now.time }
             if facts.tokenSequence == lastHop { lastUsefulResend = now }

@@ -63,13 +63,18 @@ struct TokenWatch {
     /// Who passes the token on so soon after it came again, did so because it came.
     static let answerLimit = 20 * Span.millisecond
 
+    /// Whether a repeated token comes too late to be a copy for another ring.
+    func isResent(_ packet: Dissection, to receiver: UInt32?) -> Bool {
+        guard let arrival = receiver.flatMap({ arrivals[$0] }), arrival.tokenSequence == packet.facts.tokenSequence else { return false }
+        return Moment(packet).time - arrival.last.time >= Self.longHolding
+    }
+
     /// Takes a token that `sender` sent to `receiver`.
     mutating func take(_ packet: Dissection, from sender: UInt32, to receiver: UInt32?) {
         guard let ring = packet.ring, holdings.count < Self.nodeLimit || holdings[sender] != nil else { return }
         let now = Moment(packet)
         newest = (nil, nil)
-        if let repetition = packet.facts.repetition {
-            guard repetition.kind == .token else { return }
+        if packet.facts.repetition != nil {
             holdings[sender, default: Holding()].repetitions += 1
             guard let receiver, arrivals[receiver]?.tokenSequence == packet.facts.tokenSequence else { return }
             arrivals[receiver]?.last = now

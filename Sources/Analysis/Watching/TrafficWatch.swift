@@ -70,6 +70,8 @@ struct TrafficWatch {
         var gatherings = Bounded<Spell>()
         /// When it sent unreadable packets of many sizes at once, as the services of a new ring do.
         var bursts = Bounded<Spell>()
+        /// The length of its first unreadable joins.
+        var joinLength: Int?
         /// Its latest unreadable packets for all nodes, as long as they have one length. A ring's representative sends merge detects so.
         var beacon: (length: Int, packets: Spell)?
         /// The same for each short length, also between packets of other lengths, as in a busy ring; or its readable merge detects.
@@ -112,6 +114,10 @@ struct TrafficWatch {
         var longTokens: (tokens: Spell, followLargeMulticast: Bool)?
         /// When it last carried a token, or over knet anything unreadable that is longer than a ping.
         var lastData: Int64 = 0
+        /// When it last carried, over knet, an unreadable packet that is longer than a merge detect and has not the length of a token.
+        var lastMessage: Int64 = 0
+        /// Whether its latest unreadable token of corosync 2 was too long for an ordinary one, as a commit token is.
+        var endsWithLongToken = false
         fileprivate var shortestToken = Int.max
         fileprivate var growingToken = 0
         fileprivate var tokenRun: (tokens: Spell, followLargeMulticast: Bool)?
@@ -122,6 +128,7 @@ struct TrafficWatch {
     private(set) var routes: [Route: Int] = [:]
     private(set) var omittedPackets = 0
     private(set) var lockedTokens = LockedTokenWatch()
+    private(set) var resends = ResendWatch()
     /// When an unreadable multicast was last large enough to fail at a usual MTU.
     private var lastLargeMulticast: Int64 = 0
     private var indices: [IPAddress: Int] = [:]
@@ -138,6 +145,8 @@ struct TrafficWatch {
     private static let longestPing = 112
     /// A token of corosync 2 with a salt, padding and MD5.
     private static let shortestLockedToken = 116
+    /// A merge detect of corosync 2 with MD5 alone. Shorter packets, such as hold cancels, announce no ring.
+    private static let shortestBeacon = 103
     /// A merge detect of corosync 2 with a salt, padding and SHA-512.
     private static let longestBeacon = 200
 
@@ -225,6 +234,11 @@ struct TrafficWatch {
                 noteRun(length, of: index, at: now, mayAlternate: !isKnet)
             }
             if isToken, isKnet, let ping = senders[index].profile?.shortest { noteGrowth(length, after: ping, of: flow, at: now) }
+        }
+        if senders[index].profile?.transport != .knet {
+            let isUnicast = flows[flow].receiver != nil && !Self.isFromOwnSocket(packet.content)
+            let isLockedToken = kind == .locked && isUnicast && packet.dialect == .corosync2 && length >= Self.shortestLockedToken
+            resends.take(route, isToken: kind == .token || isLockedToken, at: now)
         }
         if route.source == route.destination {
             if !Self.isFromOwnSocket(packet.content) {
@@ -333,6 +347,7 @@ struct TrafficWatch {
         // Redundant rings test a faulty ring with shorter packets.
         guard length >= Self.shortestLockedToken else { return }
         senders[flows[flow].sender].hasSettled = true
+        flows[flow].endsWithLongToken = length > Self.longestBeacon
         flows[flow].shortestToken = min(flows[flow].shortestToken, length)
         guard length > flows[flow].shortestToken else { return flows[flow].tokenRun = nil }
         if flows[flow].tokenRun?.tokens.extend(to: now) == nil {
@@ -345,6 +360,7 @@ struct TrafficWatch {
     /// never served lets it grow block by block.
     private mutating func noteGrowth(_ length: Int, after ping: Int, of flow: Int, at now: Moment) {
         guard length - 48 != ping else { return (flows[flow].growingToken, flows[flow].tokenRun) = (length, nil) }
+        if length - 16 > ping { flows[flow].lastMessage = now.time }
         let known = flows[flow].growingToken
         guard known > 0, length == known || length == known + 16 || length == known + 32 else { return }
         flows[flow].growingToken = length
@@ -363,7 +379,8 @@ struct TrafficWatch {
     }
 
     private mutating func noteBeacon(_ length: Int, of index: Int, at now: Moment) {
-        if length <= Self.longestBeacon { noteRhythm(length, of: index, at: now) }
+        if (Self.shortestBeacon...Self.longestBeacon).contains(length) { noteRhythm(length, of: index, at: now) }
+        guard length >= Self.shortestBeacon else { return senders[index].beacon = nil }
         guard let beacon = senders[index].beacon, beacon.length == length, now.time - beacon.packets.last.time < Self.longGap else {
             return senders[index].beacon = (length, Spell(now))
         }
@@ -405,6 +422,7 @@ struct TrafficWatch {
         senders[index].run = run
         if run.spell.duration >= Self.longGathering, run.beats * 2 > run.spell.count {
             noteJoins(run.spell, of: index)
+            senders[index].joinLength = senders[index].joinLength ?? length
         }
     }
 }

@@ -11,11 +11,13 @@ struct CourseReader {
     private let tokenLosses: [Moment]
     /// Whether any node has logged one of knet's links.
     private let hasLinks: Bool
+    private let hasAllLogs: Bool
 
     init(_ log: ClusterLog, _ roster: Roster, _ wording: Wording) {
         (self.roster, self.wording, quotes) = (roster, wording, LogQuotes(roster: roster, wording: wording))
         tokenLosses = log.events.filter { $0.kind == .tokenLost }.map { Moment(time: $0.time) }
         hasLinks = log.events.contains(where: Self.isAboutLink)
+        hasAllLogs = Set(log.events.map { roster[$0] }).isSuperset(of: roster.members)
     }
 
     private static func isAboutLink(_ event: LogEvent) -> Bool { if case .link = event.kind { true } else { false } }
@@ -212,6 +214,15 @@ struct CourseReader {
             let isLate = timeout.map { timeout in course.consensus.map { now.time - timeout.time > $0 + 3 * Span.second / 2 } ?? false }
             if isLate ?? true { course.promptedRings.append(now) }
         }
+        // A node never leaves its own ring. So another host has its node id.
+        if left.contains(host), !joined.isEmpty, course.isRunning != false, course.settings[.transport] == "udp" {
+            evidence.observations.append(
+                quotes.observation(.foreignRing, event, about: [], before: 10 * Span.second, after: 10 * Span.second).inferred.with {
+                    $0.suggests.insert(.duplicateNodeID)
+                    $0.mayBeBystanders = true
+                }
+            )
+        }
         course.wasLeftCleanly = !gone.isEmpty && failed.isEmpty
         if joined.isEmpty, left.isEmpty {
             course.reformations.append(now)
@@ -228,13 +239,19 @@ struct CourseReader {
         for peer in gone where !failed.contains(peer) && peer != host {
             evidence.observations.append(quotes.observation(.saidGoodbye, event, about: [peer], after: 5 * Span.second))
         }
+        // A node that fails costs another one its token. Over multicast, the joins of strangers can exclude it without that.
+        let isOusted =
+            hasAllLogs && course.settings[.transport] == "udp" && course.tokenLost == nil
+            && tokenLosses.from(previous + 1, by: \.time).isEmpty
         if !failed.isEmpty {
             evidence.observations.append(
-                quotes.observation(.excluded, event, about: failed, before: now.time - (course.tokenLost ?? now).time)
+                quotes.observation(.excluded, event, about: failed, before: now.time - (course.tokenLost ?? now).time).with {
+                    if course.settings[.transport] == "udp" { $0.suggests.formUnion([.foreignCluster, .duplicateNodeID]) }
+                }
             )
         }
         // With knet, the link messages say who cannot reach whom.
-        for peer in failed where !course.usesKnet && peer != host && !joined.contains(peer) {
+        for peer in failed where !course.usesKnet && peer != host && !joined.contains(peer) && !isOusted {
             let since = course.tokenLost ?? Moment(time: min(lossElsewhere, now.time))
             course.open[peer] = Break(
                 asker: host,
@@ -251,14 +268,25 @@ struct CourseReader {
         }
         course.met.formUnion(members)
         course.warnings = 0
-        course.activity.append(now)
+        // A complete ring is no sign that the node ran while others missed it.
+        if !members.isSuperset(of: roster.members) { course.activity.append(now) }
         (course.members, course.tokenLost, course.isRunning) = (members, nil, course.isRunning ?? true)
     }
 
     private func takeLink(_ peer: Host, _ link: UInt8, isUp: Bool, at now: Moment, _ course: inout NodeCourse, _ evidence: inout Evidence) {
         if isUp {
             if course.openLinks[peer]?[link] != nil { course.recoveries.append(now) }
-            if let ended = course.openLinks[peer]?.removeValue(forKey: link) { evidence.breaks.append(ended.ended(at: now)) }
+            if let ended = course.openLinks[peer]?.removeValue(forKey: link),
+                ended.lastContact != nil || now.time - ended.onset.time > 4 * Span.second
+            {
+                evidence.breaks.append(ended.ended(at: now))
+            }
+            // One working link ends the loss of the peer. The others usually follow within seconds.
+            for (other, var open) in course.openLinks[peer] ?? [:] where open.link == nil {
+                evidence.breaks.append(open.ended(at: now))
+                (open.link, open.onset, open.lastContact) = (Int(other), now, nil)
+                course.openLinks[peer]?[other] = open
+            }
         } else if course.openLinks[peer]?[link] == nil, course.isRunning != false {
             course.activity.append(now)
             course.openLinks[peer, default: [:]][link] =

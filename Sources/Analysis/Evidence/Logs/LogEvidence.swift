@@ -83,6 +83,9 @@ struct LogEvidence {
         )
         // Logs are compared with each other where possible, because a capture may have another clock.
         let missed = Set(evidence.breaks.filter { $0.manner == .logged }.map(\.target))
+        let givenUp = Dictionary(grouping: evidence.breaks.filter { $0.manner == .logged && $0.isOpen && $0.link == nil }) {
+            Pair($0.asker, $0.target)
+        }.mapValues { $0.map(\.asker) }
         var seen: Set<[Int64]> = []
         for gap in evidence.breaks where gap.link == nil && (gap.manner == .logged || !missed.contains(gap.target)) {
             guard let course = courses[gap.target], let node = gap.target.node,
@@ -97,6 +100,11 @@ struct LogEvidence {
             if let activity, activity.time < gap.until.time + (gap.isOpen ? 30 * Span.second : -Span.second) {
                 note(.ranOn, "corosync on \(name) kept logging meanwhile")
             } else if gap.isOpen, gap.manner == .logged, course.isRunning != false, let last = course.last {
+                // A node that has given the other one up has nothing more to log about it.
+                if givenUp[Pair(gap.asker, gap.target)]?.contains(gap.target) == true {
+                    note(.ranOn, "\(name) had logged the loss of \(wording.host(gap.asker)) too")
+                    continue
+                }
                 // A healthy corosync logs nothing either, so this counts only if another node has logged the loss.
                 note(.logEnds, "corosync on \(name) logged nothing after \(last.file.visible):\(last.line)")
                 // corosync 2 logs nothing while it waits for nodes that it hears, and that do not hear it.

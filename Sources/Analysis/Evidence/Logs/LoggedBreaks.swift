@@ -24,13 +24,15 @@ struct LoggedBreaks {
             (!observation.isOpen || isHarmless) && observation.until - observation.from < 10 * Span.second
             && pause?.time ?? .max > observation.until + Episode.slack
         let observation = observation.with { if isBrief { $0.suggests.formUnion(Cause.poorService) } }
-        guard observation.sign == .silent, let course = courses[host] else { return observation }
+        // corosync logs neither ICMP errors nor ARP.
+        let deaf: Set<Cause> = [.oneWay, .firewallReject, .duplicateAddress]
+        if observation.sign == .hearsNobody { return observation.with { $0.suggests.formUnion(deaf) } }
+        guard let course = courses[host] else { return observation }
         func has(_ moments: [Moment], before: Int64 = 0) -> Bool {
             guard let moment = moments.from(observation.from - before, by: \.time).first else { return false }
             return observation.isOpen || moment.time < observation.until - Span.second
         }
-        guard has(course.activity, before: Span.second) else { return observation }
-        let deaf: Set<Cause> = [.oneWay, .firewallReject, .duplicateAddress]
+        guard has(course.activity, before: Span.second), pause?.time ?? .max > observation.until + Episode.slack else { return observation }
         var result = observation
         if course.usesKnet {
             // knet takes a link down at both ends if either direction fails.
@@ -53,8 +55,10 @@ struct LoggedBreaks {
             case (false, true) where hearsAll: result.suggests = [.oneWay]
             // The others may not have tried to merge with it yet.
             case (false, true): (result.suggests, result.mayBeBystanders) = ([.oneWay, .pairBlocked], true)
-            // A mute node hears the others' joins, unless its ARP replies are missed first. Then it looks isolated too.
-            case (false, false) where !others.isEmpty: result.suggests = [.nodeIsolated]
+            // It has lost the token and is still gathering, so it may hear the others.
+            case (false, false) where course.tokenLost != nil && !others.isEmpty:
+                (result.suggests, result.mayBeBystanders) = (deaf.union([.nodeIsolated, .pairBlocked]), true)
+            // A break in one direction ends the other one too, as soon as ARP fails.
             case (false, false): (result.suggests, result.isInferred) = (deaf.union([.nodeIsolated]), false)
             }
         }
@@ -62,7 +66,7 @@ struct LoggedBreaks {
             $0.recoveries.from(observation.from - 30 * Span.second, by: \.time).first?.time ?? .max <= observation.until
         }
         if !observation.isOpen || cameBack { result.suggests.insert(.packetLoss) }
-        if isBrief { result.suggests.formUnion(Cause.poorService) }
+        if isBrief { result.suggests.formUnion(Cause.poorService.union([.nodePaused])) }
         result.admits.formUnion(result.suggests)
         return result
     }

@@ -24,7 +24,9 @@ struct LoggedOutsiders {
             apart.isOpen = true
             if rejecting.isEmpty {
                 // A wrong key or cipher would have been logged.
-                apart.settings = [Setting.port, .nodelist].filter { !agreed.contains($0) }
+                // Over multicast, any host with the key gets into the ring, whatever its nodelist.
+                let possible: [Setting] = course.settings[.transport] == "udp" ? [.port] : [.port, .nodelist]
+                apart.settings = possible.filter { !agreed.contains($0) }
                 apart.suggests = course.met.count > 1 ? [.partition] : [.nodeIsolated, .oneWay, .firewallReject]
                 if !apart.settings.isEmpty { apart.suggests.insert(.configMismatch) }
             } else {

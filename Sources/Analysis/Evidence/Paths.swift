@@ -1,0 +1,34 @@
+import Dissection
+import WireFormat
+
+/// What several kinds of evidence need to know of the paths between hosts.
+extension CaptureAnalysis {
+    var usesMulticast: Bool { traffic.senders.contains { $0.profile?.transport == .udp } }
+
+    var usesKnet: Bool {
+        traffic.senders.contains { $0.profile?.transport == .knet && ($0.profile?.protection != .locked || traffic.lockedIsKnet) }
+    }
+
+    /// When each host repeated ARP requests that a member had answered.
+    func unheardReplies(_ roster: Roster) -> [Host: [Spell]] {
+        let repeats = network.arp.repeats.filter { traffic.knows($0.key.source) && traffic.knows($0.key.destination) }
+        return Dictionary(grouping: repeats) { roster[$0.key.source] }.mapValues {
+            $0.flatMap(\.value.all).filter { $0.count >= 2 }.sorted { $0.last.time < $1.last.time }
+        }
+    }
+
+    /// The pings that are readable, and otherwise those guessed from the end of the link at which they were recorded.
+    func usableLinks(_ roster: Roster) -> [TrafficWatch.Route: LinkWatch.Counts] {
+        let allowsGuesses = traffic.lockedIsKnet
+        func trust(_ link: LinkWatch.Link) -> Int {
+            guard let viewer = link.viewer else { return 3 }
+            return !allowsGuesses ? 0 : roster.recorders.contains(roster[viewer]) ? 2 : viewer == min(link.from, link.to) ? 1 : 0
+        }
+        var result: [TrafficWatch.Route: LinkWatch.Counts] = [:]
+        for (link, counts) in links.links.filter({ trust($0.key) > 0 }).sorted(by: { trust($0.key) < trust($1.key) }) {
+            let route = TrafficWatch.Route(source: link.from, destination: link.to)
+            if roster.isVisible(route) { result[route] = counts }
+        }
+        return result
+    }
+}
