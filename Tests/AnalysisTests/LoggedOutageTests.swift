@@ -80,6 +80,10 @@ import Testing
         #expect(Self.alarms(of: 3, over: "udp", [(60, 1, .members(members))]).map(\.cause) == [cause])
     }
 
+    @Test func aDuplicateIDIsNamedInTheSummary() {
+        #expect(Self.alarms(of: 3, over: "udp", [(60, 1, .members([1, 2, 3, 2]))]).map(\.summary) == ["two hosts use the id of node 2"])
+    }
+
     @Test func aRingThatFormsWithoutATimeoutHearsAnOutsider() {
         let lines: [Line] = (0..<3).map { (60 + 4 * Double($0), 1, Self.ring(1, 13 + 4 * UInt64($0))) }
         #expect(Self.alarms(of: 2, over: "udp", lines).map { $0.candidates.contains("foreign-cluster") } == [true])

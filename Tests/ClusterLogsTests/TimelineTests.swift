@@ -153,6 +153,15 @@ struct TimelineTests {
         #expect(try reader().read(["log": lines("a", members)]).hasRemark("do not show the node id of a"))
     }
 
+    @Test func aDuplicateOfItsOwnIDIsNoPeerOfANode() throws {
+        let messages = [
+            "[MAIN  ] Corosync Cluster Engine 3.1.7 starting up", "[TOTEM ] A new membership (2.9) was formed. Members joined: 2 3",
+            "[QUORUM] Members[2]: 2 3", "[TOTEM ] A new membership (2.d) was formed. Members joined: 3", "[QUORUM] Members[3]: 2 3 3",
+        ]
+        let third = messages.map { Format.syslog.line($0, host: "host3", at: start) }.joined()
+        #expect(try reader().read(["a": logText(of: 2, among: 3), "b": third]).nodes == ["host2": 2, "host3": 3])
+    }
+
     @Test func nodesThatStartTogetherAreLookedUpOrAssumed() throws {
         func text(_ host: Int) -> String {
             let messages = [

@@ -77,10 +77,11 @@ struct GatheringEvidence {
     /// Where the commit token does not get from one node to the next, only the nodes behind that hop gather for long, and they take turns.
     private func addRestlessPeers(_ others: Set<Host>, to evidence: inout Evidence) -> Bool {
         let rounds = others.flatMap { gatherings[$0] ?? [] }.sorted { $0.first.frame < $1.first.frame }
+        let breaks = evidence.breaks.sorted { $0.until.time < $1.until.time }
         let runs = rounds.runs { $1.first.time - $0[$0.count - 1].last.time < 15 * Span.second }.filter { run in
             let end = run.map(\.last.time).max() ?? 0
             return end - run[0].first.time >= 7 * Span.second
-                && !evidence.breaks.contains { $0.until.time > run[0].first.time && $0.onset.time < end }
+                && !breaks.from(run[0].first.time, by: \.until.time).prefix(16).contains { $0.onset.time < end }
         }
         for run in runs {
             let until = run.map(\.last).max { $0.time < $1.time } ?? run[0].last
@@ -215,8 +216,10 @@ struct GatheringEvidence {
     /// The port is open again and the other nodes keep trying to take the host in, but it has nothing to say to the recorder.
     func addReopenedPort(of host: Host, after closed: Moment, to evidence: inout Evidence) {
         guard let recorder, recorder != host else { return }
-        let hasGathered = gatherings.values.contains { $0.last?.first.time ?? 0 > closed.time + Span.second }
-        guard hasGathered || analysis.rotations.stalls.last?.from.time ?? 0 > closed.time else { return }
+        // Much later trouble has a cause of its own, and the host may simply have been switched off.
+        let starts = gatherings.values.compactMap { $0.from(closed.time + Span.second, by: \.first.time).first?.first.time }
+        let stall = analysis.rotations.stalls.from(closed.time + 1, by: \.from.time).first?.from.time
+        guard (starts + [stall ?? .max]).contains(where: { $0 < closed.time + 20 * Span.second }) else { return }
         let text = "\(wording.host(host)) opened its port and keeps the ring gathering, but sends nothing to \(wording.host(recorder))"
         evidence.observations.append(
             Observation(.settingDiffers, [host], from: closed, until: end, text).inferred.with { $0.settings = [.nodelist] }

@@ -12,7 +12,7 @@ struct IdentityEvidence {
         addFatalJoin(to: &evidence)
     }
 
-    /// corosync 2 aborts when a ring has one node id twice. Without the key, all hosts then fall silent right after one has joined.
+    /// corosync 2.4.6 aborts when a ring has one node id twice. Without the key, all hosts then fall silent right after one has joined.
     private func addFatalJoin(to evidence: inout Evidence) {
         let senders = analysis.traffic.senders.filter { $0.first != nil }
         guard analysis.usesMulticast, analysis.tokens.count == 0, senders.count > 1,

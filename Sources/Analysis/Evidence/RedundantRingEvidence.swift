@@ -28,6 +28,7 @@ struct RedundantRingEvidence {
         guard !analysis.usesKnet, let recorder = roster.recorders.first, roster.addresses[recorder]?.count ?? 0 > 1,
             !evidence.breaks.contains(where: { $0.link == nil && $0.isOpen })
         else { return }
+        let deadRing = evidence.breaks.first { $0.link != nil && $0.isOpen }
         let delays = analysis.rotations.delays.all
         let spells = delays.runs { $1.place - $0[$0.count - 1].place <= 2 && $1.from.time - $0[$0.count - 1].to.time < 3 * Span.second }
         for spell in spells where spell.count >= 4 && spell.count(where: { $0.duration >= 3 * Span.second / 10 }) * 10 >= spell.count * 8 {
@@ -35,15 +36,14 @@ struct RedundantRingEvidence {
             // Chance and overload give times of any length. A timer gives a few.
             guard Set(spell.map { $0.duration / (40 * Span.millisecond) }).count <= max(2, min(4, spell.count / 3)) else { continue }
             let suspects = suspects(beside: recorder, after: from.time + 2 * Span.second)
-            if let index = evidence.breaks.firstIndex(where: { $0.link != nil && $0.isOpen }) {
+            if var other = deadRing {
                 // The recorder misses only its predecessor, but is itself the one that lacks messages.
                 guard suspects == [recorder] else { continue }
-                for host in roster.members.subtracting([recorder, evidence.breaks[index].target]).sorted() {
-                    var other = evidence.breaks[index]
+                for host in roster.members.subtracting([recorder, other.target]).sorted() {
                     (other.asker, other.target) = (recorder, host)
                     evidence.breaks.append(other)
                 }
-                continue
+                return
             }
             let text = "over redundant rings, \(spell.count) rotations of the token in a row each waited for a retransmit timeout"
             evidence.observations.append(Observation(.linkSilent, suspects, from: from, until: until, text).inferred)

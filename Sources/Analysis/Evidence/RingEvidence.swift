@@ -79,7 +79,8 @@ struct RingEvidence {
                 continue
             }
             let accuser = Host.node(first.by)
-            let text = "\(wording.host(accuser)) listed \(wording.hosts(heard)) as failed, although packets from there were recorded"
+            let text =
+                "\(wording.host(accuser)) listed \(wording.hosts(heard)) as failed, although the capture has packets from \(heard.count == 1 ? "it" : "them")"
             func note(_ sign: Sign, _ hosts: [Host], _ change: (inout Observation) -> Void = { _ in }) {
                 var observation = Observation(sign, hosts, from: first.moment, text).with(change)
                 (observation.from, observation.until) = (

@@ -46,8 +46,8 @@ struct SettingsEvidence {
         case (.opened(let scheme, _), .locked) where scheme.cipher == .none:
             return ([.cipher], "does not encrypt its packets, unlike the others")
         case (.locked, .opened(let scheme, _)) where scheme.cipher == .none: return ([.cipher], "encrypts its packets, unlike the others")
-        case (.locked, .opened): return ([.key], "sends packets that the key of the others does not open")
-        case (.opened, .locked): return ([.key], "uses the given key, which does not open the packets of the others")
+        case (.locked, .opened): return ([.key], "sends packets that cannot be decrypted with the other nodes' key")
+        case (.opened, .locked): return ([.key], "uses the given key, which does not decrypt the other nodes' packets")
         case (.none, .none): return nil
         case (.none, _): return ([.crypto], "sends unprotected packets, unlike the others")
         case (_, .none): return ([.crypto], "encrypts or signs its packets, unlike the others")

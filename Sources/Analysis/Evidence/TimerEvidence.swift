@@ -52,7 +52,7 @@ struct TimerEvidence {
         for run in runs where run.count >= 3 {
             let host = Host.node(run[0].representative)
             let text =
-                "the idle ring timed out \(run.count) times while its representative, \(wording.host(host)), was running, and lost nobody"
+                "the idle ring timed out \(run.count) times while its representative, \(wording.host(host)), was running, and no node failed"
             evidence.observations.append(
                 Observation(.timersDiffer, [host], from: run[0].from, until: run[run.count - 1].to, text).inferred.with {
                     $0.settings = [.timeouts]

@@ -15,13 +15,16 @@ struct IncidentWriter {
         var seen: Set<String> = Set(episode.consequences.map(\.text))
         // The first of each sign says more than many of one.
         var signs: [Sign: Int] = [:]
-        let all = (episode.accepted + episode.explained).filter { seen.insert($0.text).inserted }
+        let all = (episode.accepted + episode.explained).filter {
+            // A start is evidence only for a join or a new configuration.
+            ($0.sign != .appeared || episode.isPlanned || episode.candidates.contains(.configMismatch)) && seen.insert($0.text).inserted
+        }
         let shown = all.filter {
             signs[$0.sign, default: 0] += 1
             return signs[$0.sign] ?? 0 <= ($0.sign.meaning.topic == .symptom ? 1 : 2)
         }.prefix(Incident.listLimit)
         var details = shown.map(\.text)
-        if all.count > shown.count { details.append("and \(all.count - shown.count) more like these") }
+        if all.count > shown.count { details.append("further observations, not listed: \(all.count - shown.count)") }
         let frames: [Int] = episode.lead.frames + shown.flatMap { $0.frames }
         var incident = Incident(
             severity,
@@ -104,17 +107,26 @@ struct IncidentWriter {
         case .plannedLeave:
             "\(name) was \(isBack ? "restarted" : "stopped") cleanly" + (has(.quorumLost) ? ", which left too few votes for quorum" : "")
         case .nodeJoined: "\(name) joined"
-        case .duplicateNodeID, .nodeKilled, .joinRefused, .transitionStuck, .recording, .symptom: episode.lead.text
+        case .duplicateNodeID: sharedID
+        case .nodeKilled, .joinRefused, .transitionStuck, .recording, .symptom: episode.lead.text
         }
+    }
+
+    /// Packets name both addresses, and logs only the id.
+    private var sharedID: String {
+        let captured = episode.observations.first { $0.sign == .sharedNodeID && !$0.frames.isEmpty }
+        return captured?.text ?? "two hosts use the id of \(name)"
     }
 
     private func openSummary(_ candidates: [Cause]) -> String {
         let fact =
             switch episode.lead.sign {
             case .silent where episode.hosts.count == 2: "\(name) lost contact with each other"
+            case .silent where episode.has(.ranOn) && roster.members.count == 2: "the two nodes lost contact with each other"
+            case .silent where episode.has(.ranOn): "\(name) lost contact with the other nodes"
             case .silent, .recorderSilent, .groupSilent: "\(name) fell silent"
             case .excluded: "a ring was formed without \(name)"
-            case .foreignRing, .sharedNodeID: episode.lead.text
+            case .foreignRing, .sharedNodeID, .settingDiffers: episode.lead.text
             case .absent: "the ring lacks \(name)"
             case .hearsNobody: "\(name) lost contact with all other nodes"
             case .restarted: "\(name) was restarted without leaving the ring"
@@ -126,27 +138,33 @@ struct IncidentWriter {
             case .rotationsErratic: "the token is often late"
             case .tooBig: "probes of the path MTU fail"
             case .messagesStuck: "some messages never arrive"
-            default: "the ring lost touch with \(name)"
+            case .staysApart: "\(name) stayed outside the ring"
+            default: "there is no working connection \(episode.hosts.count == 2 ? "between" : "to and from") \(name)"
             }
-        let causes = isProbable ? "possible causes include" : "the evidence leaves \(candidates.count) causes"
+        let causes = isProbable ? "possible causes include" : "there are \(candidates.count) possible causes"
         return "\(fact), and \(causes): \(candidates.map(\.possibility).joined(separator: "; "))"
     }
 
     private func advice(_ candidates: [Cause]) -> String {
         guard candidates.count == 1 else { return "find the cause first: \(next)" }
         if episode.isPlanned, has(.quorumLost) { return "start enough nodes again, unless the whole cluster is being shut down" }
-        let isVersion = candidates == [.configMismatch] && settings == [.version]
-        let advice = isVersion ? "run the same major version on all nodes, or upgrade through the relay" : candidates[0].advice
+        let advice =
+            switch candidates == [.configMismatch] ? settings : [] {
+            case [.version]: "run the same major version on all nodes, or upgrade through the relay"
+            case [.timeouts]: "set the same `token` and `token_coefficient` in corosync.conf on all nodes, and reload it"
+            case [.nodelist]: "put the same `nodelist` into corosync.conf on all nodes, and restart corosync where you changed it"
+            default: candidates[0].advice
+            }
         return isProbable ? "\(advice); to confirm the cause, \(next)" : advice
     }
 
     private var next: String {
         let unseen = episode.hosts.filter { !roster.recorders.contains($0) }
-        let whole = "the whole journal of \(episode.hosts.isEmpty ? "every node" : name) with the kernel's messages"
+        let whole = "the whole journal of \(episode.culprits.isEmpty ? "every node" : name) with the kernel's messages"
         if roster.vantages.isEmpty { return "add \(whole), or a capture" }
-        if hasLogs { return "capture on \(unseen.isEmpty ? "a second node" : wording.hosts(unseen)) too, or add \(whole)" }
+        if hasLogs { return "capture on \(unseen.isEmpty ? "another node" : wording.hosts(unseen)) too, or add \(whole)" }
         return unseen.isEmpty
-            ? "add the logs of all nodes with --log, or a capture from a second node"
+            ? "add the logs of all nodes with --log, or a capture from another node"
             : "add the journal of \(wording.hosts(unseen)) with --log, or capture there too"
     }
 

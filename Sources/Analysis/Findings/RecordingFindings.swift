@@ -25,7 +25,9 @@ struct RecordingFindings {
                 "encrypted",
                 summary,
                 frame: recording.firstEncrypted,
-                "for rings and votes, add `--key /etc/corosync/authkey` or `--cluster NAME`"
+                recording.clusterPackets > 0
+                    ? "to read these too, add the key of their sender with `--key`"
+                    : "for rings and votes, add `--key /etc/corosync/authkey` or `--cluster NAME`"
             )
         } else if recording.clusterPackets == 0, analysis.traffic.senders.isEmpty, log.events.isEmpty {
             let advice =

@@ -36,7 +36,7 @@ struct Assessor {
         guard !episode.isPlanned else { return false }
         let lead = episode.lead
         guard !lead.isInferred else { return true }
-        guard episode.topic == .presence, !episode.accepted.contains(where: { $0.sign <= .carrierLost && !$0.isInferred }) else {
+        guard episode.topic == .presence, !episode.accepted.contains(where: { $0.sign <= .lostOnTheWay && !$0.isInferred }) else {
             return false
         }
         // What is left is a silence. Of three nodes, the one that is missing here may still be talking to the third.

@@ -204,7 +204,7 @@ struct Connectivity {
             // Packets that were recorded on a node have arrived there.
             if !roster.recorders.isEmpty { result.suggests = [.configMismatch] } else if hosts.count > 1 { result.suggests = [.partition] }
         } else if inbound.isEmpty || isUnheardOnlyInLogs {
-            result = Self.observation(.hearsNobody, hosts, breaks) { "\(name) heard none of \(others) for \($0)" }
+            result = Self.observation(.hearsNobody, hosts, breaks) { "\(name) received nothing from \(others) for \($0)" }
             // Nodes ignore a host that their nodelist lacks.
             if isFromStart, roster.members.count > 2 {
                 (result.suggests, result.settings) = (result.suggests.union([.configMismatch]), [.nodelist])

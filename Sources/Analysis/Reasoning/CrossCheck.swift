@@ -22,8 +22,8 @@ struct CrossCheck {
         allowForUnseenRejections(&evidence)
     }
 
-    /// Over multicast, most members of an idle ring send nothing that the recorder sees. Without a list of members, a host that falls silent
-    /// may be one of several.
+    /// Over multicast, most members of an idle ring send nothing that the recorder sees. If there are more members than hosts were seen, one that
+    /// falls silent may be one of several.
     private func allowForUnseenMembers(_ evidence: inout Evidence) {
         guard analysis.usesMulticast, analysis.tokens.count == 0 else { return }
         let seen = Set(analysis.traffic.senders.map { roster[$0.address] }).count
@@ -34,7 +34,7 @@ struct CrossCheck {
         }
     }
 
-    /// A join of corosync 2 has 44 bytes for each member, and is 24 bytes shorter than a merge detect without them.
+    /// A join of corosync 2 has 44 bytes for each member, and without them it is 24 bytes shorter than a merge detect. Padding is rounded off.
     private var joinedMembers: Int? {
         let senders = analysis.traffic.senders
         guard let join = senders.compactMap(\.joinLength).min(), let beacon = senders.flatMap(\.rhythms).map(\.length).min() else {
@@ -44,7 +44,7 @@ struct CrossCheck {
     }
 
     /// A node that receives nothing is dropped and proposed again and again, as one of a blocked pair is. It soon falls silent too, for want
-    /// of ARP replies. But neither node of a pair misses all others, or is heard to ask for the other's address.
+    /// of ARP replies. But a node of a pair is not heard to repeat ARP requests that were answered.
     private func preferOneWay(_ evidence: inout Evidence) {
         let deaf = analysis.unheardReplies(roster).filter { !$0.value.isEmpty }
         guard !analysis.usesKnet, !deaf.isEmpty else { return }
@@ -59,18 +59,23 @@ struct CrossCheck {
     /// Over knet, a broken path stays broken. Where links fail and recover, lost packets may be behind any break or failed list.
     private func doubtAccusations(_ evidence: inout Evidence) {
         guard analysis.usesKnet, roster.members.count > 2 else { return }
+        var losses = evidence.breaks.filter { $0.manner != .silent && !$0.isOpen && $0.until.time - $0.onset.time <= 4 * Episode.slack }
+            .map { (time: $0.until.time, pair: Pair($0.asker, $0.target)) }
         // A restart costs some pings too.
         let enough = analysis.network.complaints.keys.contains { $0.failure == .portUnreachable } ? 2 : 1
-        let lossy = analysis.usableLinks(roster).filter { $0.value.number != nil && $0.value.closedSilences.all.count >= enough }.keys
-        let brief = evidence.breaks.filter { $0.manner != .silent && !$0.isOpen && $0.until.time - $0.onset.time <= 4 * Episode.slack }
-        let pairs = lossy.map { Pair(roster[$0.source], roster[$0.destination]) } + brief.map { Pair($0.asker, $0.target) }
-        guard !pairs.isEmpty else { return }
-        let suspects = roster.common(to: pairs)
+        for (route, counts) in analysis.usableLinks(roster) where counts.number != nil && counts.closedSilences.all.count >= enough {
+            losses += counts.closedSilences.all.map { ($0.pings.last.time, Pair(roster[route.source], roster[route.destination])) }
+        }
+        losses.sort { $0.time < $1.time }
         for (index, observation) in evidence.observations.enumerated()
         where [.pairApart, .halfConnected].contains(observation.sign) && observation.isInferred {
+            let near = losses.from(observation.from - 30 * Span.second, by: \.time).prefix(64).filter {
+                $0.time < observation.from + 30 * Span.second
+            }
+            guard !near.isEmpty else { continue }
             evidence.observations[index] = observation.with {
                 $0.suggests.insert(.packetLoss)
-                if $0.hosts != suspects { $0.mayBeBystanders = true }
+                if $0.hosts != roster.common(to: near.map(\.pair)) { $0.mayBeBystanders = true }
             }
         }
     }

@@ -75,6 +75,7 @@ struct Diagnosis {
             evidence.observations += connectivity.observations().map(logs.refined)
         }
         CrossCheck(analysis: analysis, roster: roster).apply(to: &evidence)
+        CaptureComparison(analysis: analysis, roster: roster, wording: wording).apply(to: &evidence)
     }
 
     /// Adds the membership changes that must have happened, but are unreadable or were never sent: a node that is alone sends no
@@ -89,7 +90,8 @@ struct Diagnosis {
         for episode in episodes where episode.topic == .presence && !episode.hosts.isEmpty && episode.candidates != [.nodeJoined] {
             absences.removeAll { $0.until < episode.from }
             let silence = episode.observations.first {
-                $0.sign >= .halfConnected && $0.sign <= .absent && !$0.suggests.isEmpty && $0.sign != .keepsReforming
+                ($0.sign == .lostOnTheWay || $0.sign >= .halfConnected) && $0.sign <= .absent && !$0.suggests.isEmpty
+                    && $0.sign != .keepsReforming
                     && $0.sign != .unmissed
             }
             guard let silence, episode.candidates.isDisjoint(with: [.pairBlocked, .foreignCluster, .duplicateNodeID]) else { continue }

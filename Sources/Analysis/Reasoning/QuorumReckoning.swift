@@ -118,7 +118,7 @@ struct QuorumReckoning {
                     "split brain: \(text), and only fencing protects the data"
                 )
             } else if ours == nil, !hasDevice, expected == 2 {
-                let text = "\(members) is alone: without two_node it has lost quorum, and with it there is a split brain"
+                let text = "\(members) is alone: unless two_node is set, it has lost quorum; if it is set, there is a split brain"
                 note(.quorumAtRisk, view.members, text + (othersRun ? "" : " if \(left) still runs"))
             } else if othersRun, theirs == false, !view.isLogged, view.left.contains(where: { verdicts[$0] != false }) {
                 let isLost = hasCounted(view.left, without: view.members)

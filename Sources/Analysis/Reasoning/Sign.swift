@@ -7,7 +7,10 @@ enum Sign: Int, Comparable, CaseIterable {
     case saidGoodbye, crashed, booted, resumed
     /// ICMP reports a closed port only after a silence, or at once.
     case portClosedLater, portClosed
-    case restarted, carrierLost, ranOn
+    case restarted, carrierLost
+    /// Captures from both ends show which packets did not arrive. The observation says what that leaves.
+    case lostOnTheWay
+    case ranOn
     /// Two nodes miss each other, and both are heard by a third.
     case pairApart
     /// It is heard, and does not hear; or the reverse.
@@ -62,6 +65,7 @@ enum Sign: Int, Comparable, CaseIterable {
         case .portClosed: (.presence, [], Self.stops.union([.daemonDied, .duplicateAddress]))
         case .restarted: (.presence, [.hostDown, .daemonDied], Self.stops)
         case .carrierLost: (.presence, [], [.nodeIsolated, .linkDown])
+        case .lostOnTheWay: (.presence, [], [])
         case .ranOn: (.presence, [], Cause.network.union([.linkDown]))
         case .pairApart:
             (

@@ -23,6 +23,7 @@ struct NetworkWatch {
         /// Its packets that the recording host sent, and those that it received. Only `tcpdump -i any` tells.
         var outgoing = 0
         var incoming = 0
+        var lastClusterPacket: Moment?
         var hardware: UInt64?
         /// When its hardware address changed.
         var moves = Bounded<Spell>(limit: 256)
@@ -123,7 +124,7 @@ struct NetworkWatch {
 extension NetworkWatch.Station {
     fileprivate mutating func take(_ header: LinkHeader, hardware new: UInt64?, isARP: Bool, isCluster: Bool, at now: Moment) {
         if header.isOutgoing == true { outgoing += 1 } else if header.isOutgoing == false { incoming += 1 }
-        if !isCluster { signsOfLife.note(now, pause: Span.second) }
+        if isCluster { lastClusterPacket = now } else { signsOfLife.note(now, pause: Span.second) }
         guard let new else { return }
         if let hardware, hardware != new {
             moves.note(now, pause: 60 * Span.second)

@@ -110,7 +110,9 @@ struct PlaceWatch {
                     let there = flows[Flow(place: to, source: host, destination: flow.destination)] ?? Passage()
                     // What came after all places were heard for the last time proves nothing.
                     let packets = sent.round == round ? sent.packets : sent.packets + sent.recent
-                    let arrived = there.round == round ? there.known : there.known + there.recentKnown
+                    let matched = there.round == round ? there.known : there.known + there.recentKnown
+                    // If the clocks put each arrival before its departure, none is matched.
+                    let arrived = matched > 0 ? matched : there.packets + there.recent
                     result.append(
                         Loss(
                             from: from,

@@ -26,6 +26,9 @@ struct NodeIdentity {
             case .members(let nodes):
                 if nodes.count == 1 { alone = nodes[0] }
                 alwaysMembers = alwaysMembers?.intersection(nodes) ?? Set(nodes)
+                // A host that joins with a duplicate node id may have the writer's.
+                let sorted = nodes.sorted()
+                peers.subtract(zip(sorted, sorted.dropFirst()).filter { $0 == $1 }.map(\.0))
             case .link(let peer, _, _), .pathMTU(let peer?, _, _): peers.insert(peer)
             default: break
             }

@@ -51,7 +51,7 @@ struct LogEvidence {
             let hosts = Set(run.flatMap(\.hosts))
             let (sign, about): (Sign, [Host]) = hosts.count > 1 ? (.foreignRing, []) : (.sharedNodeID, Array(hosts))
             evidence.observations += run.map {
-                quotes.observation(sign, $0.event, about: about, before: 5 * Span.second, after: 10 * Span.second)
+                quotes.observation(sign, $0.event, about: about, after: 10 * Span.second)
             }
         }
     }

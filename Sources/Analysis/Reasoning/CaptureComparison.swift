@@ -1,0 +1,125 @@
+import Captures
+import Dissection
+import WireFormat
+
+/// Decides between a split, a blocked pair and a one-way break from captures that were made on both ends.
+///
+/// In the merged packets every recorder seems to be heard, if only in its own capture. So what arrived where is compared here, and replaces
+/// what was concluded from the merged packets.
+struct CaptureComparison {
+    /// What one recorder's capture shows.
+    private struct Side {
+        let host: Host
+        /// When a cluster packet of each host, the recorder included, was last recorded.
+        let heard: [Host: Moment]
+        /// When the recorder's corosync was last seen to run.
+        let end: Int64
+    }
+
+    let analysis: CaptureAnalysis
+    let roster: Roster
+    let wording: Wording
+
+    private static let doubtful: Set<Sign> = [
+        .pairApart, .halfConnected, .ignored, .hearsNobody, .groupSilent, .recorderSilent, .silent, .unsettled, .staysApart, .noPortError,
+    ]
+    /// A running node is not silent for this long towards one that it sends to.
+    private static let silence = 3 * Span.second
+
+    func apply(to evidence: inout Evidence) {
+        guard roster.recorders.count > 1 else { return }
+        let sides = roster.vantages.enumerated().compactMap { input, host in host.map { side(of: $0, input) } }
+        let pairs = sides.indices.flatMap { one in sides[(one + 1)...].map { (sides[one], $0) } }.filter { $0.host != $1.host }
+        let stalls = evidence.consequences.filter { $0.kind == .ringStalled }.map(\.moment).sorted { $0.time < $1.time }
+        guard let verdict = pairs.lazy.compactMap({ judge($0, $1, stalls: stalls) }).first else { return doubtMergedPackets(&evidence) }
+        guard !evidence.observations.contains(where: { $0.sign <= .rejectedByFirewall && $0.until >= verdict.from }) else { return }
+        func isReplaced(_ observation: Observation) -> Bool {
+            Self.doubtful.contains(observation.sign) && observation.until >= verdict.from
+        }
+        // A path that the ring does not need is no incident.
+        guard evidence.observations.contains(where: isReplaced) else { return }
+        evidence.observations.removeAll(where: isReplaced)
+        evidence.observations.append(verdict.with { ($0.until, $0.isOpen) = (evidence.end.time, true) })
+    }
+
+    private func side(of host: Host, _ input: Int) -> Side {
+        var heard: [Host: Moment] = [:]
+        for (place, station) in analysis.network.stations where place.input == input {
+            guard let last = station.lastClusterPacket, last.time > heard[roster[place.address]]?.time ?? 0 else { continue }
+            heard[roster[place.address]] = last
+        }
+        // A node without a carrier sends only to itself.
+        let ownTokens = (roster.addresses[host] ?? []).compactMap { analysis.traffic[$0]?.lastOwnToken }
+        return Side(host: host, heard: heard, end: max(heard[host]?.time ?? 0, ownTokens.max() ?? 0, lastAttempt(from: host, to: nil)))
+    }
+
+    /// When a host last sent to another one, or had a packet returned by its own kernel. Without `target`, only the latter counts.
+    private func lastAttempt(from host: Host, to target: Host?) -> Int64 {
+        let returned = analysis.network.complaints.filter {
+            $0.key.failure == .unreachable && roster[$0.key.source] == host && (target == nil || roster[$0.key.destination] == target)
+        }.compactMap { $0.value.all.last?.last.time }
+        let sent = analysis.traffic.routes.filter {
+            target != nil && roster[$0.key.source] == host && ($0.key.destination.isForMany || roster[$0.key.destination] == target)
+        }.map { analysis.traffic.flows[$0.value].packets.last.time }
+        return (returned + sent).max() ?? 0
+    }
+
+    /// Since when nothing of `sender` has arrived at `receiver`, although both ran.
+    private func loss(from sender: Side, to receiver: Side) -> Moment? {
+        let last = receiver.heard[sender.host] ?? analysis.recording.first ?? Moment(time: 0)
+        return last.time + Self.silence < min(sender.end, receiver.end) ? last : nil
+    }
+
+    private func judge(_ one: Side, _ other: Side, stalls: [Moment]) -> Observation? {
+        let (there, back) = (loss(from: one, to: other), loss(from: other, to: one))
+        guard let last = [there, back].compactMap({ $0 }).max(by: { $0.time < $1.time }) else { return nil }
+        // Members of an idle ring may have been silent for long before the fault.
+        let since = stalls.from(last.time - 15 * Span.second, by: \.time).first ?? last
+        func isSent(_ sender: Side, _ receiver: Side) -> Bool {
+            lastAttempt(from: sender.host, to: receiver.host) > since.time + Self.silence
+        }
+        // The direction that works stops too, once ARP fails.
+        let unheard = analysis.unheardReplies(roster)
+        func worked(from sender: Side, _ loss: Moment?) -> Bool {
+            loss?.time ?? .max > since.time + Self.silence / 2 || unheard[sender.host]?.last?.last.time ?? 0 > since.time
+        }
+        let working = (there: worked(from: one, there), back: worked(from: other, back))
+        guard !working.there || !working.back else { return nil }
+        if working.there || working.back {
+            let (sender, receiver) = working.there ? (other, one) : (one, other)
+            guard isSent(sender, receiver) else { return nil }
+            let isDeaf = company(of: receiver, since: since).count == 1
+            let text = "packets of \(wording.host(sender.host)) stopped arriving at \(wording.host(receiver.host)), but not the reverse"
+            return Observation(.lostOnTheWay, [isDeaf ? receiver.host : sender.host], from: since, text).with { $0.suggests = [.oneWay] }
+        }
+        guard isSent(one, other) || isSent(other, one) else { return nil }
+        let (ours, theirs) = (company(of: one, since: since), company(of: other, since: since))
+        let text = "\(wording.hosts([one.host, other.host].sorted())) both ran, and neither capture has later packets of the other"
+        guard ours.isDisjoint(with: theirs) else {
+            return Observation(.lostOnTheWay, [one.host, other.host].sorted(), from: since, text).with { $0.suggests = [.pairBlocked] }
+        }
+        let smaller = ours.count < theirs.count ? ours : theirs
+        return Observation(.lostOnTheWay, smaller.sorted(), from: since, text).with {
+            $0.suggests = smaller.count == 1 ? [.nodeIsolated] : [.partition]
+        }
+    }
+
+    /// The recorder, and the hosts that it went on hearing.
+    private func company(of side: Side, since: Moment) -> Set<Host> {
+        Set(side.heard.filter { $0.value.time > since.time + Self.silence / 2 }.keys).union([side.host])
+    }
+
+    /// Only the last packets are compared. A break that has ended may have been in both directions, and one that lasts is in a host.
+    private func doubtMergedPackets(_ evidence: inout Evidence) {
+        if evidence.observations.contains(where: { $0.sign == .halfConnected }) {
+            evidence.observations.removeAll { $0.sign == .pairApart && $0.isOpen && roster.recorders.isSuperset(of: $0.hosts) }
+        }
+        let reunion = evidence.views.last { !$0.joined.isEmpty && roster.recorders.isSubset(of: $0.members) }?.moment.time ?? 0
+        for (index, observation) in evidence.observations.enumerated()
+        where observation.sign == .halfConnected && observation.from < reunion {
+            evidence.observations[index] = observation.inferred.with {
+                ($0.suggests, $0.mayBeBystanders) = ($0.suggests.union([.nodeIsolated, .partition, .pairBlocked]), true)
+            }
+        }
+    }
+}

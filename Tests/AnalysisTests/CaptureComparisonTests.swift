@@ -1,0 +1,31 @@
+import Captures
+import Dissection
+import TestSupport
+import Testing
+
+@testable import Analysis
+
+/// Outages that were captured on both sides of the fault, without encryption.
+@Suite struct CaptureComparisonTests {
+    @Test(
+        arguments: [
+            ("two-ends-isolated", "node-isolated", [1]), ("two-ends-split", "partition", [2, 4]), ("two-ends-deaf", "one-way", [3]),
+            ("two-ends-mute", "one-way", [2]),
+        ] as [(String, String, [UInt32])]
+    )
+    func whatArrivedWhereDecides(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
+        let source = MergedPackets(
+            try ["a", "b"].map { try PacketReader(path: TestSupport.path(of: "outages/generated/\(name)-\($0).pcap")) }
+        )
+        var dissector = PacketDissector(source: source, keys: [])
+        dissector.interest = CaptureAnalysis.interest
+        let dissection = Dissection()
+        var analysis = CaptureAnalysis(inputs: source.inputs)
+        while let packet = try source.next() {
+            dissector.dissect(packet, into: dissection)
+            analysis.take(dissection, frame: packet)
+        }
+        let alarms = RebuiltOutageTests.alarms(analysis.report())
+        #expect(alarms.map(\.cause) == [cause] && alarms.first?.nodes == nodes, "\(alarms.map(\.summary))")
+    }
+}
