@@ -10,7 +10,8 @@ import WireFormat
 @Suite struct GeneratedOutageTests {
     /// For those that come with corosync.conf: the addresses of node 1 without their last number, that number, and the number of nodes.
     private static let nodelists: [String: (networks: [String], first: UInt32, count: UInt32)] = [
-        "recorder-hangs": (["fd84:1::"], 11, 2), "token-skips-a-node": (["10.84.0."], 11, 5), "firewall-drops": (["10.84.0."], 11, 2),
+        "alone-without-device": (["10.84.0."], 1, 2), "recorder-hangs": (["fd84:1::"], 11, 2), "token-skips-a-node": (["10.84.0."], 11, 5),
+        "firewall-drops": (["10.84.0."], 11, 2),
         "dead-ring": (["10.84.0.", "10.84.1."], 1, 3),
         "restarted-with-another-key": (["10.84.0."], 1, 2), "mute-recorder": (["10.84.0."], 37, 3), "lone-recorder": (["10.84.0."], 1, 3),
         "split-not-reached": (["10.84.0."], 1, 2), "token-passes-over": (["10.84.0.", "10.84.1."], 1, 4),
@@ -98,7 +99,8 @@ import WireFormat
             ("pause-and-retort", "node-paused", [4]),
             ("merged-stranger", "foreign-cluster", [5]), ("still-gathering", "config-mismatch", [2]),
             ("loss-like-one-way", "packet-loss", [1]), ("firewall-unseen", "firewall-reject", [1]), ("lone-ring", "one-way", [4]),
-            ("cable-out", "node-isolated", [1]), ("idle-beside-strangers", "foreign-cluster", []),
+            ("cable-out", "node-isolated", [1]), ("alone-without-device", "node-isolated", [2]),
+            ("idle-beside-strangers", "foreign-cluster", []),
         ] as [(String, String, [UInt32])]
     )
     func theTrueCauseStaysAmongTheCandidates(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {

@@ -157,7 +157,9 @@ struct PresenceEvidence {
             evidence.observations.append(
                 observation.with {
                     $0.frames = moment.map { [$0.frame] } ?? []
-                    if sign == .saidGoodbye { $0.isInferred = true }
+                    // Heavy loss silences a node for moments too, and leaves it in its ring.
+                    let mayBeLoss = sign == .resumed && !hasQueue && length < 4 * Span.second
+                    if sign == .saidGoodbye || mayBeLoss { $0.isInferred = true }
                 }
             )
         }

@@ -19,6 +19,7 @@ struct CrossCheck {
         preferOneWay(&evidence)
         doubtAccusations(&evidence)
         allowForDeadRing(&evidence)
+        suspectLoneRecorder(&evidence)
         allowForUnseenRejections(&evidence)
     }
 
@@ -77,6 +78,21 @@ struct CrossCheck {
                 $0.suggests.insert(.packetLoss)
                 if $0.hosts != roster.common(to: near.map(\.pair)) { $0.mayBeBystanders = true }
             }
+        }
+    }
+
+    /// A recorder that reaches neither its only peer nor the quorum server may have lost its own network.
+    private func suspectLoneRecorder(_ evidence: inout Evidence) {
+        guard !roster.onlyPeer.isEmpty, let absence = evidence.observations.firstIndex(where: { $0.sign == .absent }),
+            !evidence.observations.contains(where: { [.portClosed, .hostAnswers].contains($0.sign) }),
+            let server = evidence.observations.first(where: {
+                $0.sign == .quorumServerSilent && $0.from < evidence.start.time + 5 * Episode.slack
+            })
+        else { return }
+        let peer = evidence.observations[absence]
+        evidence.observations[absence] = Observation(.hearsNobody, server.hosts, from: evidence.start, until: evidence.end, peer.text).with
+        {
+            ($0.isOpen, $0.suggests) = (peer.isOpen, $0.suggests.union([.qdeviceLost]))
         }
     }
 
