@@ -144,6 +144,7 @@ import WireFormat
             ("pings-cross", "config-mismatch", "10.84.0.13"), ("silent-recorder", "node-paused", "10.84.0.102"),
             ("brief-one-way", "packet-loss", "10.84.0.12"), ("endless-gathering", "pair-blocked", "10.84.0.101"),
             ("deaf-locked-recorder", "one-way", "10.84.0.2"), ("locked-pause", "node-paused", "10.84.0.11"),
+            ("started-with-crossing-pings", "config-mismatch", "10.84.0.38"),
             ("locked-timeouts", "config-mismatch", "10.84.0.11"), ("locked-crash", "daemon-died", "10.84.0.2"),
             ("locked-pair", "pair-blocked", "10.84.0.38"), ("pings-like-answers", "config-mismatch", "10.84.0.104"),
             ("fatal-join", "foreign-cluster", "10.84.0.57"), ("other-port-refused", "config-mismatch", "10.84.0.6"),

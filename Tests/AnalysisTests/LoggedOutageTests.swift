@@ -75,6 +75,14 @@ import Testing
         #expect(first?.cause == "pair-blocked" && first?.nodes == [1, 3])
     }
 
+    @Test func twoTimeoutsAtOnceShowNoHop() {
+        var lines: [Line] =
+            [1, 2, 3].map { (62.25, $0, .tokenLate(milliseconds: 2250)) } + [(62.999, 1, .tokenLost), (63.001, 3, .tokenLost)]
+        lines += Self.drop(1, [2, 3], at: 66.6) + Self.drop(2, [1], at: 66.6) + Self.drop(3, [1], at: 66.6)
+        lines += [(70, 1, Self.ring(1, 17)), (70, 2, Self.ring(2, 17)), (70, 3, Self.ring(2, 17))]
+        #expect(Self.alarms(of: 3, over: "udpu", lines).map { $0.cause == "pair-blocked" && $0.nodes.isEmpty } == [true])
+    }
+
     @Test(arguments: [([1, 2, 3, 1, 2], "foreign-cluster"), ([1, 2, 3, 2], "duplicate-node-id")] as [([UInt32], String)])
     func repeatedIDsAreACloneOrACluster(_ members: [UInt32], _ cause: String) {
         #expect(Self.alarms(of: 3, over: "udp", [(60, 1, .members(members))]).map(\.cause) == [cause])

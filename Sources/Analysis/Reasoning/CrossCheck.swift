@@ -131,7 +131,9 @@ struct CrossCheck {
     /// Without the key, pings that happen to cross look like answers. So a recorder that has just restarted with other settings can seem to
     /// work with some of its peers.
     private func blameRestartedRecorder(_ evidence: inout Evidence) {
-        let returns = evidence.observations.filter { $0.sign == .recorderSilent && !$0.isOpen }.sorted { $0.until < $1.until }
+        let returns = evidence.observations.filter {
+            ($0.sign == .recorderSilent || $0.sign == .appeared && roster.recorders.isSuperset(of: $0.hosts)) && !$0.isOpen
+        }.sorted { $0.until < $1.until }
         for (index, observation) in evidence.observations.enumerated() where observation.sign == .ignored {
             guard let restart = returns.from(observation.from - 5 * Episode.slack, by: \.until).first, restart.until <= observation.from
             else { continue }

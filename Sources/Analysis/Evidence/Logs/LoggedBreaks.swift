@@ -80,9 +80,10 @@ struct LoggedBreaks {
     /// The first node to time out is the one that the token did not reach, and the node before it in the ring had sent it. Empty if the
     /// logs do not show one such node, or if `host` is neither of the two.
     private func brokenHop(of host: Host, since start: Int64) -> [Host] {
-        let waiting = courses.values.filter { course in
-            course.timeouts.from(start - Span.second, by: \.time).first.map { $0.time < start + 3 * Span.second } ?? false
-        }
+        func timeout(_ course: NodeCourse) -> Int64 { course.timeouts.from(start - Span.second, by: \.time).first?.time ?? .max }
+        // corosync 3 dates the break from its token warning, so the timeouts follow a whole token timeout later.
+        guard let first = courses.values.map(timeout).min(), first < start + 60 * Span.second else { return [] }
+        let waiting = courses.values.filter { timeout($0) < first + 3 * Span.second }
         let order = roster.members.sorted()
         guard waiting.count == 1, let place = order.firstIndex(of: waiting[0].host) else { return [] }
         let hop = [order[place], order[(place + order.count - 1) % order.count]]
