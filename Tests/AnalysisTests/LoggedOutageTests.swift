@@ -75,6 +75,14 @@ import Testing
         #expect(first?.cause == "pair-blocked" && first?.nodes == [1, 3])
     }
 
+    @Test(arguments: [true, false]) func oneLinkThatComesBackEndsTheLossOfAPeer(_ logGoesOn: Bool) {
+        var lines: [Line] = [(60, 1, .link(peer: 2, link: 1, isUp: false))] + Self.down(1, 2, at: 60, until: 62)
+        if logGoesOn { lines.append((100, 1, .members([1, 2]))) }
+        let alarms = Self.alarms(of: 2, over: "knet", lines)
+        #expect(alarms.map { $0.details.contains { $0.hasSuffix("unreachable, for 2.0 s") } } == [true], "\(alarms.map(\.details))")
+        #expect(alarms.flatMap(\.details).contains { $0.hasPrefix("link 1") } == logGoesOn)
+    }
+
     @Test func twoTimeoutsAtOnceShowNoHop() {
         var lines: [Line] =
             [1, 2, 3].map { (62.25, $0, .tokenLate(milliseconds: 2250)) } + [(62.999, 1, .tokenLost), (63.001, 3, .tokenLost)]

@@ -276,12 +276,10 @@ struct CourseReader {
     private func takeLink(_ peer: Host, _ link: UInt8, isUp: Bool, at now: Moment, _ course: inout NodeCourse, _ evidence: inout Evidence) {
         if isUp {
             if course.openLinks[peer]?[link] != nil { course.recoveries.append(now) }
-            if let ended = course.openLinks[peer]?.removeValue(forKey: link),
-                ended.lastContact != nil || now.time - ended.onset.time > 4 * Span.second
-            {
+            if let ended = course.openLinks[peer]?.removeValue(forKey: link), ended.isFault(at: now) {
                 evidence.breaks.append(ended.ended(at: now))
             }
-            // One working link ends the loss of the peer. The others usually follow within seconds.
+            // One working link ends the loss of the peer.
             for (other, var open) in course.openLinks[peer] ?? [:] where open.link == nil {
                 evidence.breaks.append(open.ended(at: now))
                 (open.link, open.onset, open.lastContact) = (Int(other), now, nil)
@@ -326,7 +324,7 @@ struct CourseReader {
 
     /// Ends whatever was going on when corosync stopped, or the log ended.
     private func stop(_ course: inout NodeCourse, at now: Moment, isEnd: Bool = false, _ evidence: inout Evidence) {
-        for var open in Array(course.open.values) + course.openLinks.values.flatMap(\.values) {
+        for var open in Array(course.open.values) + course.openLinks.values.flatMap(\.values) where open.isFault(at: now) {
             (open.until, open.isOpen) = (now, isEnd)
             evidence.breaks.append(open)
         }
@@ -383,6 +381,9 @@ struct CourseReader {
 }
 
 extension Break {
+    /// After one link to a peer has come back, the others take some seconds to follow.
+    fileprivate func isFault(at now: Moment) -> Bool { lastContact != nil || now.time - onset.time > 4 * Span.second }
+
     fileprivate func ended(at moment: Moment) -> Break {
         var ended = self
         (ended.until, ended.isOpen) = (moment, false)
