@@ -9,6 +9,18 @@ import WireFormat
         return [0, 1, 8, 0, 6, 4, 0] + (isRequest ? [1] + asker + target : [2] + target + asker)
     }
 
+    @Test func spellsPastTheLimitAreCounted() {
+        var watch = ARPWatch()
+        for spell in Int64(0)..<300 {
+            for (second, isRequest) in [(0, true), (0, false), (1, true)] as [(Int64, Bool)] {
+                Self.packet(isRequest: isRequest).withUnsafeBytes {
+                    watch.take($0, at: 0, Moment(time: (10 * spell + second) * Span.second))
+                }
+            }
+        }
+        #expect(watch.omitted > 0 && watch.omitted + watch.repeats.values.flatMap(\.all).count == 300)
+    }
+
     /// Only a whole request counts that follows an answered one after a second.
     @Test(arguments: UInt64(1)...20) func countsTheRequestsThatRepeatAnAnsweredOne(seed: UInt64) {
         var state = seed

@@ -1,5 +1,4 @@
 import Captures
-import Dissection
 import TestSupport
 import Testing
 
@@ -17,14 +16,7 @@ import Testing
         let source = MergedPackets(
             try ["a", "b"].map { try PacketReader(path: TestSupport.path(of: "outages/generated/\(name)-\($0).pcap")) }
         )
-        var dissector = PacketDissector(source: source, keys: [])
-        dissector.interest = CaptureAnalysis.interest
-        let dissection = Dissection()
-        var analysis = CaptureAnalysis(inputs: source.inputs)
-        while let packet = try source.next() {
-            dissector.dissect(packet, into: dissection)
-            analysis.take(dissection, frame: packet)
-        }
+        let analysis = try RebuiltOutageTests.analysis(of: source, keys: [])
         let alarms = RebuiltOutageTests.alarms(analysis.report())
         #expect(alarms.map(\.cause) == [cause] && alarms.first?.nodes == nodes, "\(alarms.map(\.summary))")
     }

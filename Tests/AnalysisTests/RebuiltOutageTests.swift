@@ -13,7 +13,11 @@ import WireFormat
     static func analysis(_ name: String, hasKey: Bool = true, keyName: String = "one-node/authkey.bin") throws -> CaptureAnalysis {
         let source = try PacketReader(path: TestSupport.path(of: "outages/\(name).pcap"))
         let key = try SecurityKeyFile.load(path: TestSupport.path(of: "outages/\(keyName)")).key
-        var dissector = PacketDissector(source: source, keys: hasKey ? [key] : [])
+        return try analysis(of: source, keys: hasKey ? [key] : [])
+    }
+
+    static func analysis(of source: some PacketSource, keys: [SecurityKey]) throws -> CaptureAnalysis {
+        var dissector = PacketDissector(source: source, keys: keys)
         dissector.interest = CaptureAnalysis.interest
         let dissection = Dissection()
         var analysis = CaptureAnalysis(inputs: source.inputs)

@@ -8,6 +8,8 @@ struct ARPWatch {
 
     private static let limit = 16_384
 
+    var omitted: Int { repeats.values.reduce(0) { $0 + $1.omitted } }
+
     /// Takes the ARP packet (RFC 826) that begins at `start`.
     mutating func take(_ bytes: UnsafeRawBufferPointer, at start: Int, _ now: Moment) {
         guard bytes.count - start >= 28, bytes[start + 4] == 6, bytes[start + 5] == 4,

@@ -55,7 +55,7 @@ struct NetworkWatch {
     private static let limit = 16_384
     private static let quorumPort: UInt16 = 5403
 
-    var omitted: Int { complaints.values.reduce(0) { $0 + $1.omitted } }
+    var omitted: Int { complaints.values.reduce(arp.omitted) { $0 + $1.omitted } }
 
     mutating func takeFrame(_ packet: Dissection, _ frame: CapturedPacket, isCluster: Bool) {
         let header = LinkHeader(frame)
