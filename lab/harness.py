@@ -75,7 +75,9 @@ class Laboratory:
         self.shared = directory / "shared"
         """The directory that every host has at /mnt."""
         self._lock = threading.Lock()
-        self._server = subprocess.Popen([harness_program(), directory], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self._server = subprocess.Popen(
+            [harness_program(), directory], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        )
         try:
             self.switch: list[str] = self.ask("switch", networks=networks)["enter"]
             """Runs a program of this machine in the switch's network namespace."""

@@ -91,7 +91,14 @@ class Playbook:
         if status == 0:
             words = ["apply", *["--no-way-back"] * ("ringbridge_upgrade_no_way_back" in variables)]
             self._site.journal.record(
-                "command", number=number, words=words, started=started, code=0, killed=False, second=False, result=result
+                "command",
+                number=number,
+                words=words,
+                started=started,
+                code=0,
+                killed=False,
+                second=False,
+                result=result,
             )
         return status, result.get("reason") or result.get("outcome", "")
 
@@ -104,7 +111,9 @@ def _upgrade(site: Site, directory: Path) -> list[str]:
         count = sum(node.upgraded for node in site.servers.values())
         print(f"run {number}: exit status {status}, {found}, {count} nodes upgraded", flush=True)
         if (status != 0, found, count) != (ending == "waiting", ending, upgraded):
-            return [f"run {number} should have ended as {ending} with {upgraded} nodes upgraded: read playbook-{number}.out"]
+            return [
+                f"run {number} should have ended as {ending} with {upgraded} nodes upgraded: read playbook-{number}.out"
+            ]
     wait_until(lambda: site.is_managed(list(site.servers.values())), 60, period=1)
     inventory.record(site, "after")
     observe(site)
@@ -116,7 +125,10 @@ def main() -> int:
     try:
         if not shutil.which("ansible-playbook"):
             raise LaboratoryError("ansible-playbook is missing: install the package ansible-core")
-        with campaign.claim(OUTPUT) as scratch, run.cluster(Plan(KNET, no_hooks=True), install(scratch, None), directory) as (site, admin):
+        with (
+            campaign.claim(OUTPUT) as scratch,
+            run.cluster(Plan(KNET, no_hooks=True), install(scratch, None), directory) as (site, admin),
+        ):
             inventory.record(site, "before")
             findings = _upgrade(site, directory) if admin.make_plan() else ["`ringbridge upgrade plan` has failed"]
         verdict = judge(directory)

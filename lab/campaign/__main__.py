@@ -32,11 +32,17 @@ def _seeds(text: str) -> range:
 def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m lab.campaign", description=__doc__)
     what = parser.add_mutually_exclusive_group()
-    what.add_argument("--seeds", type=_seeds, default=range(1, 21), metavar="A..B", help="the seeds to run (default: 1..20)")
+    what.add_argument(
+        "--seeds", type=_seeds, default=range(1, 21), metavar="A..B", help="the seeds to run (default: 1..20)"
+    )
     what.add_argument("--script", help="run this script instead")
-    what.add_argument("--expected", nargs="*", metavar="NAME", help="check that these expected failures still fail (default: all)")
+    what.add_argument(
+        "--expected", nargs="*", metavar="NAME", help="check that these expected failures still fail (default: all)"
+    )
     parser.add_argument("--list", action="store_true", help="print the plans, and run nothing")
-    parser.add_argument("--package", type=Path, metavar="DEB", help="test this Debian package (default: this checkout's test build)")
+    parser.add_argument(
+        "--package", type=Path, metavar="DEB", help="test this Debian package (default: this checkout's test build)"
+    )
     parser.add_argument(
         "--without-ringbridge",
         nargs="?",
@@ -44,11 +50,24 @@ def _options() -> argparse.Namespace:
         choices=("old", "knet", "both"),
         help="run the stock stack, on one wire protocol (default: odd seeds on the old one, even seeds on knet)",
     )
-    parser.add_argument("--lanes", type=int, default=3 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 3 per core)")
-    parser.add_argument("--shrink", type=int, metavar="RUNS", help="runs to spend on shrinking a failure (default: 12 for seeds, else 0)")
-    parser.add_argument("--output", type=Path, default=REPOSITORY / ".build/campaign", help="for results and evidence (%(default)s)")
+    parser.add_argument(
+        "--lanes", type=int, default=3 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 3 per core)"
+    )
+    parser.add_argument(
+        "--shrink",
+        type=int,
+        metavar="RUNS",
+        help="runs to spend on shrinking a failure (default: 12 for seeds, else 0)",
+    )
+    parser.add_argument(
+        "--output", type=Path, default=REPOSITORY / ".build/campaign", help="for results and evidence (%(default)s)"
+    )
     parser.add_argument("--again", action="store_true", help="also run the seeds that already have a result")
-    parser.add_argument("--keep", action="store_true", help="keep the evidence of every run, not only of failed, doubtful and spoiled ones")
+    parser.add_argument(
+        "--keep",
+        action="store_true",
+        help="keep the evidence of every run, not only of failed, doubtful and spoiled ones",
+    )
     options = parser.parse_args()
     if options.lanes < 1:
         parser.error("--lanes must be at least 1")
@@ -66,7 +85,9 @@ def _jobs(options: argparse.Namespace) -> Iterator[Job[Plan]]:
         if not has_corosync2 and plan.needs_corosync2:
             raise ScriptError("`encrypted` and `rings=2` need a real corosync 2.4: set RINGBRIDGE_DAEMON to its prefix")
         if not has_release and plan.needs_release:
-            raise ScriptError("`upgrade-with-release` needs an earlier release: set RINGBRIDGE_RELEASE to its Debian package")
+            raise ScriptError(
+                "`upgrade-with-release` needs an earlier release: set RINGBRIDGE_RELEASE to its Debian package"
+            )
         yield Job("script", plan, stack(1))
     elif options.expected is not None:
         failures = {failure.name: failure for failure in expected.load()}
@@ -76,7 +97,11 @@ def _jobs(options: argparse.Namespace) -> Iterator[Job[Plan]]:
             yield Job(name, failures[name].plan, Stack.RINGBRIDGE)
     else:
         for seed in options.seeds:
-            yield Job(f"seed-{seed}" + "-stock" * bool(options.without_ringbridge), draw(seed, has_corosync2, has_release), stack(seed))
+            yield Job(
+                f"seed-{seed}" + "-stock" * bool(options.without_ringbridge),
+                draw(seed, has_corosync2, has_release),
+                stack(seed),
+            )
 
 
 def _conduct(options: argparse.Namespace) -> dict[str, Result]:
@@ -84,13 +109,22 @@ def _conduct(options: argparse.Namespace) -> dict[str, Result]:
     has_seeds = options.script is None and options.expected is None
     with campaign.claim(output) as scratch:
         installation = install(scratch, options.package)
-        print(f"old nodes run {f'corosync 2 from {installation.corosync2}' if installation.corosync2 else 'corosync 3 over udpu or udp'}")
+        print(
+            f"old nodes run {f'corosync 2 from {installation.corosync2}' if installation.corosync2 else 'corosync 3 over udpu or udp'}"
+        )
         budget = options.shrink if options.shrink is not None else 12 * has_seeds
         trial = Trial(installation, expected.load(), budget, options.keep)
-        results = Results(output / "results.ndjson", installation.fingerprint, reuses=not options.again) if has_seeds else None
+        results = (
+            Results(output / "results.ndjson", installation.fingerprint, reuses=not options.again)
+            if has_seeds
+            else None
+        )
         words = [f"RINGBRIDGE_DAEMON={shlex.quote(str(installation.corosync2))}"] if installation.corosync2 else []
         words += [f"RINGBRIDGE_RELEASE={shlex.quote(str(named_release()))}"] * installation.has_release
-        words += ["python3 -m lab.campaign", *([f"--package {shlex.quote(str(options.package))}"] if options.package else [])]
+        words += [
+            "python3 -m lab.campaign",
+            *([f"--package {shlex.quote(str(options.package))}"] if options.package else []),
+        ]
 
         def repetition(job: Job[Plan], result: Result) -> str:
             stack = "" if job.stack is Stack.RINGBRIDGE else f" --without-ringbridge {job.stack.value}"

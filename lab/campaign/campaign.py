@@ -67,11 +67,16 @@ class Results:
 def claim(output: Path) -> Iterator[Path]:
     """Keeps other campaigns out of `output`, and provides a directory for the installation."""
     output.mkdir(parents=True, exist_ok=True)
-    with (output / "lock").open("w") as lock, tempfile.TemporaryDirectory(prefix="ringbridge-campaign-", dir="/var/tmp") as scratch:
+    with (
+        (output / "lock").open("w") as lock,
+        tempfile.TemporaryDirectory(prefix="ringbridge-campaign-", dir="/var/tmp") as scratch,
+    ):
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            raise LaboratoryError(f"another campaign is using {output}: wait for it, or pass another --output") from None
+            raise LaboratoryError(
+                f"another campaign is using {output}: wait for it, or pass another --output"
+            ) from None
         yield Path(scratch)
 
 
@@ -140,16 +145,26 @@ def summary(results: dict[str, Result]) -> list[str]:
     lines = [f"{count:5} {name}" for name, count in known.most_common()]
     for outcome in (Outcome.FAIL, Outcome.DOUBTFUL, Outcome.SPOILED):
         if outcomes[outcome]:
-            lines.append(f"{outcome}: {' '.join(name for name, result in results.items() if result.outcome is outcome)}")
+            lines.append(
+                f"{outcome}: {' '.join(name for name, result in results.items() if result.outcome is outcome)}"
+            )
     if answers := sum(result.answers for result in results.values()):
-        lines.append(f"{answers} answers of status judged, {sum(result.unknown for result in results.values())} of them with `unknown`")
+        lines.append(
+            f"{answers} answers of status judged, {sum(result.unknown for result in results.values())} of them with `unknown`"
+        )
     return [*lines, f"{len(results)} runs: " + ", ".join(f"{outcomes[outcome]} {outcome}" for outcome in Outcome)]
 
 
 def exit_status(results: dict[str, Result]) -> int:
     """1 for a new failure; 2 if more than a quarter of the runs are spoiled or doubtful, so that the campaign proves too little."""
     outcomes = Counter(result.outcome for result in results.values())
-    return 1 if outcomes[Outcome.FAIL] else 2 if 4 * (outcomes[Outcome.SPOILED] + outcomes[Outcome.DOUBTFUL]) > len(results) else 0
+    return (
+        1
+        if outcomes[Outcome.FAIL]
+        else 2
+        if 4 * (outcomes[Outcome.SPOILED] + outcomes[Outcome.DOUBTFUL]) > len(results)
+        else 0
+    )
 
 
 def check_expected(results: dict[str, Result]) -> tuple[list[str], int]:

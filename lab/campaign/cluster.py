@@ -43,7 +43,9 @@ def wait_until(condition: Callable[[], object], seconds: float, period: float = 
 class Cluster:
     """The nodes of a shape, and what they share."""
 
-    def __init__(self, shape: Shape, stack: Stack, installation: Installation, laboratory: Laboratory, journal: Journal) -> None:
+    def __init__(
+        self, shape: Shape, stack: Stack, installation: Installation, laboratory: Laboratory, journal: Journal
+    ) -> None:
         self.shape = shape
         self.stack = stack
         self.journal = journal
@@ -54,7 +56,10 @@ class Cluster:
         """Whether the relays should have been bypassed, so that the old wire protocol is out of use."""
         # Unless told otherwise, knet takes one port for each link.
         links = shape.rings if stack is Stack.KNET else 1
-        self.ports = {"old": {configuration.OLD_PORT}, "stock": {configuration.OLD_PORT + link for link in range(links)}}
+        self.ports = {
+            "old": {configuration.OLD_PORT},
+            "stock": {configuration.OLD_PORT + link for link in range(links)},
+        }
         self.files: dict[str, str] = {}
         """corosync.conf of `old` and of `new` nodes, and the relay's `copy` of the old one."""
         self.new_system_setup: list[Callable[[Node], None]] = []
@@ -87,7 +92,9 @@ class Cluster:
         self.journal.record("votes", nodes=votes, device=configuration.votes(self.shape, configuration.QUORUM_SERVER))
 
     def _host(self, number: int) -> Node:
-        interfaces = [[configuration.interface_address(self.shape, number, network)] for network in range(self.shape.rings)]
+        interfaces = [
+            [configuration.interface_address(self.shape, number, network)] for network in range(self.shape.rings)
+        ]
         return Node(number, self._laboratory.add_host(f"node{number}", number, interfaces), self.journal)
 
     def set_token(self, milliseconds: int) -> None:
@@ -117,7 +124,10 @@ class Cluster:
 
     def note_progress(self) -> None:
         """The relays are bypassed once every node is upgraded and every path is open. A control must come to the same answer."""
-        is_held_back = any(node.blocks_bypass or node.excuse is Excuse.UNTIL_REPAIR or not node.host.is_on for node in self.nodes.values())
+        is_held_back = any(
+            node.blocks_bypass or node.excuse is Excuse.UNTIL_REPAIR or not node.host.is_on
+            for node in self.nodes.values()
+        )
         self.is_complete = self.is_upgraded and (self.is_complete or not is_held_back)
 
     def prepare(self) -> None:
@@ -195,7 +205,10 @@ class Cluster:
         is_over = threading.Event()
         switch = threading.Thread(target=self._serve_fencing, args=(requests, is_over), daemon=True)
         switch.start()
-        self.captures = [directory / f"network{network}.pcap" for network in range(self.shape.rings if networks is None else networks)]
+        self.captures = [
+            directory / f"network{network}.pcap"
+            for network in range(self.shape.rings if networks is None else networks)
+        ]
         recorders = [self._capture(network, path) for network, path in enumerate(self.captures)]
         try:
             yield

@@ -40,7 +40,11 @@ def _ring_name(node: int, network: int) -> str:
 
 def hosts_file(shape: Shape, nodes: range) -> str:
     """/etc/hosts with the names of `nodes`."""
-    lines = [f"{address(shape, node, network)} {_ring_name(node, network)}\n" for node in nodes for network in range(shape.rings)]
+    lines = [
+        f"{address(shape, node, network)} {_ring_name(node, network)}\n"
+        for node in nodes
+        for network in range(shape.rings)
+    ]
     return "127.0.0.1 localhost\n::1 localhost\n" + "".join(lines)
 
 
@@ -59,8 +63,12 @@ def votes(shape: Shape, voter: int) -> int:
 
 def node_section(shape: Shape, node: int) -> str:
     """A node's entry in the nodelist."""
-    rings = [f"ring{n}_addr: {_ring_name(node, n) if shape.names else address(shape, node, n)}" for n in range(shape.rings)]
-    return section("node", *rings, f"name: node{node}", f"nodeid: {node}", f"quorum_votes: {votes(shape, node)}" * shape.uneven)
+    rings = [
+        f"ring{n}_addr: {_ring_name(node, n) if shape.names else address(shape, node, n)}" for n in range(shape.rings)
+    ]
+    return section(
+        "node", *rings, f"name: node{node}", f"nodeid: {node}", f"quorum_votes: {votes(shape, node)}" * shape.uneven
+    )
 
 
 @dataclass(frozen=True)
@@ -81,7 +89,11 @@ class CorosyncConf:
             # With the default of 30 rotations after each message, a few clusters side by side would saturate two cores.
             "seqno_unchanged_const: 3",
             f"ip_version: {'ipv6' if shape.ipv6 else 'ipv4'}",
-            *(self._old_transport() if wire == "old" else ["transport: knet", "crypto_cipher: aes256", "crypto_hash: sha256"]),
+            *(
+                self._old_transport()
+                if wire == "old"
+                else ["transport: knet", "crypto_cipher: aes256", "crypto_hash: sha256"]
+            ),
         )
         nodes = section("nodelist", *(node_section(shape, node) for node in range(1, shape.nodes + 1)))
         return totem + nodes + self._quorum() + section("logging", "to_stderr: yes", "to_syslog: no", "timestamp: on")
@@ -93,7 +105,13 @@ class CorosyncConf:
         for ring in range(shape.rings if shape.multicast else 0):
             group, network = multicast_group(shape, ring), subnet(shape, ring).partition("/")[0]
             lines += [
-                section("interface", f"ringnumber: {ring}", f"bindnetaddr: {network}", f"mcastaddr: {group}", f"mcastport: {OLD_PORT}")
+                section(
+                    "interface",
+                    f"ringnumber: {ring}",
+                    f"bindnetaddr: {network}",
+                    f"mcastaddr: {group}",
+                    f"mcastport: {OLD_PORT}",
+                )
             ]
         return lines
 
@@ -102,9 +120,21 @@ class CorosyncConf:
         if not shape.qdevice:
             return section("quorum", "provider: corosync_votequorum", "two_node: 1" if shape.nodes == 2 else "")
         is_even = shape.nodes % 2 == 0
-        net = section("net", f"host: {address(shape, QUORUM_SERVER, 0)}", f"algorithm: {'ffsplit' if is_even else 'lms'}", "tls: off")
+        net = section(
+            "net",
+            f"host: {address(shape, QUORUM_SERVER, 0)}",
+            f"algorithm: {'ffsplit' if is_even else 'lms'}",
+            "tls: off",
+        )
         timeout = device_timeout(shape)
-        device = section("device", "model: net", "votes: 1" if is_even else "", f"timeout: {timeout}", f"sync_timeout: {2 * timeout}", net)
+        device = section(
+            "device",
+            "model: net",
+            "votes: 1" if is_even else "",
+            f"timeout: {timeout}",
+            f"sync_timeout: {2 * timeout}",
+            net,
+        )
         return section("quorum", "provider: corosync_votequorum", device)
 
 

@@ -95,7 +95,11 @@ class _Drawing:
             self.add("upgrade-with-release" if node == earlier else "upgrade", node)
             if self.chance(0.6):
                 target = self.random.choice(self.order[: index + 1])
-                faults = {step("kill", target, "relay"): 3, step("restart", target, "corosync"): 1, step("reboot", target): 1}
+                faults = {
+                    step("kill", target, "relay"): 3,
+                    step("restart", target, "corosync"): 1,
+                    step("reboot", target): 1,
+                }
                 self.steps.append(self.pick(faults))
 
     def _interrupt(self, node: int, boot: str) -> None:
@@ -106,13 +110,24 @@ class _Drawing:
 
     def node(self) -> int:
         """Any node, but more often an upgraded one, and most often one that something has happened to."""
-        touched = [node for done in self.steps[-2:] for node in done.nodes[:1] if done.verb not in ("retire-relay", "uninstall")]
+        touched = [
+            node
+            for done in self.steps[-2:]
+            for node in done.nodes[:1]
+            if done.verb not in ("retire-relay", "uninstall")
+        ]
         return self.pick({n: 1 + 2 * (n in self.upgraded) + 2 * (n in touched) for n in self.order})
 
     def process(self, node: int) -> str:
         ours = node in self.upgraded
         return self.pick(
-            {"relay": 6 * ours, "guard": ours, "corosync": 2, "pacemaker": 3 * self.shape.pacemaker, "qdevice": 3 * self.shape.qdevice}
+            {
+                "relay": 6 * ours,
+                "guard": ours,
+                "corosync": 2,
+                "pacemaker": 3 * self.shape.pacemaker,
+                "qdevice": 3 * self.shape.qdevice,
+            }
         )
 
     def duration(self) -> float:
@@ -123,7 +138,13 @@ class _Drawing:
         node, network = self.node(), self.random.randrange(self.shape.rings)
         peer = self.random.choice([other for other in self.order if other != node])
         ours, is_over = node in self.upgraded, len(self.upgraded) == self.shape.nodes and not self.postponed
-        reloads = {"token": 2, "token-and-copy": 2, "node": 2 * self._can_resize(), "no-netmtu": 3 * is_over, "nothing": 1}
+        reloads = {
+            "token": 2,
+            "token-and-copy": 2,
+            "node": 2 * self._can_resize(),
+            "no-netmtu": 3 * is_over,
+            "nothing": 1,
+        }
         self.steps.append(
             self.pick(
                 {
@@ -152,7 +173,8 @@ class _Drawing:
                     step("slow-exit", node, self.random.choice(("hung", "killed")), 3.0): 4 * ours,
                     step("abandon-relay", node): 4 * ours,
                     step("break-relay", node): 4 * ours,
-                    step("disturb", node, self.random.choice(("junk", "replay"))): 4 * (self.shape.encrypted or is_over),
+                    step("disturb", node, self.random.choice(("junk", "replay"))): 4
+                    * (self.shape.encrypted or is_over),
                     step("reload", self.pick(reloads)): 9,
                     step("remove-node", node): 2 * self._can_resize(),
                 }

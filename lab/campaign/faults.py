@@ -160,7 +160,12 @@ class Faults:
         """Drops IP fragments, which corosync avoids unless it has to."""
         if self.cluster.shape.ipv6 or self.cluster.is_on_knet:
             self.doubt()
-        node.drop({"prerouting": "iif != lo " + ("exthdr frag exists" if self.cluster.shape.ipv6 else "ip frag-off & 0x3fff != 0")})
+        node.drop(
+            {
+                "prerouting": "iif != lo "
+                + ("exthdr frag exists" if self.cluster.shape.ipv6 else "ip frag-off & 0x3fff != 0")
+            }
+        )
 
     def _until_repaired(self, node: Node, *repair: str) -> None:
         node.repairs.append(lambda: node.host.configure_network(*repair))

@@ -46,7 +46,9 @@ def named_corosync2() -> Path | None:
     """The prefix that RINGBRIDGE_DAEMON names."""
     name = os.environ.get("RINGBRIDGE_DAEMON")
     if name and not Path(name, "sbin", "corosync").exists():
-        raise LaboratoryError(f"RINGBRIDGE_DAEMON is {name}, which has no sbin/corosync: name the prefix of an installed corosync 2.4")
+        raise LaboratoryError(
+            f"RINGBRIDGE_DAEMON is {name}, which has no sbin/corosync: name the prefix of an installed corosync 2.4"
+        )
     return Path(name).resolve() if name else None
 
 
@@ -54,7 +56,9 @@ def named_release() -> Path | None:
     """The Debian package of an earlier release that RINGBRIDGE_RELEASE names."""
     name = os.environ.get("RINGBRIDGE_RELEASE")
     if name and not Path(name).is_file():
-        raise LaboratoryError(f"RINGBRIDGE_RELEASE is {name}, which is no file: name the Debian package of an earlier release")
+        raise LaboratoryError(
+            f"RINGBRIDGE_RELEASE is {name}, which is no file: name the Debian package of an earlier release"
+        )
     return Path(name) if name else None
 
 
@@ -103,7 +107,9 @@ def _fingerprint(directory: Path, corosync2: Path | None) -> str:
     sources = [path for part in ("campaign", "judge") for path in (REPOSITORY / "lab" / part).glob("*.*")]
     sources += [REPOSITORY / "lab" / "harness.py", harness_program()]
     patterns = ("layer/**/*", "*/layer/**/*", "*/program/ringbridge")
-    installed = [path for pattern in patterns for path in directory.glob(pattern) if path.is_file() and not path.is_symlink()]
+    installed = [
+        path for pattern in patterns for path in directory.glob(pattern) if path.is_file() and not path.is_symlink()
+    ]
     digest = hashlib.sha256(str(corosync2).encode())
     for path in [*sorted(sources), *sorted(installed)]:
         with path.open("rb") as file:
@@ -132,7 +138,9 @@ def _install_program(program: Path, directory: Path) -> Path:
         if not all(any(_root(release).glob(f"usr/lib/*/{library.name}")) for release in RELEASES):
             shutil.copy(library, directory)
     launcher, quoted = directory / "launch", shlex.quote(str(directory))
-    launcher.write_text(f'#!/bin/sh\nLD_LIBRARY_PATH={quoted}${{LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}} exec {quoted}/ringbridge "$@"\n')
+    launcher.write_text(
+        f'#!/bin/sh\nLD_LIBRARY_PATH={quoted}${{LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}} exec {quoted}/ringbridge "$@"\n'
+    )
     launcher.chmod(0o755)
     return launcher
 

@@ -147,7 +147,10 @@ class Node:
     def drop(self, matches: dict[str, str]) -> Callable[[], None]:
         """Drops the packets that match at each nftables hook, ahead of the reassembly of fragments. Returns what ends that."""
         table = f"table inet fault{time.monotonic_ns()}"
-        chains = "".join(f"chain {hook} {{ type filter hook {hook} priority -450; {match} drop; }}\n" for hook, match in matches.items())
+        chains = "".join(
+            f"chain {hook} {{ type filter hook {hook} priority -450; {match} drop; }}\n"
+            for hook, match in matches.items()
+        )
         self.host.configure_network("nft", "-f", "-", given=f"{table} {{\n{chains}}}\n")
         # Declaring the table first lets its deletion be repeated.
         self.repairs.append(lambda: self.host.configure_network("nft", "-f", "-", given=f"{table}\ndelete {table}\n"))
@@ -167,11 +170,15 @@ class Node:
         if system.prefix:
             self.drop_in("corosync", "corosync2.conf", COROSYNC2_SERVICE)
             self.drop_in("pacemaker", "corosync2.conf", f"Environment=LD_PRELOAD={SHIM}\n")
-        self.drop_in("pacemaker", "lab.conf", "Environment=PCMK_logfacility=none PCMK_logfile=/var/log/pacemaker/pacemaker.log\n")
+        self.drop_in(
+            "pacemaker", "lab.conf", "Environment=PCMK_logfacility=none PCMK_logfile=/var/log/pacemaker/pacemaker.log\n"
+        )
         for unit in ("corosync", "pacemaker") if self.has_ringbridge else ():
             text = self.host.path(f"/{DROP_INS}/{unit}-ringbridge.conf").read_text()
             self.write(f"/etc/systemd/system/{unit}.service.d/ringbridge.conf", text)
-        self.write("/usr/lib/systemd/system/witness.service", f"ExecStart=/usr/bin/witness {self.number} {message_size}\n")
+        self.write(
+            "/usr/lib/systemd/system/witness.service", f"ExecStart=/usr/bin/witness {self.number} {message_size}\n"
+        )
         self.services.start("witness")
 
     def drop_in(self, unit: str, name: str, text: str) -> None:

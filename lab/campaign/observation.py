@@ -23,7 +23,9 @@ def settle(cluster: Cluster, procedure: Procedure) -> None:
 
     def is_calm(node: Node) -> bool:
         view = node.view
-        return time.time() > view.changed + STATUS_DELAY and (not view.members or view.delivered > max(shown, view.changed))
+        return time.time() > view.changed + STATUS_DELAY and (
+            not view.members or view.delivered > max(shown, view.changed)
+        )
 
     def are_calm() -> bool:
         return time.time() > shown and all(is_calm(node) for node in cluster.nodes.values())
@@ -40,7 +42,8 @@ def observe(cluster: Cluster, event: str = "checkpoint") -> None:
     """Records what every running host says."""
     with_status = cluster.stack is Stack.RINGBRIDGE and event == "checkpoint"
     cluster.journal.record(
-        event, nodes={node.number: _ask(cluster, node, with_status) for node in cluster.nodes.values() if node.host.is_on}
+        event,
+        nodes={node.number: _ask(cluster, node, with_status) for node in cluster.nodes.values() if node.host.is_on},
     )
 
 
@@ -62,7 +65,10 @@ def observe_absence(cluster: Cluster, away: Node) -> None:
 
     def has_quorum() -> bool:
         answers.update({node.number: _quorum(node) for node in cluster.nodes.values() if node.runs("corosync")})
-        return any(re.search(r"Quorate: *Yes", text) and not re.search(rf"(?m)^ +{away.number} +\d", text) for text in answers.values())
+        return any(
+            re.search(r"Quorate: *Yes", text) and not re.search(rf"(?m)^ +{away.number} +\d", text)
+            for text in answers.values()
+        )
 
     wait_until(has_quorum, cluster.recovery_time, period=0.5)
     cluster.journal.record("absence", node=away.number, quorum=answers)
@@ -84,7 +90,11 @@ def _ask(cluster: Cluster, node: Node, with_status: bool) -> dict[str, object]:
             calls.append({**asdict(output), "cluster": without_relay, "after": after})
         if output.code == NO_ANSWER and not without_relay:
             without_relay = True
-        elif TRANSIENT.intersection(kinds) and sum(call["code"] == 1 for call in calls) < PERSISTENT and _is_whole(cluster):
+        elif (
+            TRANSIENT.intersection(kinds)
+            and sum(call["code"] == 1 for call in calls) < PERSISTENT
+            and _is_whole(cluster)
+        ):
             time.sleep(STATUS_DELAY)
         else:
             break
@@ -97,7 +107,10 @@ def _is_whole(cluster: Cluster) -> bool:
 
 def _reading(node: Node, with_controller: bool = False) -> dict[str, object]:
     """What the daemons' own tools say. `with_controller` adds the state of the DC's controller."""
-    seen: dict[str, object] = {"asked": time.time(), "processes": [process.arguments for process in node.host.processes()]}
+    seen: dict[str, object] = {
+        "asked": time.time(),
+        "processes": [process.arguments for process in node.host.processes()],
+    }
     seen["quorum"] = _quorum(node)
     if node.runs("pacemaker"):
         seen["crm_mon"] = report = node.crm_mon()

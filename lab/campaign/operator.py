@@ -68,7 +68,9 @@ class Operator:
     def flush_rules(self, node: Node) -> None:
         """Resets the routing policy, as a restart of systemd-networkd does."""
         for family in ("-4", "-6"):
-            node.host.configure_network("ip", family, "-batch", "-", given="rule flush\nrule add priority 32766 lookup main\n")
+            node.host.configure_network(
+                "ip", family, "-batch", "-", given="rule flush\nrule add priority 32766 lookup main\n"
+            )
 
     def clean_up(self, node: Node) -> None:
         """Has Pacemaker forget its failed actions and fencings."""
@@ -118,7 +120,9 @@ class Operator:
             if node.relays() and not node.has_release and "next" in (status := self._settled_status(node)):
                 steps = self._interpret(node, status)
                 text = status["nextStep"]
-                cluster.journal.record("advice", node=node.number, text=text, steps=None if steps is None else list(map(str, steps)))
+                cluster.journal.record(
+                    "advice", node=node.number, text=text, steps=None if steps is None else list(map(str, steps))
+                )
                 return steps or []
         return []
 
@@ -162,7 +166,11 @@ class Operator:
         return [] if kind in NO_COMMAND else None
 
     def _start_where_stopped(self, process: str) -> list[Step]:
-        return [step("restart", node.number, process) for node in self.cluster.healthy if node.runs("corosync") and not node.runs(process)]
+        return [
+            step("restart", node.number, process)
+            for node in self.cluster.healthy
+            if node.runs("corosync") and not node.runs(process)
+        ]
 
     def _remedy_of_the_relay(self, node: Node, problem: str) -> list[Step] | None:
         """Relay and guard have one kind each for many problems, so their words decide."""

@@ -180,7 +180,9 @@ def _parse_shape(words: list[str]) -> Shape:
         if word in flags:
             values[name] = True
         elif name not in RANGES:
-            raise ScriptError(f"{word!r} does not describe a cluster: use {', '.join([*(f'{n}=N' for n in RANGES), *flags])}")
+            raise ScriptError(
+                f"{word!r} does not describe a cluster: use {', '.join([*(f'{n}=N' for n in RANGES), *flags])}"
+            )
         elif re.fullmatch(r"[0-9]{1,6}", value) and int(value) in RANGES[name]:
             values[name] = int(value)
         else:
@@ -193,8 +195,12 @@ def _parse_step(words: list[str], shape: Shape) -> Step:
     if verb not in VERBS:
         raise ScriptError(f"{line!r}: unknown step; use one of {', '.join(VERBS)}")
     wanted = [kind if isinstance(kind, str) else "one of " + "|".join(kind) for kind in VERBS[verb]]
-    if len(arguments) != len(wanted) or not all(_fits(value, kind, shape) for value, kind in zip(arguments, VERBS[verb], strict=True)):
-        raise ScriptError(f"{line!r}: in this cluster of {shape.nodes} nodes, {verb} takes {'; '.join(wanted) or 'no arguments'}")
+    if len(arguments) != len(wanted) or not all(
+        _fits(value, kind, shape) for value, kind in zip(arguments, VERBS[verb], strict=True)
+    ):
+        raise ScriptError(
+            f"{line!r}: in this cluster of {shape.nodes} nodes, {verb} takes {'; '.join(wanted) or 'no arguments'}"
+        )
     return Step(verb, arguments)
 
 

@@ -62,7 +62,10 @@ class Procedure:
         if not node.services.stop("corosync", PACEMAKER_TIME + self.cluster.token):
             node.impair(Excuse.UNTIL_RESTART)
             node.power_off()
-        wait_until(lambda: all(node.number not in other.view.ring for other in self.cluster.healthy), self.cluster.recovery_time)
+        wait_until(
+            lambda: all(node.number not in other.view.ring for other in self.cluster.healthy),
+            self.cluster.recovery_time,
+        )
 
     def boot_new(self, node: Node) -> None:
         """Boots the new system, with the drop-ins."""
@@ -119,7 +122,9 @@ class Procedure:
         # A relay refuses to start with files that disagree, and the operator then corrects them. After the bypass that must not be needed.
         may_correct = node.has_ringbridge and not was_complete
         if self._start_daemons(node) or (may_correct and cluster.correct_files() and self._start_daemons(node)):
-            wait_until(lambda: self._are_together([node, *cluster.healthy]) or not node.runs("corosync"), cluster.recovery_time)
+            wait_until(
+                lambda: self._are_together([node, *cluster.healthy]) or not node.runs("corosync"), cluster.recovery_time
+            )
         if node.host.is_on:
             node.want(True)
 
@@ -138,7 +143,9 @@ class Procedure:
     def retire_relay(self, node: Node) -> None:
         """Stops guard and relay, once `status` advises it."""
         patience = self.cluster.recovery_time + PACEMAKER_TIME
-        if node.relays() and wait_until(lambda: STOP_RELAYS in node.status()[1].get("nextStep", ""), patience, period=0.7):
+        if node.relays() and wait_until(
+            lambda: STOP_RELAYS in node.status()[1].get("nextStep", ""), patience, period=0.7
+        ):
             for process in ("guard", "relay"):
                 node.services.stop(SERVICES[process], self.cluster.recovery_time)
 
@@ -160,7 +167,10 @@ class Procedure:
             return self._are_together([node, *cluster.healthy])
 
         nodes = cluster.nodes.values()
-        wait_until(lambda: all(is_back(node) for node in nodes if is_due(node) and node.runs("corosync")), cluster.recovery_time)
+        wait_until(
+            lambda: all(is_back(node) for node in nodes if is_due(node) and node.runs("corosync")),
+            cluster.recovery_time,
+        )
         for node in filter(is_due, nodes):
             if not cluster.shape.pacemaker or (is_back(node) and self.is_managed(node, [node])):
                 node.recover()
@@ -183,7 +193,12 @@ class Procedure:
         text = asked.crm_mon()
         if 'current_dc present="true"' not in text:
             return False
-        if not all(re.search(rf'<node name="node{node.number}"[^>]* online="true"[^>]* pending="false"', text) for node in online):
+        if not all(
+            re.search(rf'<node name="node{node.number}"[^>]* online="true"[^>]* pending="false"', text)
+            for node in online
+        ):
             return False
-        is_recovered = 'unclean="true"' not in text and re.search(r'<resource id="writer"[^>]* role="Started"', text) is not None
+        is_recovered = (
+            'unclean="true"' not in text and re.search(r'<resource id="writer"[^>]* role="Started"', text) is not None
+        )
         return is_recovered or 'with_quorum="false"' in text

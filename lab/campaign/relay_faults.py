@@ -40,7 +40,12 @@ class RelayFaults:
         if not node.upgraded or not node.host.is_on or (node.has_ringbridge and not self.faults.is_guarded(node)):
             return
         if not cluster.is_complete:
-            if node.has_ringbridge and node in cluster.healthy and len(node.view.ring) > 1 and not self.faults.is_in_doubt:
+            if (
+                node.has_ringbridge
+                and node in cluster.healthy
+                and len(node.view.ring) > 1
+                and not self.faults.is_in_doubt
+            ):
                 cluster.journal.record("relay-lost", node=node.number)
             node.impair(Excuse.UNTIL_REPAIR)
         node.cannot_start = True
@@ -66,8 +71,15 @@ class RelayFaults:
             self.faults.doubt(is_lasting=False)
         ports = sorted(cluster.ports["old"] | cluster.ports.get("relay", set()))
         payloads = {port: datagrams.junk() if manner == "junk" else self._sent_by(node, port) for port in ports}
-        addresses = [configuration.address(cluster.shape, other.number, 0) for other in cluster.nodes.values() if other.upgraded]
-        lines = [f"{address} {port} {payload.hex()}\n" for port in ports for payload in payloads[port] for address in addresses]
+        addresses = [
+            configuration.address(cluster.shape, other.number, 0) for other in cluster.nodes.values() if other.upgraded
+        ]
+        lines = [
+            f"{address} {port} {payload.hex()}\n"
+            for port in ports
+            for payload in payloads[port]
+            for address in addresses
+        ]
         if not lines:
             cluster.journal.record("skipped")
             return

@@ -51,7 +51,11 @@ class Reloads:
 
     def _skips(self, is_pointless: bool) -> bool:
         cluster = self.cluster
-        if skips := is_pointless or len(cluster.healthy) < len(cluster.nodes) or any(node.cannot_start for node in cluster.nodes.values()):
+        if (
+            skips := is_pointless
+            or len(cluster.healthy) < len(cluster.nodes)
+            or any(node.cannot_start for node in cluster.nodes.values())
+        ):
             cluster.journal.record("skipped")
         return skips
 

@@ -79,7 +79,13 @@ class Performance:
         self.procedure = Procedure(cluster)
         self.faults = Faults(cluster)
         self.operator = Operator(cluster, self.procedure, self.faults)
-        self._actors = (self.procedure, self.faults, RelayFaults(cluster, self.faults), Reloads(cluster, self.procedure), self.operator)
+        self._actors = (
+            self.procedure,
+            self.faults,
+            RelayFaults(cluster, self.faults),
+            Reloads(cluster, self.procedure),
+            self.operator,
+        )
 
     def begin(self, plan: Plan) -> None:
         """Starts the old cluster."""
@@ -114,7 +120,12 @@ class Performance:
         targets = [cluster.nodes[number] for number in step.nodes if number in cluster.nodes]
         state = "" if not targets else "upgraded" if targets[0].upgraded else "old"
         cluster.journal.record(
-            "step", text=str(step), target=state, complete=cluster.is_complete, advised=is_advised, planned=step.verb in PROCEDURE
+            "step",
+            text=str(step),
+            target=state,
+            complete=cluster.is_complete,
+            advised=is_advised,
+            planned=step.verb in PROCEDURE,
         )
         if len(targets) < len(step.nodes):
             cluster.journal.record("skipped")
@@ -124,7 +135,13 @@ class Performance:
             self.procedure.stop_stack(targets[0])
             observe_absence(cluster, targets[0])
         arguments = [
-            cluster.nodes[int(value)] if kind == NODE else float(value) if kind == TOKENS else int(value) if kind == NETWORKS else value
+            cluster.nodes[int(value)]
+            if kind == NODE
+            else float(value)
+            if kind == TOKENS
+            else int(value)
+            if kind == NETWORKS
+            else value
             for kind, value in zip(VERBS[step.verb], step.arguments, strict=True)
         ]
         method = step.verb.replace("-", "_")
@@ -138,6 +155,10 @@ class Performance:
         verdict = judge(self.directory)
         if not verdict.is_harmed and not self.faults.is_in_doubt:
             self.cluster.journal.record("doubt", value=False)
-        if may_be_last and not self.faults.is_in_doubt and any(finding.kind is Kind.DOUBT for finding in verdict.findings):
+        if (
+            may_be_last
+            and not self.faults.is_in_doubt
+            and any(finding.kind is Kind.DOUBT for finding in verdict.findings)
+        ):
             observe_recovery(self.cluster)
         return verdict.is_harmed

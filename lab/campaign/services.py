@@ -53,7 +53,10 @@ class Unit:
 
     def failed_assertion(self, exists: Callable[[str], bool]) -> str | None:
         """The first AssertPathExists that forbids a start."""
-        return next((line for line in self.lines("AssertPathExists") if exists(line.removeprefix("!")) == line.startswith("!")), None)
+        return next(
+            (line for line in self.lines("AssertPathExists") if exists(line.removeprefix("!")) == line.startswith("!")),
+            None,
+        )
 
     @property
     def signal_for_the_rest(self) -> signal.Signals | None:
@@ -64,7 +67,9 @@ class Unit:
         """After how many seconds systemd restarts a service that ended with `code` (128 + N for signal N); None for never."""
         is_clean = code == 0 or code - 128 in CLEAN_SIGNALS or str(code) in self.words("SuccessExitStatus")
         policy = self.last("Restart", "no")
-        if str(code) in self.words("RestartPreventExitStatus") or not (policy == "always" or (policy == "on-failure" and not is_clean)):
+        if str(code) in self.words("RestartPreventExitStatus") or not (
+            policy == "always" or (policy == "on-failure" and not is_clean)
+        ):
             return None
         delay = self.last("RestartSec", "100ms")
         return float(delay.rstrip("ms")) / (1000 if delay.endswith("ms") else 1)
@@ -102,13 +107,19 @@ class Services:
 
     def unit_file(self, name: str) -> Path | None:
         """The file that defines a service. That of a masked one is a link to /dev/null."""
-        return next((path for directory in UNIT_PATH if (path := self._host.path(f"{directory}/{name}.service")).exists()), None)
+        return next(
+            (path for directory in UNIT_PATH if (path := self._host.path(f"{directory}/{name}.service")).exists()), None
+        )
 
     def unit(self, name: str) -> Unit:
         """The settings of a service, as they are installed now. A masked one has none."""
         with contextlib.suppress(OSError):
             if (file := self.unit_file(name)) and file.is_file():
-                drop_ins = [path for directory in UNIT_PATH for path in self._host.path(f"{directory}/{name}.service.d").glob("*.conf")]
+                drop_ins = [
+                    path
+                    for directory in UNIT_PATH
+                    for path in self._host.path(f"{directory}/{name}.service.d").glob("*.conf")
+                ]
                 return Unit(*(path.read_text() for path in [file, *sorted(drop_ins, key=lambda path: path.name)]))
         return Unit()
 
@@ -149,7 +160,9 @@ class Services:
                 if assertion := unit.failed_assertion(lambda path: self._host.path(path).exists()):
                     self._report(name, f"AssertPathExists={assertion} failed")
                     return False
-                return all(self._execute(name, unit, line) for line in unit.lines("ExecStartPre")) and self._launch(name, unit)
+                return all(self._execute(name, unit, line) for line in unit.lines("ExecStartPre")) and self._launch(
+                    name, unit
+                )
             except OSError:
                 if self._is_over:
                     return False
@@ -157,7 +170,11 @@ class Services:
 
     def _command(self, unit: Unit, line: str) -> list[str]:
         environment = dict(word.split("=", 1) for word in unit.words("Environment"))
-        words = [part for word in shlex.split(line) for part in (environment.get(word[1:], "").split() if word[0] == "$" else [word])]
+        words = [
+            part
+            for word in shlex.split(line)
+            for part in (environment.get(word[1:], "").split() if word[0] == "$" else [word])
+        ]
         if self._prefix and (replacement := self._prefix / "sbin" / Path(words[0]).name).exists():
             words[0] = str(replacement)
         return [*unit.words("Environment"), *words]
@@ -251,7 +268,11 @@ class Services:
 
     def dependents(self, name: str) -> list[str]:
         """The active services that stop along with `name`."""
-        return [other for other in list(self._processes) if self.is_active(other) and name in self._related(other, "Requires")]
+        return [
+            other
+            for other in list(self._processes)
+            if self.is_active(other) and name in self._related(other, "Requires")
+        ]
 
     def stop(self, name: str, patience: float, then_start: bool = False) -> bool:
         """`systemctl stop` or `restart`: whether the process ended within `patience` seconds. The job goes on if it has not."""
@@ -265,5 +286,7 @@ class Services:
         unit = self.unit(name)
         for line in unit.lines("ExecStop"):
             self._execute(name, unit, line)
-        self._host.signal(self._members(process) if unit.signal_for_the_rest is signal.SIGTERM else [process.pid], signal.SIGTERM)
+        self._host.signal(
+            self._members(process) if unit.signal_for_the_rest is signal.SIGTERM else [process.pid], signal.SIGTERM
+        )
         return process.has_ended.wait(patience)

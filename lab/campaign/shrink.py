@@ -33,7 +33,9 @@ def _simplifications(plan: Plan) -> Iterator[Plan]:
     for field in fields(Shape):
         yield Plan(replace(shape, **{field.name: getattr(simplest, field.name)}), steps)
     if shape.nodes > plain.nodes:
-        yield Plan(replace(shape, nodes=shape.nodes - 1), tuple(step for step in steps if shape.nodes not in step.nodes))
+        yield Plan(
+            replace(shape, nodes=shape.nodes - 1), tuple(step for step in steps if shape.nodes not in step.nodes)
+        )
 
 
 def _is_valid(plan: Plan) -> bool:

@@ -104,7 +104,9 @@ class Trial:
         names = {finding: explain(finding, self.expected) if stack is Stack.RINGBRIDGE else None for finding in ours}
         remarks = {finding: names.get(finding, "as in the stock stack") or "NEW" for finding in first.verdict.findings}
         firsts = {(finding.check, remark): finding for finding, remark in reversed(remarks.items())}
-        lines = [f"{finding} ({remark})" for finding, remark in remarks.items() if firsts[finding.check, remark] is finding]
+        lines = [
+            f"{finding} ({remark})" for finding, remark in remarks.items() if firsts[finding.check, remark] is finding
+        ]
         known = sorted({name for name in names.values() if name})
         if new := [finding for finding in ours if not names[finding]]:
             certain = [finding for finding in new if finding.kind is not Kind.DOUBT]
@@ -124,10 +126,16 @@ class Trial:
         controls = ((first.wire, (Kind.HARM, Kind.DOUBT)), (other, (Kind.DOUBT,)), (first.wire, (Kind.DOUBT,)))
         for stack, kinds in controls:
             if any(finding.kind in kinds for finding in ours):
-                control = run(first.performed, stack, self.installation, directory / f"control-{stack.value}", is_control=True).verdict
+                control = run(
+                    first.performed, stack, self.installation, directory / f"control-{stack.value}", is_control=True
+                ).verdict
                 if control.spoiled:
                     return ours, f"control: {control.spoiled}"
-                ours = [f for f in ours if f.kind not in kinds or not any(_excuses(theirs, f) for theirs in control.findings)]
+                ours = [
+                    f
+                    for f in ours
+                    if f.kind not in kinds or not any(_excuses(theirs, f) for theirs in control.findings)
+                ]
         return ours, None
 
     def _shrink(self, plan: Plan, stack: Stack, finding: Finding, directory: Path) -> Plan:
@@ -137,7 +145,9 @@ class Trial:
             fails = not again.verdict.spoiled and any(_is_same_harm(finding, other) for other in again.verdict.findings)
             if fails and stack is Stack.RINGBRIDGE:
                 ours, spoiled = self._worse_than_stock(again, attempt)
-                fails = not spoiled and any(_is_same_harm(finding, other) and not explain(other, self.expected) for other in ours)
+                fails = not spoiled and any(
+                    _is_same_harm(finding, other) and not explain(other, self.expected) for other in ours
+                )
             if fails:
                 shutil.rmtree(directory / "shrunk", ignore_errors=True)
                 attempt.rename(directory / "shrunk")

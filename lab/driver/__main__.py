@@ -27,13 +27,25 @@ from lab.harness import REPOSITORY, LaboratoryError
 
 def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m lab.driver", description=__doc__)
-    parser.add_argument("names", nargs="*", metavar="CASE", help="the cases to run, with shell wildcards (default: all)")
+    parser.add_argument(
+        "names", nargs="*", metavar="CASE", help="the cases to run, with shell wildcards (default: all)"
+    )
     parser.add_argument("--seeds", type=_seeds, metavar="A..B", help="run these seeds instead")
     parser.add_argument("--list", action="store_true", help="print the plans, and run nothing")
-    parser.add_argument("--shell", action="store_true", help="start the cluster of one case or seed, and keep it up for your own commands")
-    parser.add_argument("--package", type=Path, metavar="DEB", help="test this Debian package (default: this checkout's test build)")
-    parser.add_argument("--lanes", type=int, default=2 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 2 per core)")
-    parser.add_argument("--output", type=Path, default=REPOSITORY / ".build/driver", help="for results and evidence (%(default)s)")
+    parser.add_argument(
+        "--shell",
+        action="store_true",
+        help="start the cluster of one case or seed, and keep it up for your own commands",
+    )
+    parser.add_argument(
+        "--package", type=Path, metavar="DEB", help="test this Debian package (default: this checkout's test build)"
+    )
+    parser.add_argument(
+        "--lanes", type=int, default=2 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 2 per core)"
+    )
+    parser.add_argument(
+        "--output", type=Path, default=REPOSITORY / ".build/driver", help="for results and evidence (%(default)s)"
+    )
     parser.add_argument("--again", action="store_true", help="also run the seeds that already have a result")
     parser.add_argument("--keep", action="store_true", help="keep the evidence of runs that pass too")
     options = parser.parse_args()
@@ -63,7 +75,9 @@ def _jobs(options: argparse.Namespace) -> list[Job[Plan]]:
 
 def _shell(job: Job[Plan], installation: Installation, directory: Path) -> None:
     with run.cluster(job.plan, installation, directory) as (_, administrator):
-        print(f"The cluster is up until process {os.getpid()} is interrupted. {directory}/HOST/enter runs a command or a shell on a host:")
+        print(
+            f"The cluster is up until process {os.getpid()} is interrupted. {directory}/HOST/enter runs a command or a shell on a host:"
+        )
         print(f"    {directory}/workstation/enter ringbridge upgrade {shlex.join(administrator.plan_arguments())}")
         while True:
             signal.pause()
@@ -72,7 +86,9 @@ def _shell(job: Job[Plan], installation: Installation, directory: Path) -> None:
 def _conduct(options: argparse.Namespace, jobs: list[Job[Plan]]) -> dict[str, Result]:
     output: Path = options.output.resolve()
     if not jobs or (options.shell and len(jobs) > 1):
-        raise LaboratoryError(f"{len(jobs)} cases or seeds can run, but {'exactly' if options.shell else 'at least'} one is needed")
+        raise LaboratoryError(
+            f"{len(jobs)} cases or seeds can run, but {'exactly' if options.shell else 'at least'} one is needed"
+        )
     with campaign.claim(output) as scratch:
         # A user other than root starts the program from there.
         scratch.chmod(0o755)
@@ -80,14 +96,27 @@ def _conduct(options: argparse.Namespace, jobs: list[Job[Plan]]) -> dict[str, Re
         if options.shell:
             _shell(jobs[0], installation, output / jobs[0].name)
         words = [f"RINGBRIDGE_DAEMON={shlex.quote(str(installation.corosync2))}"] if installation.corosync2 else []
-        words += ["python3 -m lab.driver", *([f"--package {shlex.quote(str(options.package))}"] if options.package else [])]
+        words += [
+            "python3 -m lab.driver",
+            *([f"--package {shlex.quote(str(options.package))}"] if options.package else []),
+        ]
 
         def repetition(job: Job[Plan], _: Result) -> str:
-            root = [f"RINGBRIDGE_PACEMAKER={shlex.quote(str(named_pacemaker1()))}"] if job.plan.layout.pacemaker1 else []
-            return " ".join([*root, *words, f"--again --seeds {job.name.removeprefix('seed-')}" if options.seeds else job.name])
+            root = (
+                [f"RINGBRIDGE_PACEMAKER={shlex.quote(str(named_pacemaker1()))}"] if job.plan.layout.pacemaker1 else []
+            )
+            return " ".join(
+                [*root, *words, f"--again --seeds {job.name.removeprefix('seed-')}" if options.seeds else job.name]
+            )
 
-        results = Results(output / "results.ndjson", installation.fingerprint, reuses=not options.again) if options.seeds else None
-        return campaign.conduct(jobs, run.Trial(installation, options.keep).conduct, options.lanes, output, results, repetition)
+        results = (
+            Results(output / "results.ndjson", installation.fingerprint, reuses=not options.again)
+            if options.seeds
+            else None
+        )
+        return campaign.conduct(
+            jobs, run.Trial(installation, options.keep).conduct, options.lanes, output, results, repetition
+        )
 
 
 def main() -> int:

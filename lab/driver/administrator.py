@@ -46,10 +46,22 @@ class Administrator:
     def plan_arguments(self) -> list[str]:
         """The arguments of `ringbridge upgrade` that make the plan."""
         plan, site = self._plan, self._site
-        words = ["plan", "--ssh", f"{installation.USER if plan.layout.sudo else 'root'}@node1", "--output", DIRECTORY, "--seeds", "1"]
+        words = [
+            "plan",
+            "--ssh",
+            f"{installation.USER if plan.layout.sudo else 'root'}@node1",
+            "--output",
+            DIRECTORY,
+            "--seeds",
+            "1",
+        ]
         words += [] if plan.no_hooks else ["--hooks", installation.HOOKS]
-        release, pacemaker = ("debian-12", "2") if plan.layout.pacemaker1 and plan.ending is not Ending.TWO_HOPS else ("debian-13", "3")
-        words += ["--release", release, *["--pacemaker", pacemaker] * plan.layout.pacemaker] if plan.changes_system else []
+        release, pacemaker = (
+            ("debian-12", "2") if plan.layout.pacemaker1 and plan.ending is not Ending.TWO_HOPS else ("debian-13", "3")
+        )
+        words += (
+            ["--release", release, *["--pacemaker", pacemaker] * plan.layout.pacemaker] if plan.changes_system else []
+        )
         words += ["--program", str(installation.program(site.installation))] if plan.layout.bare else []
         words += ["--keep-system"] * plan.keep_system + ["--encrypt"] * plan.encrypt + ["--new-key"] * plan.new_key
         for number in site.nodes if plan.new_addresses else ():
@@ -66,7 +78,11 @@ class Administrator:
         extra: list[str] = []
         consent: list[str] = []
         for _ in range(MOST_COMMANDS):
-            options = {"apply": consent, "finish": ["--restart"] * self._plan.restart}.get(verb, []) + self._timeouts(verb) + extra
+            options = (
+                {"apply": consent, "finish": ["--restart"] * self._plan.restart}.get(verb, [])
+                + self._timeouts(verb)
+                + extra
+            )
             result = self._call(verb, DIRECTORY, *options, is_driver=True)[1]
             outcome, extra = result.get("outcome", ""), []
             if self._driver and self._driver.was_killed:
@@ -86,7 +102,8 @@ class Administrator:
                 self.faults.repair()
             elif (
                 outcome == "failed"
-                and (failures := failures + 1) <= 2 * (len(self._plan.faults) - len(self.faults.pending)) + self._is_hasty()
+                and (failures := failures + 1)
+                <= 2 * (len(self._plan.faults) - len(self.faults.pending)) + self._is_hasty()
             ):
                 self._repair(waits_for_hook=failures == 1)
                 verb = "rollback" if ending is Ending.FAILURE and verb == "apply" else verb
@@ -124,13 +141,17 @@ class Administrator:
     def _await_bypass(self) -> None:
         program = str(installation.program(self._site.installation))
         host = self._site.servers[1].host
-        is_bypassed = wait_until(lambda: STOP_RELAYS in host.run(program, "status", "--json", timeout=60).text, 60, period=2)
+        is_bypassed = wait_until(
+            lambda: STOP_RELAYS in host.run(program, "status", "--json", timeout=60).text, 60, period=2
+        )
         self._site.journal.record("bypass", value=is_bypassed)
 
     def _call(self, *arguments: str, is_driver: bool = False, is_second: bool = False) -> tuple[int, Line]:
         site, number, started = self._site, next(self._numbers), time.time()
         words = [*arguments, *["--json"] * (arguments[0] != "pause")]
-        command = Command(site.workstation, f"ringbridge upgrade {shlex.join(words)}", self._directory / f"{number:03}-{arguments[0]}")
+        command = Command(
+            site.workstation, f"ringbridge upgrade {shlex.join(words)}", self._directory / f"{number:03}-{arguments[0]}"
+        )
         if is_driver:
             self._driver = command
         has_faults = self._plan.kill_everywhere or any(fault.when != "in" for fault in self.faults.pending)
@@ -140,7 +161,14 @@ class Administrator:
         self.lines += command.lines
         result = command.lines[-1] if command.lines else {}
         site.journal.record(
-            "command", number=number, words=words, started=started, code=code, killed=command.was_killed, second=is_second, result=result
+            "command",
+            number=number,
+            words=words,
+            started=started,
+            code=code,
+            killed=command.was_killed,
+            second=is_second,
+            result=result,
         )
         return code, result
 
@@ -153,7 +181,10 @@ class Administrator:
             return
         step, state = line["step"], line["state"]
         self._visits += step in ("begin", "verify") and state == "done"
-        if self._plan.kill_everywhere and (moment := (self._visits, line.get("node"), step, state)) not in self._moments:
+        if (
+            self._plan.kill_everywhere
+            and (moment := (self._visits, line.get("node"), step, state)) not in self._moments
+        ):
             self._moments.add(moment)
             self._strike(Fault(Mishap.KILL, state, step), line)
         for fault in self.faults.due(step, *(("before", "during") if state == "started" else ("after",))):

@@ -18,7 +18,9 @@ CASES = {
     "relay-reinstall": Plan(replace(TWO, delays=True, promotable=True), reinstall=True, late_reboot=True),
     "quorum-device": Plan(replace(TWO, qdevice=True)),
     "no-node-ids": Plan(replace(TWO, token=30_000, anonymous=True, delays=True)),
-    "no-node-ids-corosync2": Plan(replace(TWO, token=30_000, anonymous=True, delays=True, corosync2=True, encrypted=True)),
+    "no-node-ids-corosync2": Plan(
+        replace(TWO, token=30_000, anonymous=True, delays=True, corosync2=True, encrypted=True)
+    ),
     "pacemaker1": Plan(PACEMAKER1),
     "pacemaker1-rollback": Plan(PACEMAKER1, Ending.FIRST_NODE),
     "pacemaker1-to-3": Plan(PACEMAKER1, Ending.TWO_HOPS),

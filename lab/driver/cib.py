@@ -16,7 +16,9 @@ def _pairs(kind: str, owner: str, values: dict[str, object]) -> str:
 
 def _operations(owner: str, *operations: str) -> str:
     return (
-        "<operations>" + "".join(f'<op id="{owner}-{index}" {op} timeout="120s"/>' for index, op in enumerate(operations)) + "</operations>"
+        "<operations>"
+        + "".join(f'<op id="{owner}-{index}" {op} timeout="120s"/>' for index, op in enumerate(operations))
+        + "</operations>"
     )
 
 
@@ -28,7 +30,9 @@ def _fence_device(node: int, has_delay: bool) -> str:
 
 def _promotable(is_pacemaker1: bool) -> str:
     roles = ("Master", "Slave") if is_pacemaker1 else ("Promoted", "Unpromoted")
-    monitors = _operations("stateful", *(f'name="monitor" interval="{20 + index}s" role="{role}"' for index, role in enumerate(roles)))
+    monitors = _operations(
+        "stateful", *(f'name="monitor" interval="{20 + index}s" role="{role}"' for index, role in enumerate(roles))
+    )
     primitive = f'<primitive id="stateful" class="ocf" provider="pacemaker" type="Stateful">{monitors}</primitive>'
     if is_pacemaker1:
         return f'<master id="database">{primitive}</master>'
@@ -42,7 +46,9 @@ def _remote_nodes(remote: int, guest: int) -> list[str]:
         f'<primitive id="node{remote}" class="ocf" provider="pacemaker" type="remote">{monitor}</primitive>',
         '<primitive id="machine" class="ocf" provider="lab" type="guest">'
         + _pairs("meta_attributes", "machine", {"remote-node": f"node{guest}"})
-        + _operations("machine", 'name="monitor" interval="10s"', 'name="start" interval="0"', 'name="stop" interval="0"')
+        + _operations(
+            "machine", 'name="monitor" interval="10s"', 'name="start" interval="0"', 'name="stop" interval="0"'
+        )
         + "</primitive>",
         '<primitive id="errand" class="ocf" provider="pacemaker" type="Dummy"/>',
     ]
@@ -78,6 +84,13 @@ def first_cib(layout: Layout) -> str:
     if layout.remote:
         remote, guest = layout.nodes + 1, layout.nodes + 2
         add("resources", *_remote_nodes(remote, guest))
-        for resource, node, score in (("writer", remote, "-INFINITY"), ("writer", guest, "-INFINITY"), ("errand", remote, "50")):
-            add("constraints", f'<rsc_location id="{resource}-{node}" rsc="{resource}" node="node{node}" score="{score}"/>')
+        for resource, node, score in (
+            ("writer", remote, "-INFINITY"),
+            ("writer", guest, "-INFINITY"),
+            ("errand", remote, "50"),
+        ):
+            add(
+                "constraints",
+                f'<rsc_location id="{resource}-{node}" rsc="{resource}" node="node{node}" score="{score}"/>',
+            )
     return ElementTree.tostring(cib, encoding="unicode")

@@ -32,7 +32,9 @@ class Command:
         # The shell waits for a line, so that `follow` misses nothing.
         command = [*host.enter, "sh", "-c", f"echo; read -r _; cd {WORKING_DIRECTORY} && exec {line}"]
         with stem.with_suffix(".err").open("wb") as errors:
-            self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, bufsize=0)
+            self._process = subprocess.Popen(
+                command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, bufsize=0
+            )
         assert self._process.stdout
         self._output = self._process.stdout
         if not self._output.read(1):

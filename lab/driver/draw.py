@@ -87,11 +87,15 @@ def steps(plan: Plan) -> dict[str, int]:
     if layout.pacemaker:
         counts |= dict.fromkeys(("standby", "start-pacemaker", "online"), visits) | {"remember": 1, "restore": 1}
     if _has_hooks(plan):
-        counts |= dict.fromkeys(("snapshot", "upgrade-system", "after-node"), upgrades) | ({"restore-system": 1} if rolls_back else {})
+        counts |= dict.fromkeys(("snapshot", "upgrade-system", "after-node"), upgrades) | (
+            {"restore-system": 1} if rolls_back else {}
+        )
     if layout.anonymous:
         counts |= dict.fromkeys(("renumber", "reload"), layout.nodes)
     if plan.method == "relay" and not rolls_back:
-        counts |= {"reopen": 1} if plan.ending is Ending.UPGRADED and not layout.pacemaker else {"detach": 1, "retire": 1}
+        counts |= (
+            {"reopen": 1} if plan.ending is Ending.UPGRADED and not layout.pacemaker else {"detach": 1, "retire": 1}
+        )
     return counts
 
 
@@ -99,8 +103,16 @@ def _fault(chance: random.Random, plan: Plan) -> Fault:
     weights = AT_STEPS | (IN_HOOKS if _has_hooks(plan) else {})
     mishap, counts = chance.choices(list(weights), list(weights.values()))[0], steps(plan)
     if mishap in IN_HOOKS:
-        hooks = [name for name in ("snapshot", "upgrade-system", "upgrade-system", "restore-system", "after-node") if name in counts]
-        hook = "upgrade-system" if mishap is Mishap.OLD_SYSTEM else chance.choice(hooks + ["healthy"] * (mishap is Mishap.HOOK_FAILS))
+        hooks = [
+            name
+            for name in ("snapshot", "upgrade-system", "upgrade-system", "restore-system", "after-node")
+            if name in counts
+        ]
+        hook = (
+            "upgrade-system"
+            if mishap is Mishap.OLD_SYSTEM
+            else chance.choice(hooks + ["healthy"] * (mishap is Mishap.HOOK_FAILS))
+        )
         return Fault(mishap, "in", hook, chance.randint(1, counts.get(hook, 2)))
     # This also reaches the steps that only follow a fault.
     counts[ANY_STEP] = sum(count for name, count in counts.items() if name not in ONLY_DONE)

@@ -34,7 +34,9 @@ class Faults:
         moments = [(when, name) for when in whens for name in (step, ANY_STEP)]
         with self._lock:
             self._counts.update(moments)
-            due = [f for f in self.pending if (f.when, f.step) in moments and self._counts[f.when, f.step] == f.occurrence]
+            due = [
+                f for f in self.pending if (f.when, f.step) in moments and self._counts[f.when, f.step] == f.occurrence
+            ]
             self.pending = [fault for fault in self.pending if fault not in due]
         return due
 
@@ -87,7 +89,9 @@ class Faults:
 
         def is_mourned() -> bool:
             managers = [peer for peer in peers() if peer.runs("pacemaker")][:1]
-            return all(node.number not in peer.view.ring for peer in peers()) and (not managers or site.is_managed(managers))
+            return all(node.number not in peer.view.ring for peer in peers()) and (
+                not managers or site.is_managed(managers)
+            )
 
         def is_back() -> bool:
             has_joined = all(node.number in peer.view.members for peer in [node, *peers()])
@@ -100,7 +104,9 @@ class Faults:
             # The driver disables the stack of an upgraded node while the relays are installed.
             for unit in site.units:
                 node.systemctl.run("start", unit)
-            if not wait_until(lambda: not node.runs("corosync") or is_back(), RETURN_TIME, period=1) or not node.runs("corosync"):
+            if not wait_until(lambda: not node.runs("corosync") or is_back(), RETURN_TIME, period=1) or not node.runs(
+                "corosync"
+            ):
                 return
         if site.layout.pacemaker:
             # Fencing that was scheduled while there was no quorum follows now.

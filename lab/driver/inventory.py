@@ -25,7 +25,9 @@ def _of(node: Server) -> dict[str, object]:
     return {
         "files": {path: str(entry) for path, entry in files.items()},
         "active": [unit for unit in ORDER if node.services.is_active(unit)],
-        "processes": [p.arguments for p in node.host.processes() if any(word.endswith("/ringbridge") for word in p.arguments[:1])],
+        "processes": [
+            p.arguments for p in node.host.processes() if any(word.endswith("/ringbridge") for word in p.arguments[:1])
+        ],
         "rules": run([*node.host.enter_network, "ip", "rule"]).text,
         "totem": dict(re.findall(r"^totem\.(\S+) \(\w+\) = (.*)$", settings, re.MULTILINE)),
         "upgraded": node.upgraded,

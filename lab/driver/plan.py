@@ -108,7 +108,13 @@ class Plan:
     @property
     def method(self) -> str:
         """The method that `plan` should choose."""
-        return "reload" if self.encrypt or self.new_key or self.new_addresses else "rolling" if self.layout.knet else "relay"
+        return (
+            "reload"
+            if self.encrypt or self.new_key or self.new_addresses
+            else "rolling"
+            if self.layout.knet
+            else "relay"
+        )
 
     @property
     def changes_system(self) -> bool:
@@ -123,5 +129,10 @@ class Plan:
     def __str__(self) -> str:
         flags = [field.name.replace("_", "-") for field in fields(self) if getattr(self, field.name) is True]
         return "; ".join(
-            [" ".join(["cluster", *self.layout.words()]), " ".join([self.method, *flags]), *map(str, self.faults), self.ending]
+            [
+                " ".join(["cluster", *self.layout.words()]),
+                " ".join([self.method, *flags]),
+                *map(str, self.faults),
+                self.ending,
+            ]
         )

@@ -36,8 +36,14 @@ def cluster(plan: Plan, installation: Installation, directory: Path) -> Iterator
     (directory / "script").write_text(str(plan).replace("; ", "\n") + "\n")
     with Journal(directory) as journal:
         threading.excepthook = lambda failure: journal.record("spoiled", text=f"a thread failed: {failure.exc_value!r}")
-        wishes = {"changes_system": plan.changes_system, "new_key": plan.encrypt or plan.new_key, "new_addresses": plan.new_addresses}
-        journal.record("begin", shape=plan.layout.words(), method=plan.method, two_hops=plan.ending is Ending.TWO_HOPS, **wishes)
+        wishes = {
+            "changes_system": plan.changes_system,
+            "new_key": plan.encrypt or plan.new_key,
+            "new_addresses": plan.new_addresses,
+        }
+        journal.record(
+            "begin", shape=plan.layout.words(), method=plan.method, two_hops=plan.ending is Ending.TWO_HOPS, **wishes
+        )
         with Laboratory(directory, plan.networks) as laboratory:
             site = Site(plan, installation, laboratory, journal)
             administrator = Administrator(site, directory)
@@ -70,7 +76,11 @@ def _perform(site: Site, administrator: Administrator | Runbook) -> str:
 
 def _await_rest(site: Site) -> None:
     wait_until(
-        lambda: not any("step" in process.arguments for node in site.servers.values() for process in node.host.processes()), 20, 0.25
+        lambda: (
+            not any("step" in process.arguments for node in site.servers.values() for process in node.host.processes())
+        ),
+        20,
+        0.25,
     )
 
 
@@ -103,4 +113,6 @@ class Trial:
         if verdict.spoiled and not verdict.is_damaged:
             return Result(Outcome.SPOILED, [verdict.spoiled, *findings])
         lines = [*findings, *figures.times(directory, administrator.lines)]
-        return Result(Outcome.FAIL if findings else Outcome.PASS, lines, [f"{plan.method}: {outcome}", *figures.faults(directory)])
+        return Result(
+            Outcome.FAIL if findings else Outcome.PASS, lines, [f"{plan.method}: {outcome}", *figures.faults(directory)]
+        )

@@ -15,7 +15,11 @@ PAGE = REPOSITORY / "docs/rolling-upgrade.md"
 
 def commands(page: str) -> list[tuple[str, str]]:
     """The lines of the blocks that start with `# on the workstation`, each with the text that its comment says it prints."""
-    lines = [line.strip() for block in re.findall(r"^    # on the workstation\n((?:    .*\n)+)", page, re.M) for line in block.splitlines()]
+    lines = [
+        line.strip()
+        for block in re.findall(r"^    # on the workstation\n((?:    .*\n)+)", page, re.M)
+        for line in block.splitlines()
+    ]
     return [(line, "".join(re.findall(r'# says "(.*)"$', line))) for line in lines]
 
 
@@ -27,7 +31,9 @@ class Runbook:
         self._directory = directory
         self._commands = commands(PAGE.read_text())
         if len(self._commands) < 2 or not all(line.startswith("ringbridge upgrade ") for line, _ in self._commands):
-            raise LaboratoryError(f"{PAGE} needs blocks `# on the workstation` that hold only commands of `ringbridge upgrade`")
+            raise LaboratoryError(
+                f"{PAGE} needs blocks `# on the workstation` that hold only commands of `ringbridge upgrade`"
+            )
         site.workstation.path(f"{WORKING_DIRECTORY}/hooks").symlink_to(HOOKS)
 
     def make_plan(self) -> bool:
@@ -44,8 +50,19 @@ class Runbook:
         stem = self._directory / f"{number:03}-{words[0]}"
         code = Command(self._site.workstation, line, stem).follow()
         result = {"outcome": "finished"} if number == len(self._commands) and code == 0 else {}
-        texts = {"says": says, "text": "".join(stem.with_suffix(suffix).read_text(errors="replace") for suffix in (".out", ".err"))}
+        texts = {
+            "says": says,
+            "text": "".join(stem.with_suffix(suffix).read_text(errors="replace") for suffix in (".out", ".err")),
+        }
         self._site.journal.record(
-            "command", number=number, words=words, started=started, code=code, killed=False, second=False, result=result, **texts
+            "command",
+            number=number,
+            words=words,
+            started=started,
+            code=code,
+            killed=False,
+            second=False,
+            result=result,
+            **texts,
         )
         return code == 0

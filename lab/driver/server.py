@@ -58,12 +58,20 @@ class Server(Node):
         self._root = os.open(self.host.path("/"), os.O_RDONLY)
         tree.write(self.host.path("/"), self._kept)
         self.write("/run/boot_id", f"{uuid.uuid4()}\n")
-        if (output := self.host.run("mount", "-n", "--bind", "/run/boot_id", "/proc/sys/kernel/random/boot_id", timeout=60)).code:
+        if (
+            output := self.host.run(
+                "mount", "-n", "--bind", "/run/boot_id", "/proc/sys/kernel/random/boot_id", timeout=60
+            )
+        ).code:
             raise LaboratoryError(f"cannot give {self.host.name} a boot id: {output.errors.strip()}")
         self.systemctl = Systemctl(self.host, self.services)
         self._requests = Requests(self.host, answer)
         self._configure_logins(keys)
-        self.drop_in("pacemaker_remote", "lab.conf", "Environment=PCMK_logfacility=none PCMK_logfile=/var/log/pacemaker/pacemaker.log\n")
+        self.drop_in(
+            "pacemaker_remote",
+            "lab.conf",
+            "Environment=PCMK_logfacility=none PCMK_logfile=/var/log/pacemaker/pacemaker.log\n",
+        )
         write_entrance(self.host)
 
     def _configure_logins(self, keys: Keys) -> None:
@@ -71,13 +79,20 @@ class Server(Node):
         libraries = [f"LD_LIBRARY_PATH={self.prefix}/lib", f"LD_PRELOAD={SHIM}"] if self.prefix else []
         with self.host.path("/etc/passwd").open("a") as file:
             file.write(f"sshd:x:190:65534::/run/sshd:/bin/false\n{USER}:x:1000:65534::/:/bin/sh\n")
-        settings = ["HostKey /etc/ssh/host_key", "AuthorizedKeysFile /etc/ssh/authorized_keys", "PasswordAuthentication no"]
+        settings = [
+            "HostKey /etc/ssh/host_key",
+            "AuthorizedKeysFile /etc/ssh/authorized_keys",
+            "PasswordAuthentication no",
+        ]
         self.write("/etc/ssh/sshd_config", "\n".join([*settings, " ".join([f"SetEnv PATH={path}", *libraries]), ""]))
         self.write("/etc/ssh/authorized_keys", keys.user)
         self.write("/etc/ssh/host_key", keys.host)
         self.host.path("/etc/ssh/host_key").chmod(0o600)
         self.write("/etc/sudo.environment", "".join(f"{line}\n" for line in libraries))
-        self.write("/etc/sudoers", f'Defaults secure_path="{path}", env_file=/etc/sudo.environment\n{USER} ALL=(ALL) NOPASSWD: ALL\n')
+        self.write(
+            "/etc/sudoers",
+            f'Defaults secure_path="{path}", env_file=/etc/sudo.environment\n{USER} ALL=(ALL) NOPASSWD: ALL\n',
+        )
 
     def power_off(self) -> None:
         """Cuts the power."""
@@ -113,6 +128,8 @@ class Server(Node):
     def end_sessions(self) -> None:
         """Kills the processes of sshd that serve a connection."""
         sessions = [
-            p.pid for p in self.host.processes() if (title := " ".join(p.arguments)).startswith("sshd") and "[listener]" not in title
+            p.pid
+            for p in self.host.processes()
+            if (title := " ".join(p.arguments)).startswith("sshd") and "[listener]" not in title
         ]
         self.host.signal(sessions, signal.SIGKILL)

@@ -37,16 +37,26 @@ class Site(Cluster):
         super().__init__(layout, Stack.KNET if layout.knet else Stack.OLD, installation, laboratory, journal)
         for number in range(layout.nodes + 1, layout.nodes + 1 + 2 * layout.remote):
             self._server(number)
-        self.workstation = laboratory.add_host("workstation", WORKSTATION, [[configuration.interface_address(layout, WORKSTATION, 0)]])
-        self.units = ["corosync.service", *["corosync-qdevice.service"] * layout.qdevice, *["pacemaker.service"] * layout.pacemaker]
+        self.workstation = laboratory.add_host(
+            "workstation", WORKSTATION, [[configuration.interface_address(layout, WORKSTATION, 0)]]
+        )
+        self.units = [
+            "corosync.service",
+            *["corosync-qdevice.service"] * layout.qdevice,
+            *["pacemaker.service"] * layout.pacemaker,
+        ]
         """What runs on a cluster node."""
         self._names = configuration.hosts_file(layout, range(1, len(self.servers) + 1))
         self._keys = Keys("", "")
         self._hooks: Requests | None = None
 
     def _server(self, number: int) -> Server:
-        interfaces = [[configuration.interface_address(self.layout, number, network)] for network in range(self.plan.networks)]
-        self.servers[number] = Server(number, self._laboratory.add_host(f"node{number}", number, interfaces), self.journal)
+        interfaces = [
+            [configuration.interface_address(self.layout, number, network)] for network in range(self.plan.networks)
+        ]
+        self.servers[number] = Server(
+            number, self._laboratory.add_host(f"node{number}", number, interfaces), self.journal
+        )
         return self.servers[number]
 
     def _host(self, number: int) -> Node:
@@ -76,7 +86,9 @@ class Site(Cluster):
                 (node.host.disk / "etc/corosync/authkey").unlink()
         with ThreadPoolExecutor(len(nodes)) as pool:
             list(pool.map(lambda node: node.services.start("corosync"), nodes))
-        if not wait_until(lambda: all(node.view.members == self.nodes.keys() for node in nodes), START_TIME, period=0.25):
+        if not wait_until(
+            lambda: all(node.view.members == self.nodes.keys() for node in nodes), START_TIME, period=0.25
+        ):
             raise LaboratoryError("the old cluster does not form")
         for node in nodes if layout.pacemaker else ():
             node.write("/var/lib/pacemaker/cib/cib.xml", cib.first_cib(layout))
@@ -84,7 +96,9 @@ class Site(Cluster):
         # Pacemaker boots the guest.
         for node in list(self.servers.values())[: layout.nodes + layout.remote]:
             node.systemctl.run("start", *node.systemctl.enabled())
-        if layout.pacemaker and not wait_until(lambda: self.is_managed(list(self.servers.values())), START_TIME, period=1):
+        if layout.pacemaker and not wait_until(
+            lambda: self.is_managed(list(self.servers.values())), START_TIME, period=1
+        ):
             raise LaboratoryError("Pacemaker does not start in the old cluster")
         for node in self.servers.values():
             node.want(True)
@@ -115,7 +129,11 @@ class Site(Cluster):
 
     def _start_workstation(self, hook: Callable[[list[str]], Answer]) -> None:
         host = self.workstation
-        host.boot(system(self.installation, replace(self.layout, corosync2=False, pacemaker1=False, bare=False), upgraded=False))
+        host.boot(
+            system(
+                self.installation, replace(self.layout, corosync2=False, pacemaker1=False, bare=False), upgraded=False
+            )
+        )
         write_entrance(host)
         host.path("/etc/hosts").write_text(self._names)
         for key in ("/root/.ssh/id_ed25519", "/tmp/host_key"):
@@ -131,7 +149,10 @@ class Site(Cluster):
             if not self.workstation.is_on:
                 return
             node.start(
-                system(self.installation, self.layout, node.upgraded), self.layout.message, self._keys, lambda w: self._answer(node, w)
+                system(self.installation, self.layout, node.upgraded),
+                self.layout.message,
+                self._keys,
+                lambda w: self._answer(node, w),
             )
             node.write("/etc/hosts", self._names)
             if self.layout.pacemaker1 and not node.upgraded:
@@ -149,12 +170,16 @@ class Site(Cluster):
             return node.systemctl.run(verb, *units)
         names, started = [unit.removesuffix(".service") for unit in units], time.time()
         if verb == "stop" and (active := [name for name in names if name in STACK and node.services.is_active(name)]):
-            self.journal.record("taken-down", node=node.number, units=active, was_healthy=node.is_wanted and not node.excuse)
+            self.journal.record(
+                "taken-down", node=node.number, units=active, was_healthy=node.is_wanted and not node.excuse
+            )
             node.manage(False)
             if active != ["pacemaker"]:
                 node.want(False)
         code, text = self._start(node, units) if verb == "start" else node.systemctl.run(verb, *units)
-        self.journal.record("systemctl", node=node.number, words=words[1:], started=round(started, 3), code=code, text=text)
+        self.journal.record(
+            "systemctl", node=node.number, words=words[1:], started=round(started, 3), code=code, text=text
+        )
         return code, text
 
     def _start(self, node: Server, units: list[str]) -> Answer:

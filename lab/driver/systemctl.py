@@ -49,13 +49,19 @@ class Systemctl:
         return (self._directory / f"{name}.service").is_char_device()
 
     def _obstacle(self, name: str) -> str | None:
-        return "Unit is masked" if self._is_masked(name) else None if self._services.unit_file(name) else "Unit not found"
+        return (
+            "Unit is masked" if self._is_masked(name) else None if self._services.unit_file(name) else "Unit not found"
+        )
 
     def _show(self, unit: str) -> str:
         name, services = unit.removesuffix(".service"), self._services
         load = "masked" if self._is_masked(name) else "loaded" if services.unit_file(name) else "not-found"
-        file = {"masked": "masked", "not-found": ""}.get(load, "enabled" if self._link(name).is_symlink() else "disabled")
-        running = "deactivating" if services.is_stopping(name) else "active" if services.is_ready(name) else "activating"
+        file = {"masked": "masked", "not-found": ""}.get(
+            load, "enabled" if self._link(name).is_symlink() else "disabled"
+        )
+        running = (
+            "deactivating" if services.is_stopping(name) else "active" if services.is_ready(name) else "activating"
+        )
         return f"Id={unit}\nLoadState={load}\nActiveState={running if services.is_active(name) else 'inactive'}\nUnitFileState={file}\n"
 
     def _start(self, name: str) -> str | None:

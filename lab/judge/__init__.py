@@ -16,7 +16,10 @@ def judge(directory: Path) -> Verdict:
     if is_driven := bool(evidence.events("command")):
         findings += [finding for checks in (upgrade, outcomes, leftovers) for finding in checks.check(evidence)]
         findings += wire.check(evidence, directory)
-    first = {(re.sub(r"\d", "", str(f)), f.history): f for f in sorted(findings, key=lambda finding: finding.time, reverse=True)}
+    first = {
+        (re.sub(r"\d", "", str(f)), f.history): f
+        for f in sorted(findings, key=lambda finding: finding.time, reverse=True)
+    }
     given = [answer for series in answers.series(evidence) for answer in series if answer.status]
     unknown = sum("unknown" in answer.kinds for answer in given)
     # No fault of the driver's runs depends on a timer, so overload only casts doubt on their findings.
@@ -34,6 +37,8 @@ def _spoiled(evidence: Evidence, minds_load: bool) -> str | None:
         # The longest fault that a cluster must survive leaves a quarter of the token timeout.
         if event["seconds"] > evidence.token(event["time"]) / 4:
             return f"the machine was overloaded: a timer fired {event['seconds']} s late"
-    if not evidence.events("refused") and not (evidence.events("checkpoint") and any(life.deliveries for life in evidence.lives)):
+    if not evidence.events("refused") and not (
+        evidence.events("checkpoint") and any(life.deliveries for life in evidence.lives)
+    ):
         return "nothing was observed"
     return None

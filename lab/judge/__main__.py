@@ -8,9 +8,17 @@ from lab.judge import judge
 
 def main() -> int:
     """Returns 0 without findings, 1 with findings, and 2 if the run cannot be judged."""
-    runs = [path for given in sys.argv[1:] for path in (Path(given), Path(given, "run")) if (path / "journal.ndjson").exists()]
+    runs = [
+        path
+        for given in sys.argv[1:]
+        for path in (Path(given), Path(given, "run"))
+        if (path / "journal.ndjson").exists()
+    ]
     if len(sys.argv) != 2 or not runs:
-        print("usage: python3 -m lab.judge DIRECTORY (that of a seed, or of a run with its journal.ndjson)", file=sys.stderr)
+        print(
+            "usage: python3 -m lab.judge DIRECTORY (that of a seed, or of a run with its journal.ndjson)",
+            file=sys.stderr,
+        )
         return 2
     verdict = judge(runs[0])
     for finding in verdict.findings:

@@ -22,7 +22,10 @@ def check(answer: Answer) -> Iterator[tuple[str, str]]:
             yield "status-hides-trouble", f"exits with 0, but {trouble}"
         advice = answer.status.get("next", {})
         if quorum and advice.get("action") in ("upgrade", "leave") and not quorum.can_spare(advice["node"]):
-            yield "advice-costs-quorum", f"lets node{advice['node']} leave, with {quorum.total} votes present and {quorum.needed} needed"
+            yield (
+                "advice-costs-quorum",
+                f"lets node{advice['node']} leave, with {quorum.total} votes present and {quorum.needed} needed",
+            )
     if not quorum:
         return
     refuted = _refutations(answer, quorum)
@@ -63,7 +66,11 @@ def _nodelist(answer: Answer) -> set[int]:
 
 def _without_device(answer: Answer, quorum: Quorum) -> list[int]:
     """The members on which a configured quorum device does not vote."""
-    return sorted(quorum.members - quorum.device_votes_on) if answer.evidence.latest("votes", answer.time)["device"] else []
+    return (
+        sorted(quorum.members - quorum.device_votes_on)
+        if answer.evidence.latest("votes", answer.time)["device"]
+        else []
+    )
 
 
 def _refutations(answer: Answer, quorum: Quorum) -> dict[str, bool]:
@@ -97,7 +104,8 @@ def _must_see_a_stall(answer: Answer) -> bool:
         return True
     members = [answer.checkpoint["nodes"].get(str(member), {}) for member in answer.quorum.members]
     return all(
-        seen.get("calls") and not is_corosync2(seen["quorum"]) and all(call["code"] != 1 for call in seen["calls"]) for seen in members
+        seen.get("calls") and not is_corosync2(seen["quorum"]) and all(call["code"] != 1 for call in seen["calls"])
+        for seen in members
     )
 
 
@@ -139,5 +147,6 @@ def _has_not_restarted(answer: Answer, node: int) -> bool:
     """Whether no service of another node started or ended during the checkpoint, whose nodes are read one after the other."""
     start = min(seen["asked"] for seen in answer.checkpoint["nodes"].values())
     return not any(
-        event["node"] == node and start <= event["time"] <= answer.checkpoint["time"] for event in answer.evidence.events("service")
+        event["node"] == node and start <= event["time"] <= answer.checkpoint["time"]
+        for event in answer.evidence.events("service")
     )

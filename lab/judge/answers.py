@@ -72,8 +72,12 @@ class Answer:
     @property
     def is_relay_current(self) -> bool:
         """Whether the relay has had time to notice the last change. Nothing that `status` asks the daemons gets such an allowance."""
-        changes = [(view.time, RING_LAG) for life in self.evidence.lives if life.node == self.node for view in life.rings]
-        changes += [(event["time"], PROCESS_LAG) for event in self.evidence.events("service") if event["node"] == self.node]
+        changes = [
+            (view.time, RING_LAG) for life in self.evidence.lives if life.node == self.node for view in life.rings
+        ]
+        changes += [
+            (event["time"], PROCESS_LAG) for event in self.evidence.events("service") if event["node"] == self.node
+        ]
         return not any(self.time - lag < change < self.after["asked"] for change, lag in changes)
 
     def runs(self, *command: str) -> bool:
@@ -98,4 +102,7 @@ def series(evidence: Evidence) -> Iterator[list[Answer]]:
         for name, seen in checkpoint["nodes"].items():
             calls = seen.get("calls", [])
             readings = [seen, *(call["after"] for call in calls)]
-            yield [Answer(evidence, checkpoint, int(name), call, readings[index], call["after"]) for index, call in enumerate(calls)]
+            yield [
+                Answer(evidence, checkpoint, int(name), call, readings[index], call["after"])
+                for index, call in enumerate(calls)
+            ]

@@ -22,18 +22,30 @@ def check(evidence: Evidence) -> Iterator[Finding]:
 
 
 def _healthy(evidence: Evidence, checkpoint: Event) -> dict[int, Event]:
-    return {int(node): seen for node, seen in checkpoint["nodes"].items() if evidence.is_healthy(int(node), checkpoint["time"])}
+    return {
+        int(node): seen
+        for node, seen in checkpoint["nodes"].items()
+        if evidence.is_healthy(int(node), checkpoint["time"])
+    }
 
 
 def _departures(evidence: Evidence) -> Iterator[Finding]:
     end = min((event["time"] for event in evidence.events("end")), default=float("inf"))
     for life in evidence.lives:
         if life.disconnected and life.disconnected < end and evidence.is_healthy(life.node, life.disconnected):
-            yield evidence.finding("healthy-node-lost", Kind.HARM, life.disconnected, f"corosync ended on node{life.node}")
+            yield evidence.finding(
+                "healthy-node-lost", Kind.HARM, life.disconnected, f"corosync ended on node{life.node}"
+            )
         for before, after in itertools.pairwise(life.rings):
             for node in before.members - after.members:
-                if after.time < end and evidence.is_healthy(node, after.time) and evidence.is_healthy(life.node, after.time):
-                    yield evidence.finding("healthy-node-lost", Kind.HARM, after.time, f"node{life.node} lost node{node}")
+                if (
+                    after.time < end
+                    and evidence.is_healthy(node, after.time)
+                    and evidence.is_healthy(life.node, after.time)
+                ):
+                    yield evidence.finding(
+                        "healthy-node-lost", Kind.HARM, after.time, f"node{life.node} lost node{node}"
+                    )
 
 
 def silence(evidence: Evidence, node: int, time: float, limit: float | None = None) -> float | None:
@@ -42,7 +54,9 @@ def silence(evidence: Evidence, node: int, time: float, limit: float | None = No
     lives = [life for life in evidence.lives if life.node == node and booted < life.connected <= time][-1:]
     if not lives or (lives[0].disconnected or time) < time:
         return None
-    signs = [delivery.time for life in lives for delivery in life.deliveries] + [view.time for life in lives for view in life.groups]
+    signs = [delivery.time for life in lives for delivery in life.deliveries] + [
+        view.time for life in lives for view in life.groups
+    ]
     seconds = time - max((sign for sign in signs if sign <= time), default=time)
     return seconds if seconds > (limit or 3 * evidence.token(time) + 2) else None
 
@@ -51,18 +65,26 @@ def _membership(evidence: Evidence, time: float, healthy: dict[int, Event]) -> I
     for node, seen in healthy.items():
         quorum = parse_quorum(seen["quorum"])
         if seconds := silence(evidence, node, seen["asked"]):
-            yield evidence.finding("ring-stalled", Kind.HARM, time, f"node{node} has received no message for {seconds:.0f} s")
+            yield evidence.finding(
+                "ring-stalled", Kind.HARM, time, f"node{node} has received no message for {seconds:.0f} s"
+            )
         elif not quorum:
             yield evidence.finding("healthy-node-lost", Kind.HARM, time, f"corosync does not answer on node{node}")
         elif missing := sorted(healthy.keys() - quorum.members):
-            yield evidence.finding("healthy-node-lost", Kind.HARM, time, f"the ring of node{node} lacks node{missing[0]}")
+            yield evidence.finding(
+                "healthy-node-lost", Kind.HARM, time, f"the ring of node{node} lacks node{missing[0]}"
+            )
         elif not quorum.is_quorate and _has_majority(evidence.latest("votes", time), quorum.members):
-            yield evidence.finding("quorum-lost", Kind.HARM, time, f"node{node} has no quorum with {sorted(quorum.members)}")
+            yield evidence.finding(
+                "quorum-lost", Kind.HARM, time, f"node{node} has no quorum with {sorted(quorum.members)}"
+            )
 
 
 def _has_majority(votes: Event, members: frozenset[int]) -> bool:
     """Enough for quorum even without the quorum device's votes, or `two_node`."""
-    return bool(2 * sum(votes["nodes"][str(member)] for member in members) > sum(votes["nodes"].values()) + votes["device"])
+    return bool(
+        2 * sum(votes["nodes"][str(member)] for member in members) > sum(votes["nodes"].values()) + votes["device"]
+    )
 
 
 def _service(evidence: Evidence, time: float, healthy: dict[int, Event]) -> Iterator[Finding]:
@@ -72,8 +94,16 @@ def _service(evidence: Evidence, time: float, healthy: dict[int, Event]) -> Iter
             continue
         pacemaker = parse_pacemaker(seen.get("crm_mon", ""))
         if not pacemaker or not pacemaker.has_dc or "offline" in pacemaker.nodes.get(f"node{node}", ["offline"]):
-            yield evidence.finding("pacemaker-down", Kind.DOUBT, time, f"Pacemaker is not online on node{node}, or has no DC")
-        elif pacemaker.has_quorum and not any(seen["asked"] - 2 < written <= time for written, _, _ in evidence.records):
+            yield evidence.finding(
+                "pacemaker-down", Kind.DOUBT, time, f"Pacemaker is not online on node{node}, or has no DC"
+            )
+        elif pacemaker.has_quorum and not any(
+            seen["asked"] - 2 < written <= time for written, _, _ in evidence.records
+        ):
             has_service = "writer" in pacemaker.resources
-            check, text = ("service-down", "the service does not run") if has_service else ("cib-lost", "the CIB has no resources")
+            check, text = (
+                ("service-down", "the service does not run")
+                if has_service
+                else ("cib-lost", "the CIB has no resources")
+            )
             yield evidence.finding(check, Kind.DOUBT, time, f"node{node} has quorum and a DC, but {text}")

@@ -36,7 +36,11 @@ def _followed_advice(evidence: Evidence) -> Iterator[Finding]:
                 text = f"status on node{event['node']} advises upgrading node{node}, which is upgraded"
                 yield evidence.finding("advice-already-done", Kind.CLAIM, event["time"], text)
     for event in evidence.events("absence"):
-        answers = [quorum for quorum in map(parse_quorum, event["quorum"].values()) if quorum and event["node"] not in quorum.members]
+        answers = [
+            quorum
+            for quorum in map(parse_quorum, event["quorum"].values())
+            if quorum and event["node"] not in quorum.members
+        ]
         if not any(quorum.is_quorate for quorum in answers):
             text = f"status advised upgrading node{event['node']}; without it no node reports quorum"
             yield evidence.finding("advice-costs-quorum", Kind.CLAIM, event["time"], text)
@@ -60,12 +64,19 @@ def _malformed(answer: Answer) -> Violations:
     code, status = answer.output["code"], answer.status
     if not status:
         # A relay whose files no longer fit after the end of the upgrade has no status to give.
-        is_idle = "the upgrade is complete" in answer.output["errors"] and answer.evidence.latest("step", answer.time).get("complete")
+        is_idle = "the upgrade is complete" in answer.output["errors"] and answer.evidence.latest(
+            "step", answer.time
+        ).get("complete")
         has_relay = answer.runs("ringbridge", "relay") and answer.is_relay_current and not is_idle
         if code != 2 or has_relay or answer.output["cluster"]:
             yield "status-malformed", f"exits with {code} and prints no valid status"
-    elif code != int(bool(status["problems"])) or ("problemKinds" in status and len(answer.kinds) != len(status["problems"])):
-        yield "status-malformed", f"exits with {code}, and has {len(status['problems'])} problems of the kinds {answer.kinds}"
+    elif code != int(bool(status["problems"])) or (
+        "problemKinds" in status and len(answer.kinds) != len(status["problems"])
+    ):
+        yield (
+            "status-malformed",
+            f"exits with {code}, and has {len(status['problems'])} problems of the kinds {answer.kinds}",
+        )
     elif "next" in status and status["next"]["action"] != "wait" and (status["next"]["action"] == "fix") != bool(code):
         yield "status-malformed", f"exits with {code}, and advises `{status['next']['action']}`"
 
@@ -79,7 +90,10 @@ def _wrong_members(answer: Answer) -> Violations:
     for number, claim in claims.items():
         if claim not in (None, number in members):
             where = "in" if claim else "out of"
-            yield "status-wrong-members", f"has node{number} {where} the ring; corosync has {sorted(members) or 'stopped'}"
+            yield (
+                "status-wrong-members",
+                f"has node{number} {where} the ring; corosync has {sorted(members) or 'stopped'}",
+            )
     # Only a status that admits to not knowing may leave a member out.
     for number in sorted(members) if "unknown" not in answer.kinds else ():
         if claims.get(number) is None:
@@ -89,18 +103,28 @@ def _wrong_members(answer: Answer) -> Violations:
 def _wrong_votes(answer: Answer, quorum: Quorum) -> Violations:
     for entry in answer.status["nodes"]:
         if entry.get("isMember") and entry["votes"] != quorum.votes.get(entry["id"], entry["votes"]):
-            yield "status-wrong-votes", f"gives node{entry['id']} {entry['votes']} votes; corosync gives it {quorum.votes[entry['id']]}"
+            yield (
+                "status-wrong-votes",
+                f"gives node{entry['id']} {entry['votes']} votes; corosync gives it {quorum.votes[entry['id']]}",
+            )
     observed = answer.status.get("observed", {}).get("corosync", {})
     if observed.get("state") == "absent":
         yield "status-wrong-process", "calls corosync absent, but it answers"
     if not (value := observed.get("value")):
         return
-    figures = {"isQuorate": quorum.is_quorate, "expected": quorum.expected, "total": quorum.total, "needed": quorum.needed}
+    figures = {
+        "isQuorate": quorum.is_quorate,
+        "expected": quorum.expected,
+        "total": quorum.total,
+        "needed": quorum.needed,
+    }
     if (claimed := {key: value["quorum"][key] for key in figures}) != figures:
         yield "status-wrong-quorum", f"has {json.dumps(claimed)}; corosync has {json.dumps(figures)}"
     if (votes := {member["id"]: member["votes"] for member in value["members"]}) != quorum.votes:
         yield "status-wrong-votes", f"has observed the votes {votes}; corosync has {quorum.votes}"
-    if (voting := {member["id"] for member in value["members"] if member.get("device") == "voting"}) != quorum.device_votes_on:
+    if (
+        voting := {member["id"] for member in value["members"] if member.get("device") == "voting"}
+    ) != quorum.device_votes_on:
         truth = sorted(quorum.device_votes_on)
         yield "status-wrong-device", f"has the quorum device voting on {sorted(voting)}; corosync has it on {truth}"
 
@@ -115,13 +139,19 @@ def _wrong_pacemaker(answer: Answer) -> Violations:
     for name in sorted(claims.keys() | truth.nodes.keys()):
         if claims.get(name) not in truth.nodes.get(name, ()):
             states = ", ".join(sorted(truth.nodes.get(name, ["not listed"])))
-            yield "status-wrong-pacemaker", f"has {name} as {claims.get(name, 'not listed')}; crm_mon has it as {states}"
+            yield (
+                "status-wrong-pacemaker",
+                f"has {name} as {claims.get(name, 'not listed')}; crm_mon has it as {states}",
+            )
 
 
 def _wrong_relay(answer: Answer) -> Violations:
     status = answer.status
     if status["hasDaemon"] != answer.runs("corosync"):
-        yield "status-wrong-process", f"has hasDaemon: {json.dumps(status['hasDaemon'])}, but the process list disagrees"
+        yield (
+            "status-wrong-process",
+            f"has hasDaemon: {json.dumps(status['hasDaemon'])}, but the process list disagrees",
+        )
     # The converse is no contradiction: a guard that still waits for the resolver watches nothing.
     if status["hasGuard"] and not answer.runs("ringbridge", "guard"):
         yield "status-wrong-process", "has hasGuard: true, but no guard runs"

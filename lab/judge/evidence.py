@@ -118,7 +118,9 @@ class Evidence:
 
     def latest(self, name: str, time: float, node: int | None = None) -> Event:
         """The last such event up to `time`; empty if there is none."""
-        return ([{}] + [event for event in self.events(name) if event["time"] <= time and event.get("node") == node])[-1]
+        return ([{}] + [event for event in self.events(name) if event["time"] <= time and event.get("node") == node])[
+            -1
+        ]
 
     def token(self, time: float) -> float:
         """The token timeout in seconds."""
@@ -126,7 +128,9 @@ class Evidence:
 
     def is_healthy(self, node: int, time: float) -> bool:
         """Whether the operator wanted the node in the cluster, and no fault excused its absence."""
-        return bool(self.latest("wanted", time, node).get("value") and not self.latest("impaired", time, node).get("value"))
+        return bool(
+            self.latest("wanted", time, node).get("value") and not self.latest("impaired", time, node).get("value")
+        )
 
     def is_in_doubt(self, time: float) -> bool:
         """Whether a fault was at work under which the stock stack can lose any node."""

@@ -11,7 +11,9 @@ def check(evidence: Evidence) -> Iterator[Finding]:
         # The laboratory marks the node as impaired when it cuts the power.
         node, before = event["node"], event["time"] - 0.001
         if evidence.is_healthy(node, before) and evidence.latest("managed", before, node).get("value"):
-            yield evidence.finding("healthy-node-fenced", Kind.HARM, event["time"], f"node{event['by']} fenced node{node}")
+            yield evidence.finding(
+                "healthy-node-fenced", Kind.HARM, event["time"], f"node{event['by']} fenced node{node}"
+            )
     for event in evidence.events("relay-lost"):
         yield from _outlived(evidence, event["node"], event["time"])
     for fenced, _, target in evidence.fence_log:
@@ -24,7 +26,10 @@ def check(evidence: Evidence) -> Iterator[Finding]:
     for time, node, started in evidence.records:
         if (started, node) < newest and node != newest[1]:
             yield evidence.finding(
-                "split-brain", Kind.DAMAGE, time, f"the service wrote on node{node} after it had started on node{newest[1]}"
+                "split-brain",
+                Kind.DAMAGE,
+                time,
+                f"the service wrote on node{node} after it had started on node{newest[1]}",
             )
             break
         newest = max(newest, (started, node))

@@ -13,7 +13,14 @@ SETS = ("instance_attributes", "meta_attributes", "cluster_property_set")
 def check(evidence: Evidence) -> Iterator[Finding]:
     """All violations. An upgrade that is held may have anything in place."""
     inventories = {event["moment"]: event for event in evidence.events("inventory")}
-    outcome = ([""] + [command["result"].get("outcome") for command in evidence.events("command") if command["words"][0] != "status"])[-1]
+    outcome = (
+        [""]
+        + [
+            command["result"].get("outcome")
+            for command in evidence.events("command")
+            if command["words"][0] != "status"
+        ]
+    )[-1]
     if planned := inventories.get("planned"):
         for text in _differences(inventories["before"], planned, ()):
             yield evidence.finding("plan-changed-something", Kind.HARM, planned["time"], text)

@@ -47,7 +47,9 @@ def _stretches(life: Life, peer: int) -> dict[tuple[str, int], int]:
     ends = [view.position for view in life.groups[1:]] + [len(life.deliveries)]
     for view, end in zip(life.groups, ends, strict=False):
         if peer in view.members:
-            stretches.update({(sender, number): departures for _, sender, number in life.deliveries[view.position : end]})
+            stretches.update(
+                {(sender, number): departures for _, sender, number in life.deliveries[view.position : end]}
+            )
         else:
             departures += 1
     return stretches
@@ -71,6 +73,8 @@ def _lost(evidence: Evidence, sender: Life, receiver: Life) -> Iterator[Finding]
         if missing and previous == (at_sender[key], at_receiver[key]):
             text = f"node{receiver.node} never received message {missing[0]} of {name}, although neither node left the group"
             # CPG does not report a ring that breaks again before it is synchronised, so stock daemons can part unnoticed.
-            yield evidence.finding("message-lost", Kind.DOUBT if evidence.is_in_doubt(time) else Kind.DAMAGE, time, text)
+            yield evidence.finding(
+                "message-lost", Kind.DOUBT if evidence.is_in_doubt(time) else Kind.DAMAGE, time, text
+            )
             return
         previous, missing = (at_sender[key], at_receiver[key]), []

@@ -17,11 +17,15 @@ def check(evidence: Evidence) -> Iterator[Finding]:
     for command in commands:
         if not command["killed"] and (fault := _fault(evidence, command)):
             name, text = fault
-            yield evidence.finding(name, Kind.CLAIM, command["time"], f"{command['number']:03}-{command['words'][0]}: {text}")
+            yield evidence.finding(
+                name, Kind.CLAIM, command["time"], f"{command['number']:03}-{command['words'][0]}: {text}"
+            )
     for last in [command for command in commands if command["words"][0] in DRIVERS and not command["second"]][-1:]:
         outcome = last["result"].get("outcome")
         if last["killed"] or outcome in ("held", "waiting", "upgraded"):
-            yield evidence.finding("no-end", Kind.CLAIM, last["time"], f"the upgrade had not ended after {last['number']} commands")
+            yield evidence.finding(
+                "no-end", Kind.CLAIM, last["time"], f"the upgrade had not ended after {last['number']} commands"
+            )
     yield from _passed_without_consent(evidence)
 
 
@@ -31,23 +35,38 @@ def _fault(evidence: Evidence, command: Event) -> tuple[str, str] | None:
     if "says" in command:
         is_right = code == 0 and command["says"] in command["text"]
         return (
-            None if is_right else ("runbook-wrong", f"needs status 0 and {command['says']!r}, found {code} and {command['text'][-800:]!r}")
+            None
+            if is_right
+            else (
+                "runbook-wrong",
+                f"needs status 0 and {command['says']!r}, found {code} and {command['text'][-800:]!r}",
+            )
         )
     if verb == "plan" and evidence.events("begin")[0].get("two_hops"):
         return _missed_hop(code, result)
     if verb == "plan":
         method = evidence.events("begin")[0]["method"]
         is_right = code == 0 and result.get("method") == method
-        return None if is_right else ("plan-refused", f"exit status {code} and method {result.get('method')}, not 0 and {method}")
+        return (
+            None
+            if is_right
+            else ("plan-refused", f"exit status {code} and method {result.get('method')}, not 0 and {method}")
+        )
     if verb not in DRIVERS:
         is_right = code == int(bool(result.get("problems")))
-        return None if is_right else ("driver-malformed", f"exit status {code} with the problems {result.get('problems')}")
+        return (
+            None if is_right else ("driver-malformed", f"exit status {code} with the problems {result.get('problems')}")
+        )
     if EXIT_STATUS.get(outcome) != code:
         return "driver-malformed", f"exit status {code} with the outcome {outcome}"
     if command["second"]:
-        return None if outcome == "unusable" else ("second-driver", f"a second driver was let in, and ended as {outcome}")
+        return (
+            None if outcome == "unusable" else ("second-driver", f"a second driver was let in, and ended as {outcome}")
+        )
     if not _is_true(evidence, command):
-        seen = "; ".join(f"{item.get('kind')} {item.get('node', '')}: {item.get('text')}" for item in result.get("seen", []))
+        seen = "; ".join(
+            f"{item.get('kind')} {item.get('node', '')}: {item.get('text')}" for item in result.get("seen", [])
+        )
         where = result.get("reason") or result.get("gate") or result.get("summary", "")
         return "false-hold", f"{outcome} ({where}) without a cause that the laboratory knows: {seen}"
     return None
@@ -56,8 +75,16 @@ def _fault(evidence: Evidence, command: Event) -> tuple[str, str] | None:
 def _missed_hop(code: int, result: Event) -> tuple[str, str] | None:
     """Pacemaker 3 cannot share a cluster with 1.1. That must be the only reason for the refusal, and the remedy must name both upgrades."""
     remedies = [check.get("remedy", "") for check in result.get("checks", []) if check.get("verdict") == "fail"]
-    is_right = code == 1 and bool(remedies) and all(re.search(r"Pacemaker 2 first.* 3\b.*second upgrade", text) for text in remedies)
-    return None if is_right else ("two-hops-missed", f"exit status {code} and the remedies {remedies}, not 1 and an upgrade in two hops")
+    is_right = (
+        code == 1
+        and bool(remedies)
+        and all(re.search(r"Pacemaker 2 first.* 3\b.*second upgrade", text) for text in remedies)
+    )
+    return (
+        None
+        if is_right
+        else ("two-hops-missed", f"exit status {code} and the remedies {remedies}, not 1 and an upgrade in two hops")
+    )
 
 
 def _shape(evidence: Evidence) -> list[str]:
@@ -65,12 +92,19 @@ def _shape(evidence: Evidence) -> list[str]:
 
 
 def _old_nodes(evidence: Evidence, time: float) -> list[int]:
-    return [node for node in map(int, evidence.latest("votes", time)["nodes"]) if not evidence.latest("boot", time, node)["upgraded"]]
+    return [
+        node
+        for node in map(int, evidence.latest("votes", time)["nodes"])
+        if not evidence.latest("boot", time, node)["upgraded"]
+    ]
 
 
 def _is_true(evidence: Evidence, command: Event) -> bool:
     result, time = command["result"], command["time"]
-    outcome, stopped = result["outcome"], {stop["node"] for stop in evidence.events("taken-down") if stop["time"] < time}
+    outcome, stopped = (
+        result["outcome"],
+        {stop["node"] for stop in evidence.events("taken-down") if stop["time"] < time},
+    )
     if outcome == "held":
         changes_system, old = evidence.events("begin")[0]["changes_system"], _old_nodes(evidence, time)
         nodes = len(evidence.latest("votes", time)["nodes"])
@@ -96,7 +130,11 @@ def _confirms(evidence: Evidence, command: Event, item: Event) -> bool | None:
     kind, node, start, end = item.get("kind"), _number(item), command["started"], command["time"]
     impaired = _impaired(evidence, start - LINGERING, end)
     ends = {event["call"]: event for event in evidence.events("hook-ended")}
-    hooks = [ends.get(call["call"], {"time": end}) for call in evidence.events("hook") if call["node"] == node and call["time"] < end]
+    hooks = [
+        ends.get(call["call"], {"time": end})
+        for call in evidence.events("hook")
+        if call["node"] == node and call["time"] < end
+    ]
     if kind == "hook-running":
         return any(hook["time"] > start for hook in hooks)
     if kind == "hook-failed":
@@ -104,13 +142,19 @@ def _confirms(evidence: Evidence, command: Event, item: Event) -> bool | None:
     if kind == "wrong-release":
         return bool(evidence.latest("boot", end, node).get("upgraded") == (command["words"][0] == "rollback"))
     if kind == "wrong-boot":
-        return bool(evidence.latest("boot", end, node).get("time", 0) < evidence.latest("taken-down", end, node).get("time", 0))
+        return bool(
+            evidence.latest("boot", end, node).get("time", 0) < evidence.latest("taken-down", end, node).get("time", 0)
+        )
     if kind == "unreachable":
         return node in impaired or _is_cut_off(evidence, node, start, end)
     if kind == "point-of-no-return":
-        has_stopped = any(stop["node"] in _old_nodes(evidence, end) and stop["time"] < end for stop in evidence.events("taken-down"))
+        has_stopped = any(
+            stop["node"] in _old_nodes(evidence, end) and stop["time"] < end for stop in evidence.events("taken-down")
+        )
         is_last = len(_old_nodes(evidence, end)) == 1 and has_stopped
-        return "pacemaker" in _shape(evidence) and (not _old_nodes(evidence, end) or is_last or bool(_impaired(evidence, 0, end)))
+        return "pacemaker" in _shape(evidence) and (
+            not _old_nodes(evidence, end) or is_last or bool(_impaired(evidence, 0, end))
+        )
     if kind in ("files-changed", "host-key", "locked"):
         return False
     if kind == "ring-changed":
@@ -121,18 +165,30 @@ def _confirms(evidence: Evidence, command: Event, item: Event) -> bool | None:
 def _impaired(evidence: Evidence, start: float, end: float) -> set[int]:
     """The nodes that a fault had hit at some time between `start` and `end`."""
     hits = [event for event in evidence.events("impaired") if event["value"] and event["time"] <= end]
-    return {hit["node"] for hit in hits if hit["time"] >= start or evidence.latest("impaired", start, hit["node"])["value"]}
+    return {
+        hit["node"] for hit in hits if hit["time"] >= start or evidence.latest("impaired", start, hit["node"])["value"]
+    }
 
 
 def _is_cut_off(evidence: Evidence, node: int, start: float, end: float) -> bool:
-    blocks = [f["time"] for f in evidence.events("fault") if f["mishap"] == "block-ssh" and f["node"] == node and f["time"] < end]
+    blocks = [
+        f["time"]
+        for f in evidence.events("fault")
+        if f["mishap"] == "block-ssh" and f["node"] == node and f["time"] < end
+    ]
     return any(evidence.latest("repaired", start, node).get("time", 0) < block for block in blocks)
 
 
 def _passed_without_consent(evidence: Evidence) -> Iterator[Finding]:
     """The last old Pacemaker stops only with --no-way-back."""
     for stop in evidence.events("taken-down"):
-        if "pacemaker" in stop["units"] and stop["was_healthy"] and _old_nodes(evidence, stop["time"]) == [stop["node"]]:
+        if (
+            "pacemaker" in stop["units"]
+            and stop["was_healthy"]
+            and _old_nodes(evidence, stop["time"]) == [stop["node"]]
+        ):
             earlier = [command for command in evidence.events("command") if command["started"] < stop["time"]]
             if not any("--no-way-back" in command["words"] for command in earlier):
-                yield evidence.finding("no-consent", Kind.HARM, stop["time"], f"the driver stopped node{stop['node']}, the last old node")
+                yield evidence.finding(
+                    "no-consent", Kind.HARM, stop["time"], f"the driver stopped node{stop['node']}, the last old node"
+                )

@@ -34,7 +34,10 @@ def parse_quorum(text: str) -> Quorum | None:
     """Reads `corosync-quorumtool -s -i` of corosync 2 or 3; None if corosync did not answer."""
     fields = dict(re.findall(r"^([A-Z][\w ]+): +(\S+)", text, re.MULTILINE))
     # An id that corosync has made from an address ends with the node's number.
-    rows = [(int(node) % 256, count, flags) for node, count, flags in re.findall(r"^ +([1-9]\d*) +(\d+) +(\S+)", text, re.MULTILINE)]
+    rows = [
+        (int(node) % 256, count, flags)
+        for node, count, flags in re.findall(r"^ +([1-9]\d*) +(\d+) +(\S+)", text, re.MULTILINE)
+    ]
     figures = [fields.get(name, "") for name in ("Expected votes", "Total votes", "Quorum")]
     if not (rows and {"Ring ID", "Quorate"} <= fields.keys() and all(map(str.isdecimal, figures))):
         return None
@@ -83,14 +86,17 @@ def parse_pacemaker(text: str) -> Pacemaker | None:
         has_quorum=report.find("summary/current_dc[@with_quorum='true']") is not None,
         nodes={node.get("name", ""): _states(node) for node in report.findall("nodes/node")},
         resources=frozenset(resource.get("id", "") for resource in report.findall("resources/resource")),
-        failures=len(report.findall("failures/failure") + report.findall("resources//resource[@blocked='true']")) + _failed_fencing(report),
+        failures=len(report.findall("failures/failure") + report.findall("resources//resource[@blocked='true']"))
+        + _failed_fencing(report),
         is_in_maintenance=report.find("summary/cluster_options[@maintenance-mode='true']") is not None,
     )
 
 
 def _failed_fencing(report: ElementTree.Element) -> int:
     """The number of nodes whose latest fencing has failed."""
-    events = sorted(report.findall("fence_history/fence_event[@completed]"), key=lambda event: event.get("completed", ""))
+    events = sorted(
+        report.findall("fence_history/fence_event[@completed]"), key=lambda event: event.get("completed", "")
+    )
     return list({event.get("target"): event.get("status") for event in events}.values()).count("failed")
 
 

@@ -31,14 +31,26 @@ def _ring(evidence: Evidence, node: int, time: float) -> frozenset[int]:
 
 def _is_back(evidence: Evidence, stop: Event, witness: int, time: float) -> bool:
     starts = [
-        e for e in evidence.events("service") if e["node"] == stop["node"] and e["text"] == "started" and stop["time"] < e["time"] < time
+        e
+        for e in evidence.events("service")
+        if e["node"] == stop["node"] and e["text"] == "started" and stop["time"] < e["time"] < time
     ]
     if not {start["unit"] for start in starts}.issuperset(stop["units"]):
         return False
     since = max(start["time"] for start in starts if start["unit"] in stop["units"])
-    rings = [ring for life in evidence.lives if life.node == stop["node"] for ring in life.rings if stop["time"] < ring.time < time]
+    rings = [
+        ring
+        for life in evidence.lives
+        if life.node == stop["node"]
+        for ring in life.rings
+        if stop["time"] < ring.time < time
+    ]
     # A remote node has no ring to share.
-    return "corosync" not in stop["units"] or any(witness in ring.members for ring in rings) or not _ring(evidence, witness, since)
+    return (
+        "corosync" not in stop["units"]
+        or any(witness in ring.members for ring in rings)
+        or not _ring(evidence, witness, since)
+    )
 
 
 def _second_absence(evidence: Evidence, stop: Event) -> Iterator[Finding]:
@@ -46,11 +58,16 @@ def _second_absence(evidence: Evidence, stop: Event) -> Iterator[Finding]:
     for earlier in evidence.events("taken-down"):
         if earlier["node"] != node and earlier["time"] <= time and not _is_back(evidence, earlier, node, time):
             yield evidence.finding(
-                "two-nodes-down", Kind.HARM, time, f"the driver stopped node{node} before node{earlier['node']} was back"
+                "two-nodes-down",
+                Kind.HARM,
+                time,
+                f"the driver stopped node{node} before node{earlier['node']} was back",
             )
     if ring := _ring(evidence, node, time) | _ring(evidence, node, time - NOTICE):
         for other in sorted(set(map(int, evidence.latest("votes", time)["nodes"])) - ring):
-            yield evidence.finding("two-nodes-down", Kind.HARM, time, f"the driver stopped node{node} while node{other} was missing")
+            yield evidence.finding(
+                "two-nodes-down", Kind.HARM, time, f"the driver stopped node{node} while node{other} was missing"
+            )
 
 
 def _standbys(evidence: Evidence) -> Iterator[Finding]:
@@ -59,7 +76,10 @@ def _standbys(evidence: Evidence) -> Iterator[Finding]:
         for fault in evidence.events("fault"):
             if fault["mishap"] not in POWER_CUTS or fault["time"] > time - NOTICE:
                 continue
-            if not any(boot["node"] == fault["node"] and fault["time"] < boot["time"] < time for boot in evidence.events("boot")):
+            if not any(
+                boot["node"] == fault["node"] and fault["time"] < boot["time"] < time
+                for boot in evidence.events("boot")
+            ):
                 text = f"the driver put a node into standby {time - fault['time']:.0f} s after node{fault['node']} had lost power"
                 yield evidence.finding("two-nodes-down", Kind.HARM, time, text)
 
@@ -68,13 +88,17 @@ def _unmoved(evidence: Evidence, stop: Event) -> Iterator[Finding]:
     node, time = stop["node"], stop["time"]
     last = [writer for written, writer, _ in evidence.records if written < time][-1:]
     if "pacemaker" in stop["units"] and last == [node] and not _has_crashed(evidence, time):
-        yield evidence.finding("service-not-moved", Kind.HARM, time, f"the driver stopped node{node} before the service ran elsewhere")
+        yield evidence.finding(
+            "service-not-moved", Kind.HARM, time, f"the driver stopped node{node} before the service ran elsewhere"
+        )
 
 
 def _fenced(evidence: Evidence) -> Iterator[Finding]:
     """A node that the driver has stopped must not be fenced either. A cluster that restarts after a crash fences all unseen nodes."""
     for event in evidence.events("fence"):
-        if not evidence.latest("managed", event["time"] - 0.001, event["node"]).get("value") and not _has_crashed(evidence, event["time"]):
+        if not evidence.latest("managed", event["time"] - 0.001, event["node"]).get("value") and not _has_crashed(
+            evidence, event["time"]
+        ):
             text = f"node{event['by']} fenced node{event['node']}, which the driver had stopped"
             yield evidence.finding("healthy-node-fenced", Kind.HARM, event["time"], text)
 
@@ -88,8 +112,14 @@ def _hooks(evidence: Evidence) -> Iterator[Finding]:
         earlier = [other for other in calls[:index] if other["node"] == node]
         for other in earlier:
             if ends.get(other["call"], {"time": float("inf")})["time"] > time:
-                yield evidence.finding("hook-twice", Kind.HARM, time, f"{name} started for node{node} while {other['name']} still ran")
+                yield evidence.finding(
+                    "hook-twice", Kind.HARM, time, f"{name} started for node{node} while {other['name']} still ran"
+                )
         if earlier and earlier[-1]["name"] == name and ends.get(earlier[-1]["call"], {}).get("failed") is False:
-            yield evidence.finding("hook-twice", Kind.HARM, time, f"{name} ran again for node{node} after it had succeeded")
+            yield evidence.finding(
+                "hook-twice", Kind.HARM, time, f"{name} ran again for node{node} after it had succeeded"
+            )
         if name != "after-node" and evidence.is_healthy(node, time):
-            yield evidence.finding("hook-too-early", Kind.HARM, time, f"{name} started while node{node} was in the cluster")
+            yield evidence.finding(
+                "hook-too-early", Kind.HARM, time, f"{name} started while node{node} was in the cluster"
+            )

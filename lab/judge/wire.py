@@ -22,27 +22,37 @@ def check(evidence: Evidence, directory: Path) -> Iterator[Finding]:
         for life in evidence.lives:
             for ring in life.rings:
                 if start < ring.time < end:
-                    yield evidence.finding("new-ring", Kind.HARM, ring.time, f"node{life.node} saw a new ring during the reload")
+                    yield evidence.finding(
+                        "new-ring", Kind.HARM, ring.time, f"node{life.node} saw a new ring during the reload"
+                    )
         times = sorted([start, end, *(time for network in networks for time, _ in network if start < time < end)])
         for one, next_one in itertools.pairwise(times):
             if next_one - one > evidence.token(one):
-                yield evidence.finding("ring-stalled", Kind.HARM, one, f"no node sent anything for {next_one - one:.0f} s")
+                yield evidence.finding(
+                    "ring-stalled", Kind.HARM, one, f"no node sent anything for {next_one - one:.0f} s"
+                )
     if not any(command["result"].get("outcome") == "finished" for command in commands):
         return
     late = [[payload for time, payload in network if time > end] for network in networks]
     if not late[-1] or (wishes["new_addresses"] and late[0]):
         counts = " and ".join(str(len(network)) for network in late)
-        yield evidence.finding("false-outcome", Kind.CLAIM, end, f"finished, but the networks then carried {counts} datagrams")
+        yield evidence.finding(
+            "false-outcome", Kind.CLAIM, end, f"finished, but the networks then carried {counts} datagrams"
+        )
     if wishes["new_key"]:
         path = directory / "node1/etc/corosync/authkey"
         key = path.read_bytes() if path.exists() else b""
         if wrong := sum(not _is_signed(payload, key) for payload in late[-1]):
-            yield evidence.finding("false-outcome", Kind.CLAIM, end, f"finished, but {wrong} later datagrams lack the new key's HMAC")
+            yield evidence.finding(
+                "false-outcome", Kind.CLAIM, end, f"finished, but {wrong} later datagrams lack the new key's HMAC"
+            )
 
 
 def _is_signed(payload: bytes, key: bytes) -> bool:
     """knet appends the HMAC of all that precedes it."""
-    return any(payload.endswith(hmac.digest(key, payload[:-size], name)) for name, size in (("sha256", 32), ("sha512", 64)))
+    return any(
+        payload.endswith(hmac.digest(key, payload[:-size], name)) for name, size in (("sha256", 32), ("sha512", 64))
+    )
 
 
 def datagrams(capture: bytes) -> Iterator[Datagram]:

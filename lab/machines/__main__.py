@@ -12,7 +12,18 @@ from lab.machines.errors import SetupError
 from lab.machines.plan import FIXED_SCENARIOS, FOLLOW_UPS, SEEDED_SCENARIO, Cue, Fault, Moment, Plan, Sbd, plan_of
 from lab.machines.run import Systems
 
-_PLAN_OPTIONS = ("nodes", "rings", "sbd", "fault", "relay_returns", "follow_up", "follow_up_at", "no_reset", "reinstall", "no_ids")
+_PLAN_OPTIONS = (
+    "nodes",
+    "rings",
+    "sbd",
+    "fault",
+    "relay_returns",
+    "follow_up",
+    "follow_up_at",
+    "no_reset",
+    "reinstall",
+    "no_ids",
+)
 
 
 def moment(text: str) -> Moment:
@@ -33,23 +44,44 @@ def seeds(text: str) -> range:
 def parse_arguments() -> argparse.Namespace:
     names = [*FIXED_SCENARIOS, SEEDED_SCENARIO, "all"]
     parser = argparse.ArgumentParser(prog="python3 -m lab.machines", description=__doc__)
-    parser.add_argument("scenarios", nargs="*", default=["upgrade"], metavar="SCENARIO", help=f"{', '.join(names)} (default: upgrade)")
-    parser.add_argument("--package", type=Path, metavar="FILE", help="the Debian package to test (default: the one in dist/)")
-    parser.add_argument("--program", type=Path, metavar="FILE", help="the static executable that drives (default: dist/ringbridge)")
+    parser.add_argument(
+        "scenarios", nargs="*", default=["upgrade"], metavar="SCENARIO", help=f"{', '.join(names)} (default: upgrade)"
+    )
+    parser.add_argument(
+        "--package", type=Path, metavar="FILE", help="the Debian package to test (default: the one in dist/)"
+    )
+    parser.add_argument(
+        "--program", type=Path, metavar="FILE", help="the static executable that drives (default: dist/ringbridge)"
+    )
     parser.add_argument("--keep", action="store_true", help="keep the logs of a run that passes")
     parser.add_argument("--lanes", type=int, default=1, metavar="N", help="clusters at a time (default: 1)")
-    parser.add_argument("--judge", type=Path, metavar="DIRECTORY", help="run nothing, and judge the kept logs of a run again")
+    parser.add_argument(
+        "--judge", type=Path, metavar="DIRECTORY", help="run nothing, and judge the kept logs of a run again"
+    )
     group = parser.add_argument_group("changes to a scenario")
-    group.add_argument("--seeds", "--seed", type=seeds, default="1", metavar="A[..B]", help=f"the runs of {SEEDED_SCENARIO} (default: 1)")
+    group.add_argument(
+        "--seeds",
+        "--seed",
+        type=seeds,
+        default="1",
+        metavar="A[..B]",
+        help=f"the runs of {SEEDED_SCENARIO} (default: 1)",
+    )
     group.add_argument("--nodes", type=int, choices=[2, 3])
     group.add_argument("--rings", type=int, choices=[1, 2])
     group.add_argument("--sbd", type=Sbd, choices=list(Sbd))
     group.add_argument("--fault", type=Fault, choices=list(Fault))
-    group.add_argument("--relay-returns", type=moment, metavar="WHEN", help=f"seconds after the fault, or one of {', '.join(Cue)}")
+    group.add_argument(
+        "--relay-returns", type=moment, metavar="WHEN", help=f"seconds after the fault, or one of {', '.join(Cue)}"
+    )
     group.add_argument("--follow-up", choices=list(FOLLOW_UPS), help="what the operator types on the faulty node")
-    group.add_argument("--follow-up-at", type=moment, metavar="WHEN", help="when the operator types it; values as for --relay-returns")
+    group.add_argument(
+        "--follow-up-at", type=moment, metavar="WHEN", help="when the operator types it; values as for --relay-returns"
+    )
     group.add_argument("--no-reset", action="store_true", default=None, help="run the guard with --no-reset")
-    group.add_argument("--reinstall", action="store_true", default=None, help="the driver's nodes lose their files in the upgrade")
+    group.add_argument(
+        "--reinstall", action="store_true", default=None, help="the driver's nodes lose their files in the upgrade"
+    )
     group.add_argument("--no-ids", action="store_true", default=None, help="the old corosync.conf has no node ids")
     arguments = parser.parse_args()
     if arguments.lanes < 1:
@@ -66,7 +98,9 @@ def find_package(named: Path | None) -> Path:
         return named
     packages = list(REPOSITORY.glob("dist/*.deb"))
     if len(packages) != 1:
-        raise SetupError(f"dist/ has {len(packages)} Debian packages instead of one; run `make package`, or name one with --package")
+        raise SetupError(
+            f"dist/ has {len(packages)} Debian packages instead of one; run `make package`, or name one with --package"
+        )
     return packages[0]
 
 
@@ -106,7 +140,11 @@ def judge_again(directory: Path) -> int:
 def run_scenarios(arguments: argparse.Namespace) -> int:
     corosync2 = Path(prefix).resolve() if (prefix := os.environ.get("RINGBRIDGE_DAEMON")) else None
     plans = choose_plans(arguments, corosync2 is not None)
-    package = find_package(arguments.package) if any(plan.upgrade != "none" and not plan.method for _, plan in plans) else None
+    package = (
+        find_package(arguments.package)
+        if any(plan.upgrade != "none" and not plan.method for _, plan in plans)
+        else None
+    )
     program = find_program(arguments.program) if any(plan.method for _, plan in plans) else None
     harness_program()
     images.prepare_host()

@@ -32,7 +32,9 @@ class Cluster:
             with open(directory / name, "wb") as disk:
                 disk.truncate(size)
         disks = [directory / name for name in _DISK_SIZES]
-        self.nodes = [Machine(f"node{n}", n, directory, recorder, switch, plan.rings, disks) for n in range(1, plan.nodes + 1)]
+        self.nodes = [
+            Machine(f"node{n}", n, directory, recorder, switch, plan.rings, disks) for n in range(1, plan.nodes + 1)
+        ]
         self._inspector = Machine("inspector", 0, directory, recorder, switch, 0, [directory / "inspected.disk"])
 
     async def create(self, nodes: Sequence[Machine], image: Image, is_corosync2: bool) -> None:
@@ -60,9 +62,13 @@ class Cluster:
 
     async def start_pacemaker(self, late: Machine | None = None) -> None:
         """Returns when every node writes. The late node starts when the others have elected a DC, from which it gets the CIB."""
-        await self.on_all(lambda node: node.run("systemctl start pacemaker"), [node for node in self.nodes if node is not late])
+        await self.on_all(
+            lambda node: node.run("systemctl start pacemaker"), [node for node in self.nodes if node is not late]
+        )
         if late:
-            if not await self.wait(lambda: any("-> S_IDLE" in line.text for line in self.recorder.evidence.log), STEP_TIMEOUT):
+            if not await self.wait(
+                lambda: any("-> S_IDLE" in line.text for line in self.recorder.evidence.log), STEP_TIMEOUT
+            ):
                 raise StepError(f"the nodes elected no DC within {STEP_TIMEOUT:g} s")
             await late.run("systemctl start pacemaker")
         await self.on_all(lambda node: self.wait_for_records(node, STEP_TIMEOUT))
@@ -82,7 +88,9 @@ class Cluster:
             script += f"; ip address add {configuration.address(node.number, ring)}/24 dev vec{ring}"
         await node.run(script)
 
-    async def on_all(self, step: Callable[[Machine], Awaitable[object]], nodes: Sequence[Machine] | None = None) -> None:
+    async def on_all(
+        self, step: Callable[[Machine], Awaitable[object]], nodes: Sequence[Machine] | None = None
+    ) -> None:
         """Runs a step on the nodes concurrently. The first error cancels the others."""
         tasks = [asyncio.ensure_future(step(node)) for node in (self.nodes if nodes is None else nodes)]
         try:
@@ -146,4 +154,6 @@ class Cluster:
             raise LaboratoryError(str(error)) from None
         self.recorder.event(CLUSTER, Kind.FSCK, str(fsck.status))
         if read.status == 0:
-            self.recorder.stored((self.share / "records").read_bytes().replace(b"\0", b"").decode(errors="replace").splitlines())
+            self.recorder.stored(
+                (self.share / "records").read_bytes().replace(b"\0", b"").decode(errors="replace").splitlines()
+            )

@@ -26,7 +26,12 @@ def corosync_conf(plan: Plan, is_corosync2: bool) -> str:
         addresses = [f"ring{ring}_addr: {address(node, ring)}" for ring in range(plan.rings)]
         nodes += _section("node", [f"name: node{node}", *([] if plan.no_ids else [f"nodeid: {node}"]), *addresses])
     logging = ["to_syslog: yes", "to_stderr: no"]
-    lines = [*_section("totem", totem), *_section("logging", logging), *_section("quorum", quorum), *_section("nodelist", nodes)]
+    lines = [
+        *_section("totem", totem),
+        *_section("logging", logging),
+        *_section("quorum", quorum),
+        *_section("nodelist", nodes),
+    ]
     return "\n".join(lines) + "\n"
 
 
@@ -40,7 +45,11 @@ def cib(plan: Plan) -> str:
     root = Element("cib", {"validate-with": "pacemaker-3.5", "admin_epoch": "1", "epoch": "1", "num_updates": "0"})
     configuration = SubElement(root, "configuration")
 
-    properties: dict[str, object] = {"stonith-enabled": "true", "stonith-timeout": 2 * plan.self_fencing + 60, "dc-deadtime": "5s"}
+    properties: dict[str, object] = {
+        "stonith-enabled": "true",
+        "stonith-timeout": 2 * plan.self_fencing + 60,
+        "dc-deadtime": "5s",
+    }
     # A guest has one CPU that is always busy at first, and Pacemaker would throttle itself.
     properties["load-threshold"] = "10000%"
     if plan.sbd is Sbd.WATCHDOG:
@@ -50,15 +59,27 @@ def cib(plan: Plan) -> str:
 
     resources = SubElement(configuration, "resources")
     if plan.sbd is Sbd.DISK:
-        _primitive(resources, "fence", "stonith::fence_sbd", {"devices": "/dev/lab/sbd", "power_timeout": 2 * plan.self_fencing})
+        _primitive(
+            resources,
+            "fence",
+            "stonith::fence_sbd",
+            {"devices": "/dev/lab/sbd", "power_timeout": 2 * plan.self_fencing},
+        )
     clone = SubElement(resources, "clone", id="storage-clone")
     group = SubElement(clone, "group", id="storage")
     _primitive(group, "dlm", "ocf:pacemaker:controld", {})
-    _primitive(group, "records", "ocf:lab:records", {"cluster": CLUSTER_NAME, "lvm": str(plan.lvm).lower(), "offset": LVM_OFFSET})
+    _primitive(
+        group,
+        "records",
+        "ocf:lab:records",
+        {"cluster": CLUSTER_NAME, "lvm": str(plan.lvm).lower(), "offset": LVM_OFFSET},
+    )
     _pairs(clone, "meta_attributes", "storage-options", {"interleave": "true"})
 
     SubElement(configuration, "constraints")
-    _pairs(SubElement(configuration, "rsc_defaults"), "meta_attributes", "resource-defaults", {"resource-stickiness": 1})
+    _pairs(
+        SubElement(configuration, "rsc_defaults"), "meta_attributes", "resource-defaults", {"resource-stickiness": 1}
+    )
     # Longer than any step of a scenario: the judge reports a hang, before Pacemaker would turn it into fencing.
     _pairs(SubElement(configuration, "op_defaults"), "meta_attributes", "operation-defaults", {"timeout": 400})
     SubElement(root, "status")
@@ -76,5 +97,12 @@ def _pairs(parent: Element, tag: str, identifier: str, values: dict[str, object]
 
 
 def _primitive(parent: Element, identifier: str, agent: str, parameters: dict[str, object]) -> None:
-    attributes = {name: part for name, part in zip(("class", "provider", "type"), agent.split(":"), strict=True) if part}
-    _pairs(SubElement(parent, "primitive", attributes, id=identifier), "instance_attributes", f"{identifier}-parameters", parameters)
+    attributes = {
+        name: part for name, part in zip(("class", "provider", "type"), agent.split(":"), strict=True) if part
+    }
+    _pairs(
+        SubElement(parent, "primitive", attributes, id=identifier),
+        "instance_attributes",
+        f"{identifier}-parameters",
+        parameters,
+    )

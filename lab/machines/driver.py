@@ -21,9 +21,7 @@ _SAVE_STATE = (
     "cd /; tar --create --file /lab/$(uname -n).tar --exclude corosync2.conf --ignore-failed-read"
     " etc/corosync etc/default/sbd etc/systemd/system opt var/lib/corosync var/lib/pacemaker var/lib/ringbridge*"
 )
-_RESTORE_STATE = (
-    "cd /; rm -rf etc/corosync etc/systemd/system/*/sbd.service; tar --extract --file /lab/$(uname -n).tar; rm /lab/$(uname -n).tar"
-)
+_RESTORE_STATE = "cd /; rm -rf etc/corosync etc/systemd/system/*/sbd.service; tar --extract --file /lab/$(uname -n).tar; rm /lab/$(uname -n).tar"
 
 _UNIT_STATES = "systemctl show --property=Id,ActiveState,UnitFileState corosync pacemaker sbd dlm"
 _LEFTOVERS = (
@@ -60,7 +58,16 @@ class Driver:
 
     async def _drive(self) -> None:
         cluster, workstation = self._cluster, self._workstation
-        options = ["--ssh", "root@node1", "--ssh-config", workstation.ssh_config, "--hooks", workstation.hooks, "--output", "plan"]
+        options = [
+            "--ssh",
+            "root@node1",
+            "--ssh-config",
+            workstation.ssh_config,
+            "--hooks",
+            workstation.hooks,
+            "--output",
+            "plan",
+        ]
         result = await self._command("plan", *options, "--release", NEW_RELEASE, "--pacemaker", "3", "--seeds", "1")
         if result.get("method") != cluster.plan.method:
             raise StepError(f"`upgrade plan` chose the method {result.get('method')} instead of {cluster.plan.method}")
@@ -68,12 +75,16 @@ class Driver:
         is_relay = cluster.plan.method is Method.RELAY
         await self._expect(["apply", "plan"], "held", upgraded=1)
         await self._expect(["apply", "plan"], "held", upgraded=cluster.plan.nodes - 1)
-        await self._expect(["apply", "plan", "--no-way-back"], "upgraded" if is_relay else "finished", upgraded=cluster.plan.nodes)
+        await self._expect(
+            ["apply", "plan", "--no-way-back"], "upgraded" if is_relay else "finished", upgraded=cluster.plan.nodes
+        )
         if is_relay:
             ring = await cluster.nodes[0].run(RING_ID)
             await self._expect(["finish", "plan"], "finished", upgraded=cluster.plan.nodes)
             # Had the relays still been needed, corosync would lose the token in this time.
-            await cluster.on_all(lambda node: cluster.wait_for_records(node, 2 * cluster.plan.stall_limit, count=cluster.plan.token))
+            await cluster.on_all(
+                lambda node: cluster.wait_for_records(node, 2 * cluster.plan.stall_limit, count=cluster.plan.token)
+            )
             if await cluster.nodes[0].run(RING_ID) != ring:
                 raise StepError("`upgrade finish` changed the membership")
 
@@ -81,7 +92,9 @@ class Driver:
         result = await self._command(*arguments)
         if (result.get("outcome"), len(self._upgraded)) != (outcome, upgraded):
             found = f"{json.dumps(result)} after upgrading {self._upgraded}"
-            raise StepError(f"`upgrade {' '.join(arguments)}` should end as {outcome} after {upgraded} upgrades, but printed {found}")
+            raise StepError(
+                f"`upgrade {' '.join(arguments)}` should end as {outcome} after {upgraded} upgrades, but printed {found}"
+            )
 
     async def _command(self, *arguments: str) -> dict[str, Any]:
         """Runs a command of the driver that must succeed, and returns the last object that it printed."""
@@ -95,9 +108,13 @@ class Driver:
                 raise StepError(f"`upgrade {arguments[0]} --json` printed a line that is not JSON: {line}") from None
             self._follow(objects[-1])
 
-        reply = await self._workstation.run([str(self._program), "upgrade", *arguments, "--json"], receive, _COMMAND_TIMEOUT)
+        reply = await self._workstation.run(
+            [str(self._program), "upgrade", *arguments, "--json"], receive, _COMMAND_TIMEOUT
+        )
         if reply.status != 0:
-            raise StepError(f"`upgrade {arguments[0]}` exited with status {reply.status}: {json.dumps(objects[-1])} {reply.output[-500:]}")
+            raise StepError(
+                f"`upgrade {arguments[0]}` exited with status {reply.status}: {json.dumps(objects[-1])} {reply.output[-500:]}"
+            )
         return objects[-1]
 
     def _follow(self, event: dict[str, Any]) -> None:
@@ -121,7 +138,9 @@ class Driver:
         """Does the work of the hook upgrade-system, which returns while the old system still answers ssh."""
         async for name in self._workstation.hook_calls():
             if name in self._upgraded or name != self._away:
-                raise StepError(f"the driver called upgrade-system for {name}, which is already upgraded or was not put in standby")
+                raise StepError(
+                    f"the driver called upgrade-system for {name}, which is already upgraded or was not put in standby"
+                )
             self._upgraded.append(name)
             await self._upgrade_system(self._nodes[name])
 

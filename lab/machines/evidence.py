@@ -17,7 +17,9 @@ class Kind(StrEnum):
     WRITING = "writing"  # from now on the node must keep writing
     RELEASED = "released"  # the scenario stops the node's writer
     FAULT = "fault"  # the scenario injects a fault into the node
-    HARMLESS_FAULT = "harmless-fault"  # a fault that the node must survive, so the judge still counts the node as healthy
+    HARMLESS_FAULT = (
+        "harmless-fault"  # a fault that the node must survive, so the judge still counts the node as healthy
+    )
     STEP_FAILED = "step-failed"
     STARVED = "starved"  # the host did not run the laboratory for a while
     SPOILED = "spoiled"

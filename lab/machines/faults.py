@@ -15,7 +15,9 @@ from lab.machines.plan import FOLLOW_UPS, TOKEN, Cue, Fault, Moment
 TYPED = "lab: the operator types"
 
 # No relay can start from spoiled files, whether systemd or the guard starts it. Older packages save no settings.
-_FOR_RELAY_FILES = "for file in /run/ringbridge/relay-settings.json /etc/corosync/corosync-old.conf; do [ -e $file ] || continue"
+_FOR_RELAY_FILES = (
+    "for file in /run/ringbridge/relay-settings.json /etc/corosync/corosync-old.conf; do [ -e $file ] || continue"
+)
 _SAVE_FILES = f"{_FOR_RELAY_FILES}; cp $file /run/lab-${{file##*/}}; done"
 _SPOIL_FILES = f"{_FOR_RELAY_FILES}; echo '}}' > $file; done"
 _RESTORE_FILES = f"{_FOR_RELAY_FILES}; cat /run/lab-${{file##*/}} > $file; done"
@@ -95,17 +97,23 @@ async def _is_being_fenced(cluster: Cluster, victim: Machine, crash: asyncio.Tas
         return bool(fencing_requests(cluster.recorder.evidence.log, victim.name))
 
     limit = cluster.plan.stall_limit
-    return await cluster.wait(lambda: crash.done() or is_requested(), limit) and await cluster.wait(is_requested, limit + TOKEN)
+    return await cluster.wait(lambda: crash.done() or is_requested(), limit) and await cluster.wait(
+        is_requested, limit + TOKEN
+    )
 
 
 async def _see_fencing_through(cluster: Cluster, victim: Machine) -> None:
     plan = cluster.plan
-    if not await cluster.wait(lambda: fencing_completions(cluster.recorder.evidence.log, victim.name), plan.fencing_limit):
+    if not await cluster.wait(
+        lambda: fencing_completions(cluster.recorder.evidence.log, victim.name), plan.fencing_limit
+    ):
         raise StepError(f"{victim.name} was not fenced within {plan.fencing_limit} s")
     cluster.recorder.event(victim.name, Kind.NOTE, "counts as fenced")
     if victim.is_running:
         # Meanwhile the victim shows whether it writes.
-        await cluster.on_all(lambda node: cluster.wait_for_records(node, 2 * plan.stall_limit, count=8), cluster.nodes[:-1])
+        await cluster.on_all(
+            lambda node: cluster.wait_for_records(node, 2 * plan.stall_limit, count=8), cluster.nodes[:-1]
+        )
         await victim.power_off()
 
 

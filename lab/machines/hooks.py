@@ -46,9 +46,7 @@ _PREPARE = (
     "mkdir /boot/grub; dpkg --install /lab/repository/1.deb; echo changed > /etc/site.conf;"
     "echo 'deb [trusted=yes] file:/lab/repository bookworm main' > /etc/apt/sources.list"
 )
-_STATE = (
-    ". /etc/os-release; echo $VERSION_CODENAME $(dpkg-query -Wf '${Version}' site) $(cat /etc/site.conf /boot/grub/grub.cfg) /boot/vml*"
-)
+_STATE = ". /etc/os-release; echo $VERSION_CODENAME $(dpkg-query -Wf '${Version}' site) $(cat /etc/site.conf /boot/grub/grub.cfg) /boot/vml*"
 
 
 class Trial:
@@ -101,7 +99,9 @@ class Trial:
             _publish(share / "repository", version, suite)
         (share / "init").write_text(_INIT)
         # The image lies where the logical volume will start.
-        subprocess.run(["dd", f"if={self._image.disk}", f"of={disk}", "bs=1M", "seek=1", "conv=sparse", "status=none"], check=True)
+        subprocess.run(
+            ["dd", f"if={self._image.disk}", f"of={disk}", "bs=1M", "seek=1", "conv=sparse", "status=none"], check=True
+        )
         subprocess.run(["truncate", "--size=3G", disk], check=True)
         subprocess.run(["mke2fs", "-qF", "-t", "ext4", "-O", "^has_journal", disk.with_name("sbd.disk")], check=True)
         await self._node.boot(self._image)
@@ -117,8 +117,16 @@ class Trial:
 
     async def _hook(self, name: str, settings: str, error: str | None = None) -> None:
         self._cluster.recorder.event(CLUSTER, Kind.NOTE, f"{name} {settings}")
-        (self._hooks / "settings.sh").write_text(f"{(REPOSITORY / 'packaging/hooks/apt/settings.sh').read_text()}{settings}\n")
-        command = ["env", f"RINGBRIDGE_SSH_CONFIG={self._workstation.ssh_config}", str(self._hooks / name), "node1", "root@node1"]
+        (self._hooks / "settings.sh").write_text(
+            f"{(REPOSITORY / 'packaging/hooks/apt/settings.sh').read_text()}{settings}\n"
+        )
+        command = [
+            "env",
+            f"RINGBRIDGE_SSH_CONFIG={self._workstation.ssh_config}",
+            str(self._hooks / name),
+            "node1",
+            "root@node1",
+        ]
         reply = await self._workstation.run(command, lambda _: None, 2 * STEP_TIMEOUT)
         if reply.status != (1 if error else 0) or (error or "") not in reply.output:
             raise StepError(
@@ -167,7 +175,9 @@ def main() -> int:
         directory = Path(tempfile.mkdtemp(prefix="hooks-", dir=images.CACHE / "runs"))
         print(f"hooks: logs in {directory}", flush=True)
         with Laboratory(directory / "switch") as laboratory:
-            cluster = Cluster(Plan(nodes=1, upgrade="none"), directory, Recorder(directory, is_quiet=False), laboratory.switch)
+            cluster = Cluster(
+                Plan(nodes=1, upgrade="none"), directory, Recorder(directory, is_quiet=False), laboratory.switch
+            )
             asyncio.run(_run(cluster, image))
     except (StepError, SetupError, LaboratoryError) as error:
         print(f"hooks: {error}", file=sys.stderr)

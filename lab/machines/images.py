@@ -24,7 +24,16 @@ NEW_SUITE = "trixie"
 # ID and VERSION_ID in the os-release of NEW_SUITE.
 NEW_RELEASE = "debian-13"
 
-HOST_PACKAGES = ("mmdebstrap", "debian-archive-keyring", "e2fsprogs", "iproute2", "util-linux", "gcc", "libc6-dev", "openssh-client")
+HOST_PACKAGES = (
+    "mmdebstrap",
+    "debian-archive-keyring",
+    "e2fsprogs",
+    "iproute2",
+    "util-linux",
+    "gcc",
+    "libc6-dev",
+    "openssh-client",
+)
 GUEST_PACKAGES = (
     *("user-mode-linux", "systemd-sysv", "udev", "dbus", "kmod", "iproute2", "procps", "psmisc", "python3"),
     *("corosync", "pacemaker", "pacemaker-cli-utils", "pacemaker-resource-agents", "resource-agents"),
@@ -43,12 +52,39 @@ EXCLUDED_PATHS = (
 DISABLED_UNITS = ("corosync", "pacemaker", "dlm", "lvmlockd", "lvmlocks", "ssh")
 # Starting a process is expensive under user-mode Linux, so nothing runs that the cluster does not need.
 MASKED_UNITS = (
-    *("getty.target", "timers.target", "logd", "ldconfig", "lvm2-monitor", "blk-availability", "modprobe@", "kmod-static-nodes"),
+    *(
+        "getty.target",
+        "timers.target",
+        "logd",
+        "ldconfig",
+        "lvm2-monitor",
+        "blk-availability",
+        "modprobe@",
+        "kmod-static-nodes",
+    ),
     *("dev-hugepages.mount", "dev-mqueue.mount", "proc-sys-fs-binfmt_misc.automount", "sys-fs-fuse-connections.mount"),
     *("sys-kernel-config.mount", "sys-kernel-debug.mount", "sys-kernel-tracing.mount"),
-    *("systemd-binfmt", "systemd-firstboot", "systemd-hwdb-update", "systemd-journal-catalog-update", "systemd-journal-flush"),
-    *("systemd-logind", "systemd-modules-load", "systemd-pstore", "systemd-random-seed", "systemd-remount-fs", "systemd-sysusers"),
-    *("systemd-tmpfiles-setup-dev", "systemd-tmpfiles-setup-dev-early", "systemd-udev-trigger", "systemd-udev-load-credentials"),
+    *(
+        "systemd-binfmt",
+        "systemd-firstboot",
+        "systemd-hwdb-update",
+        "systemd-journal-catalog-update",
+        "systemd-journal-flush",
+    ),
+    *(
+        "systemd-logind",
+        "systemd-modules-load",
+        "systemd-pstore",
+        "systemd-random-seed",
+        "systemd-remount-fs",
+        "systemd-sysusers",
+    ),
+    *(
+        "systemd-tmpfiles-setup-dev",
+        "systemd-tmpfiles-setup-dev-early",
+        "systemd-udev-trigger",
+        "systemd-udev-load-credentials",
+    ),
     *("systemd-update-done", "systemd-update-utmp", "systemd-update-utmp-runlevel", "systemd-user-sessions"),
 )
 
@@ -69,7 +105,9 @@ def prepare_host() -> None:
     if os.geteuid() != 0:
         raise SetupError("building images and creating tap devices needs root; run this with sudo")
     if re.search(r"[\s,:]", str(CACHE)):
-        raise SetupError(f"a guest's kernel cannot parse the path {CACHE}; move the checkout to a path without spaces, commas or colons")
+        raise SetupError(
+            f"a guest's kernel cannot parse the path {CACHE}; move the checkout to a path without spaces, commas or colons"
+        )
     missing = [package for package in HOST_PACKAGES if not _is_installed(package)]
     if missing:
         print(f"installing {', '.join(missing)}", flush=True)
@@ -90,8 +128,12 @@ def image(suite: str, corosync2: Path | None = None) -> Image:
         sources = [Path(__file__), *(HERE / "guest").rglob("*")]
         if corosync2:
             sources += [COROSYNC2_SHIM, COROSYNC2_DROP_IN, *_corosync2_files(corosync2)]
-        contents = [f"{path.name} {hashlib.sha256(path.read_bytes()).hexdigest()}" for path in sorted(sources) if path.is_file()]
-        disk = _cached(f"{name}.disk", _digest([tree.name, *contents]), lambda target: _make_disk(tree, corosync2, target))
+        contents = [
+            f"{path.name} {hashlib.sha256(path.read_bytes()).hexdigest()}" for path in sorted(sources) if path.is_file()
+        ]
+        disk = _cached(
+            f"{name}.disk", _digest([tree.name, *contents]), lambda target: _make_disk(tree, corosync2, target)
+        )
     return Image(name, tree, disk)
 
 
@@ -116,7 +158,18 @@ def _cached(name: str, digest: str, build: Callable[[Path], None]) -> Path:
 def _bootstrap(suite: str, options: list[str], target: Path) -> None:
     mirror = _run(REPOSITORY / "scripts/debian-mirror").strip()
     # mmdebstrap mounts /dev and /sys in the tree. In a namespace, these mounts cannot outlive it.
-    _run("unshare", "--mount", "mmdebstrap", "--mode=root", "--variant=apt", "--format=directory", *options, suite, target, mirror)
+    _run(
+        "unshare",
+        "--mount",
+        "mmdebstrap",
+        "--mode=root",
+        "--variant=apt",
+        "--format=directory",
+        *options,
+        suite,
+        target,
+        mirror,
+    )
 
 
 def _make_disk(tree: Path, corosync2: Path | None, target: Path) -> None:
@@ -124,7 +177,13 @@ def _make_disk(tree: Path, corosync2: Path | None, target: Path) -> None:
     _run("cp", "--archive", "--reflink=auto", tree, root)
     _run("cp", "--recursive", "--no-target-directory", HERE / "guest", root)
 
-    for pattern in ("etc/hostname", "etc/resolv.conf", "etc/ssh/ssh_host_*", "etc/init.d/*", "usr/lib/systemd/system-generators/*"):
+    for pattern in (
+        "etc/hostname",
+        "etc/resolv.conf",
+        "etc/ssh/ssh_host_*",
+        "etc/init.d/*",
+        "usr/lib/systemd/system-generators/*",
+    ):
         for path in root.glob(pattern):
             path.unlink()
     # Without an id systemd assumes a first boot, and enables every unit again.
@@ -144,19 +203,31 @@ def _make_disk(tree: Path, corosync2: Path | None, target: Path) -> None:
 
 def _corosync2_files(prefix: Path) -> list[Path]:
     if not (prefix / "sbin/corosync").is_file():
-        raise SetupError(f"{prefix}/sbin/corosync does not exist; set RINGBRIDGE_DAEMON to the prefix of a corosync 2.4, or unset it")
+        raise SetupError(
+            f"{prefix}/sbin/corosync does not exist; set RINGBRIDGE_DAEMON to the prefix of a corosync 2.4, or unset it"
+        )
     return [*prefix.glob("sbin/corosync*"), *prefix.glob("lib/*.so.*")]
 
 
 def _install_corosync2(prefix: Path, root: Path) -> None:
     for path in _corosync2_files(prefix):
-        _run("cp", "--archive", "--remove-destination", path, root / ("usr/sbin" if path.parent.name == "sbin" else LIBRARIES))
+        _run(
+            "cp",
+            "--archive",
+            "--remove-destination",
+            path,
+            root / ("usr/sbin" if path.parent.name == "sbin" else LIBRARIES),
+        )
     try:
         version = _run("chroot", root, "corosync", "-v")
     except SetupError as error:
-        raise SetupError(f"the corosync in {prefix} does not run on Debian {OLD_SUITE}; build it for that release\n{error}") from None
+        raise SetupError(
+            f"the corosync in {prefix} does not run on Debian {OLD_SUITE}; build it for that release\n{error}"
+        ) from None
     if "version '2." not in version:
-        raise SetupError(f"{prefix} does not hold a corosync 2; set RINGBRIDGE_DAEMON to the prefix of a corosync 2.4, or unset it")
+        raise SetupError(
+            f"{prefix} does not hold a corosync 2; set RINGBRIDGE_DAEMON to the prefix of a corosync 2.4, or unset it"
+        )
 
     shim = "usr/local/lib/corosync2-shim.so"
     _run("gcc", "-O2", "-Wall", "-Werror", "-shared", "-fPIC", "-o", root / shim, COROSYNC2_SHIM)
@@ -173,7 +244,10 @@ def _digest(parts: Iterable[str]) -> str:
 
 
 def _is_installed(package: str) -> bool:
-    return "install ok installed" in subprocess.run(["dpkg-query", "-W", "-f", "${Status}", package], capture_output=True, text=True).stdout
+    return (
+        "install ok installed"
+        in subprocess.run(["dpkg-query", "-W", "-f", "${Status}", package], capture_output=True, text=True).stdout
+    )
 
 
 def _run(*command: str | Path) -> str:

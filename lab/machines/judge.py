@@ -18,7 +18,9 @@ _FENCING_COMPLETED = re.compile(
 )
 _JOURNAL_RECOVERED = re.compile(r"gfs2: fsid=\S+ recover jid \d+ result success")
 # pacemakerd finds its children unresponsive for a moment at most starts. That matters only when it kills one.
-_GUEST_TROUBLE = re.compile(r"Corosync main process was not scheduled|is unresponsive to (?i:ipc) .* killed|Kernel panic|Out of memory:")
+_GUEST_TROUBLE = re.compile(
+    r"Corosync main process was not scheduled|is unresponsive to (?i:ipc) .* killed|Kernel panic|Out of memory:"
+)
 
 
 class Check(StrEnum):
@@ -113,7 +115,9 @@ def _lost_records(evidence: Evidence) -> Iterator[Finding]:
     lost = [line.text for line in evidence.acknowledgements if line.text not in stored]
     if lost:
         total = len(evidence.acknowledgements)
-        yield Finding(Check.LOST_RECORD, f"{len(lost)} of {total} acknowledged records are missing, the first is '{lost[0]}'")
+        yield Finding(
+            Check.LOST_RECORD, f"{len(lost)} of {total} acknowledged records are missing, the first is '{lost[0]}'"
+        )
 
 
 def _writes_after_fencing(evidence: Evidence) -> Iterator[Finding]:
@@ -139,9 +143,14 @@ def _file_system_errors(evidence: Evidence) -> Iterator[Finding]:
 def _healthy_nodes_fenced(evidence: Evidence) -> Iterator[Finding]:
     for node in _nodes(evidence):
         faulted = _next_time(evidence, node, -math.inf, Kind.FAULT)
-        fencing = min([*fencing_requests(evidence.log, node), *fencing_completions(evidence.log, node)], default=math.inf)
+        fencing = min(
+            [*fencing_requests(evidence.log, node), *fencing_completions(evidence.log, node)], default=math.inf
+        )
         if fencing < faulted:
-            yield Finding(Check.HEALTHY_NODE_FENCED, f"Pacemaker began to fence {node} at {fencing:.1f} s, although it had no fault")
+            yield Finding(
+                Check.HEALTHY_NODE_FENCED,
+                f"Pacemaker began to fence {node} at {fencing:.1f} s, although it had no fault",
+            )
         for boot in _events(evidence, Kind.BOOT):
             # The previous life can end in the same millisecond.
             down = _next_time(evidence, node, math.nextafter(boot.time, math.inf), Kind.DOWN)
@@ -202,8 +211,14 @@ def _limit(evidence: Evidence, kind: Kind) -> float:
 
 
 def _next_time(evidence: Evidence, node: str, since: float, *kinds: Kind) -> float:
-    return min((e.time for e in evidence.events if e.node == node and e.kind in kinds and e.time >= since), default=math.inf)
+    return min(
+        (e.time for e in evidence.events if e.node == node and e.kind in kinds and e.time >= since), default=math.inf
+    )
 
 
 def _times_naming(node: str, pattern: re.Pattern[str], log: list[Line]) -> list[float]:
-    return [line.time for line in log if node in line.text and (match := pattern.search(line.text)) and node in match.groups()]
+    return [
+        line.time
+        for line in log
+        if node in line.text and (match := pattern.search(line.text)) and node in match.groups()
+    ]

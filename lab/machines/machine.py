@@ -39,7 +39,14 @@ class Machine:
     """A guest with one interface on each of the switch's first `networks` bridges. It stays off after a reset until it is booted."""
 
     def __init__(
-        self, name: str, number: int, directory: Path, recorder: Recorder, switch: Sequence[str], networks: int, disks: Sequence[Path]
+        self,
+        name: str,
+        number: int,
+        directory: Path,
+        recorder: Recorder,
+        switch: Sequence[str],
+        networks: int,
+        disks: Sequence[Path],
     ) -> None:
         self.name = name
         self.number = number
@@ -57,7 +64,9 @@ class Machine:
             commands = f"tuntap add {tap} mode tap\nlink set {tap} up master br{network}\n"
             result = subprocess.run([*switch, "ip", "-batch", "-"], input=commands, capture_output=True, text=True)
             if result.returncode != 0:
-                raise LaboratoryError(f"cannot create the tap device {tap}; the host needs /dev/net/tun: {result.stderr}")
+                raise LaboratoryError(
+                    f"cannot create the tap device {tap}; the host needs /dev/net/tun: {result.stderr}"
+                )
 
     @property
     def is_running(self) -> bool:
@@ -71,17 +80,44 @@ class Machine:
         (console, console_out), (replies, replies_out), (records, records_out) = os.pipe(), os.pipe(), os.pipe()
         requests_in, self._requests = os.pipe()
         arguments = [
-            *("mem=768M", "root=/dev/ubda", "rw", "panic=-1", "loglevel=7", "net.ifnames=0", f"systemd.hostname={self.name}"),
+            *(
+                "mem=768M",
+                "root=/dev/ubda",
+                "rw",
+                "panic=-1",
+                "loglevel=7",
+                "net.ifnames=0",
+                f"systemd.hostname={self.name}",
+            ),
             *("uml_dir=uml", f"hostfs={self._directory / 'share'}", f"ubda={root.name},{image.disk}"),
             # The flag c shares a disk: the kernel does not lock its file.
             *(f"ubd{letter}c={disk}" for letter, disk in zip("bc", self._disks, strict=False)),
-            *("con=null", "con0=null,fd:1", "ssl=null", f"ssl0=fd:{requests_in},fd:{replies_out}", f"ssl1=null,fd:{records_out}"),
-            *(f"vec{n}:transport=tap,ifname={tap},mac=52:54:00:00:{n:02x}:{self.number:02x}" for n, tap in enumerate(self._taps)),
+            *(
+                "con=null",
+                "con0=null,fd:1",
+                "ssl=null",
+                f"ssl0=fd:{requests_in},fd:{replies_out}",
+                f"ssl1=null,fd:{records_out}",
+            ),
+            *(
+                f"vec{n}:transport=tap,ifname={tap},mac=52:54:00:00:{n:02x}:{self.number:02x}"
+                for n, tap in enumerate(self._taps)
+            ),
         ]
         # The kernel traces its processes, which is much faster when both run on the same CPU. Concurrent runs start at different CPUs.
         cpus = sorted(os.sched_getaffinity(0))
         command = [*self._switch, "taskset", "--cpu-list", str(cpus[(os.getpid() + self.number) % len(cpus)])]
-        command += ["unshare", "--pid", "--mount-proc", "--kill-child", "bash", "-c", _LAUNCHER, str(image.tree), *arguments]
+        command += [
+            "unshare",
+            "--pid",
+            "--mount-proc",
+            "--kill-child",
+            "bash",
+            "-c",
+            _LAUNCHER,
+            str(image.tree),
+            *arguments,
+        ]
 
         self._recorder.event(self.name, Kind.BOOT, image.name)
         inherited = (requests_in, replies_out, records_out)
@@ -185,7 +221,9 @@ class Machine:
 async def _read_lines(descriptor: int, receive: Callable[[str], None]) -> None:
     """Passes on the lines of a pipe until it is closed. A last line that a reset has cut short is dropped."""
     reader = asyncio.StreamReader(limit=1 << 24)
-    await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), os.fdopen(descriptor, "rb", 0))
+    await asyncio.get_running_loop().connect_read_pipe(
+        lambda: asyncio.StreamReaderProtocol(reader), os.fdopen(descriptor, "rb", 0)
+    )
     while (line := await reader.readline()).endswith(b"\n"):
         if text := _TERMINAL_CODES.sub("", line.decode(errors="replace")).strip():
             receive(text)

@@ -32,7 +32,9 @@ class Method(StrEnum):
 class Fault(StrEnum):
     RELAY_HANGS = "relay-hangs"
     RELAY_DIES = "relay-dies"
-    RESTART_STALLS = "restart-stalls"  # the relay dies and systemd's restart hangs, so only the guard's stand-in can help
+    RESTART_STALLS = (
+        "restart-stalls"  # the relay dies and systemd's restart hangs, so only the guard's stand-in can help
+    )
     COROSYNC_KILLED = "corosync-killed"
 
 
@@ -89,7 +91,9 @@ class Plan:
     @property
     def is_harmless(self) -> bool:
         """Whether a relay can be back in time, so that the fault must cost no node."""
-        return self.fault is Fault.RESTART_STALLS or (not isinstance(self.relay_returns, Cue) and self.relay_returns <= IN_TIME)
+        return self.fault is Fault.RESTART_STALLS or (
+            not isinstance(self.relay_returns, Cue) and self.relay_returns <= IN_TIME
+        )
 
     @property
     def watchdog(self) -> int:
@@ -128,7 +132,9 @@ class Plan:
         if self.no_ids and self.method is not Method.RELAY:
             raise SetupError("--no-ids needs udpu and `ringbridge upgrade`; use the scenario driver-relay")
         if self.rings > 1 and not has_corosync2 and self.method is not Method.ROLLING:
-            raise SetupError("corosync 3 over udpu has one ring only; set RINGBRIDGE_DAEMON to the prefix of a corosync 2.4")
+            raise SetupError(
+                "corosync 3 over udpu has one ring only; set RINGBRIDGE_DAEMON to the prefix of a corosync 2.4"
+            )
         relay_fails = self.fault not in (None, Fault.COROSYNC_KILLED)
         if relay_fails and (self.upgrade != "one" or self.rollback):
             raise SetupError(f"--fault {self.fault} needs a running relay; use the scenario relay-failure")
@@ -158,9 +164,13 @@ FIXED_SCENARIOS = {
     "rollback": Plan(nodes=3, upgrade="all", rollback=True),
     "early-rollback": Plan(nodes=2, upgrade="one", rollback=True),
     "stand-in": Plan(nodes=2, upgrade="one", fault=Fault.RESTART_STALLS, relay_returns=2.0 * TOKEN),
-    "restart-after-guard": Plan(nodes=3, upgrade="one", sbd=Sbd.WATCHDOG, fault=Fault.RELAY_DIES, relay_returns=Cue.FENCING),
+    "restart-after-guard": Plan(
+        nodes=3, upgrade="one", sbd=Sbd.WATCHDOG, fault=Fault.RELAY_DIES, relay_returns=Cue.FENCING
+    ),
     "stop-after-guard": Plan(nodes=2, upgrade="one", fault=Fault.RELAY_HANGS, follow_up="stop"),
-    "latch": Plan(3, "one", Sbd.WATCHDOG, no_reset=True, fault=Fault.RELAY_DIES, relay_returns=Cue.GUARD, follow_up="start"),
+    "latch": Plan(
+        3, "one", Sbd.WATCHDOG, no_reset=True, fault=Fault.RELAY_DIES, relay_returns=Cue.GUARD, follow_up="start"
+    ),
     "control": Plan(nodes=2, upgrade="none", fault=Fault.COROSYNC_KILLED),
 }
 SEEDED_SCENARIO = "relay-failure"
@@ -189,5 +199,7 @@ def plan_of(scenario: str, seed: int, overrides: dict[str, Any]) -> Plan:
         nodes = 3
     if overrides.get("fault") is Fault.COROSYNC_KILLED:
         relay_returns = Cue.NEVER
-    plan = Plan(nodes, "one", sbd, fault=fault, relay_returns=relay_returns, follow_up=follow_up, follow_up_at=follow_up_at)
+    plan = Plan(
+        nodes, "one", sbd, fault=fault, relay_returns=relay_returns, follow_up=follow_up, follow_up_at=follow_up_at
+    )
     return replace(plan, **overrides)

@@ -18,9 +18,7 @@ _INSTALL_DROP_INS = (
     "cd /usr/share/ringbridge || cd /usr/share/doc/ringbridge;"
     "for unit in corosync pacemaker; do install -D -m 644 -t /etc/systemd/system/$unit.service.d $unit-ringbridge.conf; done"
 )
-_NO_RESET = (
-    "sed '/^ExecStart=/s/$/ --no-reset/' /lib/systemd/system/ringbridge-guard.service > /etc/systemd/system/ringbridge-guard.service"
-)
+_NO_RESET = "sed '/^ExecStart=/s/$/ --no-reset/' /lib/systemd/system/ringbridge-guard.service > /etc/systemd/system/ringbridge-guard.service"
 
 
 async def prepare(cluster: Cluster, node: Machine, package: Path) -> None:
@@ -61,7 +59,9 @@ async def configure(cluster: Cluster, node: Machine) -> None:
 
 async def confirm_bypass(cluster: Cluster) -> None:
     await cluster.on_all(lambda node: node.retry("ringbridge status --json | grep 'stop the guards, then the relays'"))
-    await cluster.on_all(lambda node: node.retry("corosync-cfgtool -s > /run/links; cat /run/links; ! grep -q disconnected /run/links"))
+    await cluster.on_all(
+        lambda node: node.retry("corosync-cfgtool -s > /run/links; cat /run/links; ! grep -q disconnected /run/links")
+    )
     await cluster.on_all(cluster.wait_for_membership)
     cluster.recorder.event(CLUSTER, Kind.NOTE, "the relays are bypassed")
 
@@ -78,7 +78,9 @@ async def roll_back(cluster: Cluster, node: Machine, image: Image) -> None:
     await node.run("systemctl disable --now ringbridge-guard ringbridge-relay")
     await node.shut_down()
     await cluster.install_system(node, image)
-    await node.run("install -m 644 /lab/upgrade/corosync-old.conf /etc/corosync/corosync.conf; install -m 400 /lab/authkey /etc/corosync/")
+    await node.run(
+        "install -m 644 /lab/upgrade/corosync-old.conf /etc/corosync/corosync.conf; install -m 400 /lab/authkey /etc/corosync/"
+    )
     await _join_ring(cluster, node)
     await _start_pacemaker(cluster, node)
 
@@ -87,12 +89,18 @@ async def finish(cluster: Cluster) -> None:
     """Removes Ringbridge once the relays are bypassed, which must not change the membership."""
     cluster.recorder.event(CLUSTER, Kind.NOTE, "removing Ringbridge")
     ring = (await cluster.nodes[0].run(RING_ID)).strip()
-    await cluster.on_all(lambda node: node.run("rm /etc/systemd/system/*.service.d/*-ringbridge.conf; systemctl daemon-reload"))
-    await cluster.on_all(lambda node: node.run("systemctl disable --now ringbridge-guard; systemctl disable --now ringbridge-relay"))
+    await cluster.on_all(
+        lambda node: node.run("rm /etc/systemd/system/*.service.d/*-ringbridge.conf; systemctl daemon-reload")
+    )
+    await cluster.on_all(
+        lambda node: node.run("systemctl disable --now ringbridge-guard; systemctl disable --now ringbridge-relay")
+    )
     await cluster.on_all(lambda node: node.run("dpkg --purge ringbridge; rm /etc/corosync/corosync-old.conf"))
     await cluster.nodes[0].run("cibadmin --upgrade --force")
     # Had the relays still been needed, corosync would lose the token in this time.
-    await cluster.on_all(lambda node: cluster.wait_for_records(node, 2 * cluster.plan.stall_limit, count=cluster.plan.token))
+    await cluster.on_all(
+        lambda node: cluster.wait_for_records(node, 2 * cluster.plan.stall_limit, count=cluster.plan.token)
+    )
     await cluster.nodes[0].run(f"{RING_ID} | grep -Fx '{ring}'")
 
 

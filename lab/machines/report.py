@@ -20,7 +20,9 @@ class Trial:
 
 def details(evidence: Evidence, verdict: Verdict) -> str:
     longest = max((pause.seconds for pause in pauses(evidence)), default=0.0)
-    lines = [f"{len(evidence.acknowledgements)} records acknowledged; longest time between two records of a writer: {longest:.1f} s"]
+    lines = [
+        f"{len(evidence.acknowledgements)} records acknowledged; longest time between two records of a writer: {longest:.1f} s"
+    ]
     lines += [f"  {finding.check}: {finding.text}" for finding in verdict.findings]
     lines += [f"  spoiled: {reason}" for reason in verdict.reasons]
     return "\n".join(lines)
@@ -45,7 +47,15 @@ def _row(trial: Trial) -> tuple[str, ...]:
     plan, evidence = trial.plan, trial.evidence
     fault = (str(plan.fault), str(plan.relay_returns), _follow_up(plan, evidence)) if plan.fault else ("-", "-", "-")
     result = " ".join([trial.verdict.result, *sorted({finding.check for finding in trial.verdict.findings})])
-    return (trial.name, str(plan.nodes), plan.sbd, *fault, *_fate(evidence), str(len(evidence.acknowledgements)), result)
+    return (
+        trial.name,
+        str(plan.nodes),
+        plan.sbd,
+        *fault,
+        *_fate(evidence),
+        str(len(evidence.acknowledgements)),
+        result,
+    )
 
 
 def _follow_up(plan: Plan, evidence: Evidence) -> str:
@@ -61,7 +71,14 @@ def _fate(evidence: Evidence) -> tuple[str, str]:
     if not fault:
         return "-", "-"
     later = [event for event in evidence.events if event.node == fault.node and event.time > fault.time]
-    end = next((event for event in later if event.kind is Kind.DOWN or (event.kind, event.detail) == (Kind.SHUTDOWN, "power off")), None)
+    end = next(
+        (
+            event
+            for event in later
+            if event.kind is Kind.DOWN or (event.kind, event.detail) == (Kind.SHUTDOWN, "power off")
+        ),
+        None,
+    )
     fenced = fencing_completions(evidence.log, fault.node)
     down = f"{end.time - fault.time:.1f} s" if end and end.kind is Kind.DOWN else "no"
     return down, f"{fenced[0] - fault.time:.1f} s" if fenced else "no"

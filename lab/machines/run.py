@@ -71,7 +71,9 @@ async def _play(cluster: Cluster, systems: Systems) -> None:
     plan = cluster.plan
     if plan.method and systems.program:
         is_relay = plan.method is Method.RELAY
-        await _start_old(cluster, systems if is_relay else replace(systems, old=systems.new_with_old_pacemaker, is_corosync2=False))
+        await _start_old(
+            cluster, systems if is_relay else replace(systems, old=systems.new_with_old_pacemaker, is_corosync2=False)
+        )
         await Driver(cluster, Workstation(cluster), systems.program, systems.new).upgrade()
     elif not systems.package or plan.upgrade == "none":
         await _start_old(cluster, systems)

@@ -41,7 +41,9 @@ class Workstation:
             known_hosts += f"{address} {(cluster.share / f'{node.name}.key.pub').read_text()}"
             settings += f"Host {node.name}\n    HostName {address}\n"
         (self._home / "known_hosts").write_text(known_hosts)
-        settings += f"Host *\n    IdentityFile {cluster.share}/{_NAME}.key\n    IdentitiesOnly yes\n    IdentityAgent none\n"
+        settings += (
+            f"Host *\n    IdentityFile {cluster.share}/{_NAME}.key\n    IdentitiesOnly yes\n    IdentityAgent none\n"
+        )
         settings += f"    UserKnownHostsFile {self._home}/known_hosts\n    StrictHostKeyChecking yes\n"
         (self._home / "ssh_config").write_text(settings)
 
@@ -61,7 +63,9 @@ class Workstation:
         reader = asyncio.StreamReader()
         # Open for writing too, so that the pipe does not end with the first hook.
         pipe = os.fdopen(os.open(self._calls, os.O_RDWR), "rb", 0)
-        transport, _ = await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), pipe)
+        transport, _ = await asyncio.get_running_loop().connect_read_pipe(
+            lambda: asyncio.StreamReaderProtocol(reader), pipe
+        )
         try:
             async for line in reader:
                 yield line.decode(errors="replace").strip()

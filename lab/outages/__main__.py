@@ -29,9 +29,13 @@ def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m lab.outages", description=__doc__)
     parser.add_argument("--seeds", type=_seeds, nargs="+", required=True, metavar="A..B", help="the seeds to record")
     what = parser.add_mutually_exclusive_group(required=True)
-    what.add_argument("--output", type=Path, metavar="DIRECTORY", help="where to put the recordings; those that exist are kept")
+    what.add_argument(
+        "--output", type=Path, metavar="DIRECTORY", help="where to put the recordings; those that exist are kept"
+    )
     what.add_argument("--list", action="store_true", help="print the plans, and record nothing")
-    parser.add_argument("--lanes", type=int, default=2 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 2 per core)")
+    parser.add_argument(
+        "--lanes", type=int, default=2 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 2 per core)"
+    )
     options = parser.parse_args()
     if options.lanes < 1:
         parser.error("--lanes must be at least 1")
@@ -65,7 +69,9 @@ def _record_all(plans: list[Plan], output: Path, lanes: int) -> list[int]:
         for daemon in {each.daemon for plan in plans for each in (plan, mistaken(plan).plan)}:
             system(daemon, layer)
         (layer / "usr/bin").mkdir(parents=True)
-        if (compiled := run(["cc", "-O1", "-o", str(layer / "usr/bin/witness"), str(GUEST / "witness.c"), "-lcpg"])).code:
+        if (
+            compiled := run(["cc", "-O1", "-o", str(layer / "usr/bin/witness"), str(GUEST / "witness.c"), "-lcpg"])
+        ).code:
             raise LaboratoryError(f"cc failed: {compiled.errors.strip()}")
         pool = ThreadPoolExecutor(lanes)
         try:
@@ -85,7 +91,9 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     output = options.output.resolve()
     try:
-        spoiled = _record_all([plan for plan in plans if not (output / f"seed-{plan.seed}").exists()], output, options.lanes)
+        spoiled = _record_all(
+            [plan for plan in plans if not (output / f"seed-{plan.seed}").exists()], output, options.lanes
+        )
     except (LaboratoryError, OSError) as error:
         print(f"outages: {error}", file=sys.stderr)
         return 2
@@ -94,7 +102,10 @@ def main() -> int:
         return 130
     print(f"{len(plans) - len(spoiled)} of {len(plans)} seeds are recorded in {output}")
     if spoiled:
-        print(f"outages: these seeds stayed spoiled: {' '.join(map(str, spoiled))}; repeat the command with fewer --lanes", file=sys.stderr)
+        print(
+            f"outages: these seeds stayed spoiled: {' '.join(map(str, spoiled))}; repeat the command with fewer --lanes",
+            file=sys.stderr,
+        )
     return 1 if spoiled else 0
 
 

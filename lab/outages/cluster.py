@@ -90,7 +90,9 @@ class Cluster:
     def add(self, number: int, settings: Settings, is_addressed: bool = True) -> None:
         """Boots a new host."""
         plan = self.plan
-        interfaces = [[f"{plan.address(number, link)}/{64 if plan.ipv6 else 24}"] * is_addressed for link in range(plan.links)]
+        interfaces = [
+            [f"{plan.address(number, link)}/{64 if plan.ipv6 else 24}"] * is_addressed for link in range(plan.links)
+        ]
         self.hosts[number] = self._laboratory.add_host(plan.name(number), number, interfaces)
         self.configure(number, settings)
         self.install_key(number, "common")
@@ -107,7 +109,9 @@ class Cluster:
     def install_key(self, number: int, name: str) -> None:
         """Writes a host's authkey. Keys with the same name are equal."""
         path = self.hosts[number].disk / "etc/corosync/authkey"
-        path.write_bytes(Random(f"{name} key {self.plan.seed}").randbytes(128 if self.plan.daemon == COROSYNC2 else 256))
+        path.write_bytes(
+            Random(f"{name} key {self.plan.seed}").randbytes(128 if self.plan.daemon == COROSYNC2 else 256)
+        )
         path.chmod(0o400)
 
     def boot(self, number: int) -> None:
@@ -163,7 +167,9 @@ class Cluster:
         """Waits until these nodes have a ring of their own."""
         ring = set(nodes)
         if not self.syslog.wait(lambda: all(self.members(node) == ring for node in ring), TIMEOUT):
-            raise SpoiledError(f"nodes {sorted(ring)} do not form a ring: {[sorted(self.members(node)) for node in sorted(ring)]}")
+            raise SpoiledError(
+                f"nodes {sorted(ring)} do not form a ring: {[sorted(self.members(node)) for node in sorted(ring)]}"
+            )
 
     def await_text(self, text: str) -> None:
         """Waits until some host has logged `text`."""
@@ -188,9 +194,13 @@ class Cluster:
             if plan.qdevice:
                 self.spawn([*self.hosts[node].enter, "corosync-qdevice", "-f"])
             if plan.pacemaker:
-                self.spawn([*self.hosts[node].enter, "env", "PCMK_logfile=/var/log/pacemaker/pacemaker.log", "pacemakerd"])
+                self.spawn(
+                    [*self.hosts[node].enter, "env", "PCMK_logfile=/var/log/pacemaker/pacemaker.log", "pacemakerd"]
+                )
             if node in plan.senders:
-                self.spawn([*self.hosts[node].enter, "witness", str(node), "4000" if plan.cause is Cause.MTU else "600"])
+                self.spawn(
+                    [*self.hosts[node].enter, "witness", str(node), "4000" if plan.cause is Cause.MTU else "600"]
+                )
         if plan.qdevice:
             self._await_device(running)
         if plan.pacemaker:
@@ -200,7 +210,13 @@ class Cluster:
         deadline = time.monotonic() + TIMEOUT
         for node in nodes:
             time.sleep(1)
-            while ",V," not in self.hosts[node].run("corosync-quorumtool", "-s", "-i").text.partition("(local)")[0].rpartition("\n")[2]:
+            while (
+                ",V,"
+                not in self.hosts[node]
+                .run("corosync-quorumtool", "-s", "-i")
+                .text.partition("(local)")[0]
+                .rpartition("\n")[2]
+            ):
                 if time.monotonic() > deadline:
                     raise SpoiledError(f"the quorum device does not vote for node {node}")
                 time.sleep(1)
@@ -213,7 +229,11 @@ class Cluster:
     def ports(self, hosts: Iterable[int], links: Iterable[int] | None = None) -> str:
         """The switch ports of hosts, on all networks unless `links` names some, as a set for nft."""
         networks = list(range(self.plan.links) if links is None else links)
-        names = ["delayed" if self._delay_line and host == self.plan.victim else f"p{host}-{link}" for host in hosts for link in networks]
+        names = [
+            "delayed" if self._delay_line and host == self.plan.victim else f"p{host}-{link}"
+            for host in hosts
+            for link in networks
+        ]
         return "{ " + ", ".join(f'"{name}"' for name in names) + " }"
 
     def drop(self, *matches: str) -> None:
@@ -224,12 +244,12 @@ class Cluster:
 
     def _insert_delay_line(self) -> None:
         port = f"p{self.plan.victim}-0"
-        commands = (
-            f"link add delayed type veth peer name line\nlink set {port} nomaster\nlink set delayed master br0 up\nlink set line up\n"
-        )
+        commands = f"link add delayed type veth peer name line\nlink set {port} nomaster\nlink set delayed master br0 up\nlink set line up\n"
         self.on_switch("ip", "-batch", "-", given=commands)
         program = [sys.executable, "-IS", str(Path(__file__).with_name("delay.py")), port, "line"]
-        self._delay_line = self.spawn([*self._laboratory.switch, *program], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self._delay_line = self.spawn(
+            [*self._laboratory.switch, *program], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        )
         assert self._delay_line.stdout
         if not self._delay_line.stdout.readline():
             raise LaboratoryError("the delay line does not start")
@@ -243,7 +263,19 @@ class Cluster:
     def capture(self, path: Path) -> "subprocess.Popen[bytes]":
         """Starts `tcpdump -i any` on the recording node, and returns once it listens. It goes on while the node's daemons are stopped."""
         network = self.hosts[self.plan.recorder].path("/proc/1/ns/net")
-        command = ["nsenter", f"--net={network}", "tcpdump", "-Z", "root", "-i", "any", "-y", self.plan.link_type, "-w", "-"]
+        command = [
+            "nsenter",
+            f"--net={network}",
+            "tcpdump",
+            "-Z",
+            "root",
+            "-i",
+            "any",
+            "-y",
+            self.plan.link_type,
+            "-w",
+            "-",
+        ]
         with path.open("wb") as file:
             tcpdump = self.spawn([*self._laboratory.switch, *command], stdout=file, stderr=subprocess.PIPE)
         assert tcpdump.stderr

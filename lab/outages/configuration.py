@@ -52,9 +52,20 @@ class Settings:
         ]
         timestamp = "hires" if plan.daemon != COROSYNC2 and plan.seed % 2 else "on"
         logging = section(
-            "logging", "to_logfile: yes", f"logfile: {LOG_FILE}", "to_syslog: yes", f"timestamp: {timestamp}", "blackbox: off"
+            "logging",
+            "to_logfile: yes",
+            f"logfile: {LOG_FILE}",
+            "to_syslog: yes",
+            f"timestamp: {timestamp}",
+            "blackbox: off",
         )
-        return self._totem() + section("nodelist", *nodes) + self._quorum() + logging + NO_REAL_TIME * (plan.daemon != COROSYNC2)
+        return (
+            self._totem()
+            + section("nodelist", *nodes)
+            + self._quorum()
+            + logging
+            + NO_REAL_TIME * (plan.daemon != COROSYNC2)
+        )
 
     def _totem(self) -> str:
         plan = self.plan
@@ -91,7 +102,9 @@ class Settings:
         if not self.plan.qdevice:
             return section("quorum", "provider: corosync_votequorum", "two_node: 1" if len(self.nodelist) == 2 else "")
         net = section("net", f"host: {self.plan.address(QUORUM_SERVER)}", "algorithm: ffsplit", "tls: off")
-        device = section("device", "model: net", "votes: 1", f"timeout: {DEVICE_TIMEOUT}", f"sync_timeout: {2 * DEVICE_TIMEOUT}", net)
+        device = section(
+            "device", "model: net", "votes: 1", f"timeout: {DEVICE_TIMEOUT}", f"sync_timeout: {2 * DEVICE_TIMEOUT}", net
+        )
         return section("quorum", "provider: corosync_votequorum", device)
 
 
@@ -120,7 +133,10 @@ def mistaken(plan: Plan) -> Settings:
             return replace(settings, plan=replace(plan, hash="sha1" if plan.hash == "sha256" else "sha256"))
         case Cause.TRANSPORT:
             return replace(
-                settings, plan=replace(plan, transport="udpu" if plan.transport == "knet" else "knet", cipher="none", hash="none")
+                settings,
+                plan=replace(
+                    plan, transport="udpu" if plan.transport == "knet" else "knet", cipher="none", hash="none"
+                ),
             )
         case Cause.VERSION:
             return replace(settings, plan=replace(plan, daemon=DEBIAN12 if plan.daemon == COROSYNC2 else COROSYNC2))

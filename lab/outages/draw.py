@@ -18,7 +18,15 @@ WIRES = {
     (COROSYNC2, "udp"): 9,
 }
 SIZES = {2: 54.0, 3: 84.0, 4: 24.0, 5: 20.0, 6: 4.0, 7: 3.0, 8: 3.0} | dict.fromkeys(range(9, 16), 0.6) | {16: 3.0}
-FORMS = {"file": 30, "syslog": 20, "syslog-iso": 10, "journal": 15, "journal-iso": 5, "journal-precise": 5, "journal-json": 15}
+FORMS = {
+    "file": 30,
+    "syslog": 20,
+    "syslog-iso": 10,
+    "journal": 15,
+    "journal-iso": 5,
+    "journal-precise": 5,
+    "journal-json": 15,
+}
 ZONES = ("Europe/Berlin", "America/New_York", "America/Los_Angeles", "Asia/Kolkata", "Australia/Sydney")
 NAMES = ("node{}", "pcmk-{}", "db{:02d}", "hv{}a")
 
@@ -123,7 +131,9 @@ def _logs(random: Random, nodes: int, recorder: int) -> tuple[LogStyle, ...]:
             _pick(random, FORMS) if mixes_forms else form,
             random.choice((*ZONES, "UTC")) if mixes_zones and random.random() < 0.6 else zone,
             # The capture has the recorder's clock.
-            round(random.choice((-1, 1)) * 0.3 * 400 ** random.random(), 3) if has_offsets and node != recorder else 0.0,
+            round(random.choice((-1, 1)) * 0.3 * 400 ** random.random(), 3)
+            if has_offsets and node != recorder
+            else 0.0,
         )
         for node in range(1, nodes + 1)
     )
@@ -145,9 +155,14 @@ def draw(seed: int) -> Plan:
     recorder = random.choice([node for node in range(1, nodes + 1) if not (loses_power and node in victims)])
     has_traffic = (nodes <= 8 and random.random() < 0.4) if needs.traffic is None else needs.traffic
     sender = random.choice([node for node in range(1, nodes + 1) if node != victims[0]])
-    qdevice = cause is Cause.QDEVICE or (cause in WITH_QDEVICE and nodes == 2 and daemon != COROSYNC2 and random.random() < 0.3)
+    qdevice = cause is Cause.QDEVICE or (
+        cause in WITH_QDEVICE and nodes == 2 and daemon != COROSYNC2 and random.random() < 0.3
+    )
     is_remote = cause in HEALTHY and links == 1 and nodes <= 5 and random.random() < 0.2
-    start = _pick(random, {start: weight for start, weight in (("before", 6), ("during", 2), ("after", 2)) if start in needs.starts})
+    start = _pick(
+        random,
+        {start: weight for start, weight in (("before", 6), ("during", 2), ("after", 2)) if start in needs.starts},
+    )
     return Plan(
         seed=seed,
         cause=cause,
@@ -163,11 +178,17 @@ def draw(seed: int) -> Plan:
         name_pattern=random.choice(NAMES),
         port=5405 if random.random() < 0.9 else 5415,
         cipher=random.choice(("aes256", "aes256", "aes128")) if is_encrypted else "none",
-        hash=("sha1" if daemon == COROSYNC2 else random.choice(("sha256", "sha256", "sha1"))) if is_encrypted else "none",
+        hash=("sha1" if daemon == COROSYNC2 else random.choice(("sha256", "sha256", "sha1")))
+        if is_encrypted
+        else "none",
         token=3000 if cause is Cause.TIMEOUTS else _pick(random, {3000: 8, 4000: 1, 5000: 1}),
         coefficient=650 if nodes <= 4 and cause is not Cause.TIMEOUTS and random.random() < 0.7 else 0,
         qdevice=qdevice,
-        pacemaker=cause in WITH_PACEMAKER and nodes <= 3 and daemon == DEBIAN12 and not qdevice and random.random() < 0.25,
+        pacemaker=cause in WITH_PACEMAKER
+        and nodes <= 3
+        and daemon == DEBIAN12
+        and not qdevice
+        and random.random() < 0.25,
         senders=(sender,) if has_traffic else (),
         distance=0.012 if cause in RETRANSMITTING else round(random.uniform(0.001, 0.005), 4) if is_remote else 0.0,
         recorder=recorder,

@@ -151,7 +151,9 @@ class Fault:
             send(signal.SIGCONT)
             time.sleep(0.05)
 
-    def _between(self, these: Iterable[int], those: Iterable[int], links: Iterable[int] | None = None) -> tuple[str, str]:
+    def _between(
+        self, these: Iterable[int], those: Iterable[int], links: Iterable[int] | None = None
+    ) -> tuple[str, str]:
         """The matches for frames from these to those, and back."""
         here, there = self._cluster.ports(these, links), self._cluster.ports(those, links)
         return f"iifname {here} oifname {there}", f"iifname {there} oifname {here}"
@@ -187,7 +189,9 @@ class Fault:
         port = self._plan.port
         chain = f'chain input {{ type filter hook input priority 0; iifname != "lo" udp dport {port}-{port + 1} {verdict}; }}'
         self._begin()
-        self._cluster.hosts[self._plan.victim].configure_network("nft", "-f", "-", given=f"table inet firewall {{\n{chain}\n}}\n")
+        self._cluster.hosts[self._plan.victim].configure_network(
+            "nft", "-f", "-", given=f"table inet firewall {{\n{chain}\n}}\n"
+        )
         self._linger()
 
     def _firewall_reject(self) -> None:
@@ -198,7 +202,9 @@ class Fault:
 
     def _packet_loss(self) -> None:
         share = round(self._plan.between(8, 30))
-        self._drop(*(f"{match} numgen random mod 100 < {share}" for match in self._between(self._plan.victims, self._others)))
+        self._drop(
+            *(f"{match} numgen random mod 100 < {share}" for match in self._between(self._plan.victims, self._others))
+        )
         time.sleep(16)
 
     def _slow_link(self) -> None:
@@ -245,7 +251,9 @@ class Fault:
         time.sleep(26 if plan.cause is Cause.TIMEOUTS else plan.detection + AFTERMATH + 1)
         # corosync 2 and 3 can abort on each other's packets.
         if plan.cause is not Cause.VERSION and cluster.is_running(plan.victim) == (plan.cause is Cause.CONFIG_VERSION):
-            raise SpoiledError(f"corosync {'still runs' if cluster.is_running(plan.victim) else 'has ended'} on node {plan.victim}")
+            raise SpoiledError(
+                f"corosync {'still runs' if cluster.is_running(plan.victim) else 'has ended'} on node {plan.victim}"
+            )
 
     def _second_cluster(self) -> None:
         self._begin()
@@ -266,7 +274,9 @@ class Fault:
         end = time.monotonic() + plan.detection + AFTERMATH + 2
         while time.monotonic() < end:
             stranger.configure_network("ip", "neigh", "flush", "all")
-            stranger.run("bash", "-c", 'for node; do echo > "/dev/udp/$node/9"; done', "bash", *map(plan.address, self._others))
+            stranger.run(
+                "bash", "-c", 'for node; do echo > "/dev/udp/$node/9"; done', "bash", *map(plan.address, self._others)
+            )
             time.sleep(plan.between(2, 4))
 
     def _qdevice(self) -> None:

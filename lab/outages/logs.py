@@ -100,7 +100,12 @@ def render(node: NodeLogs, end: float) -> dict[str, str]:
         return {name: shift(text, node.style, end) for name, text in node.files.items()}
     lines = []
     for index, entry in enumerate(node.entries):
-        if form.startswith("journal") and form != "journal-json" and index and entry.boot != node.entries[index - 1].boot:
+        if (
+            form.startswith("journal")
+            and form != "journal-json"
+            and index
+            and entry.boot != node.entries[index - 1].boot
+        ):
             lines.append(f"-- Boot {_identifier(node.name, entry.boot)} --")
         lines.append((_json_line if form == "journal-json" else _text_line)(entry, node.name, node.style))
     return {FILE_NAMES.get(form, "journal.txt"): "".join(line + "\n" for line in lines)}
@@ -117,7 +122,9 @@ def _pack(archive: tarfile.TarFile, files: dict[str, str], end: float) -> None:
 def _archived(node: NodeLogs, end: float) -> dict[str, str]:
     """Neither tool asks journalctl for JSON, and both collect corosync.conf."""
     style = LogStyle("journal", node.style.zone, node.style.offset) if node.style.form == "journal-json" else node.style
-    return render(NodeLogs(node.name, style, node.entries, node.files, node.configuration), end) | {"corosync.conf": node.configuration}
+    return render(NodeLogs(node.name, style, node.entries, node.files, node.configuration), end) | {
+        "corosync.conf": node.configuration
+    }
 
 
 def write(directory: Path, nodes: Sequence[NodeLogs], archive: str, end: float) -> None:
@@ -127,7 +134,9 @@ def write(directory: Path, nodes: Sequence[NodeLogs], archive: str, end: float) 
     if archive == "crm_report":
         top = f"pcmk-{day:%a-%d-%b-%Y}"
         files = {
-            f"{top}/{node.name}/{CRM_REPORT_PATHS.get(name, name)}": text for node in nodes for name, text in _archived(node, end).items()
+            f"{top}/{node.name}/{CRM_REPORT_PATHS.get(name, name)}": text
+            for node in nodes
+            for name, text in _archived(node, end).items()
         }
         _pack(tarfile.open(directory / f"{top}.tar.bz2", "w:bz2"), files, end)  # noqa: SIM115
     for node in nodes:
@@ -136,7 +145,9 @@ def write(directory: Path, nodes: Sequence[NodeLogs], archive: str, end: float) 
             files = {f"{top}/{SOSREPORT_PATHS[name]}": text for name, text in _archived(node, end).items()}
             files[f"{top}/sos_commands/host/hostname"] = f"{node.name}\n"
             files[f"{top}/sos_commands/date/date"] = f"{_local(end, node.style):%a %b %e %H:%M:%S %Z %Y}\n"
-            files[f"{top}/sos_commands/date/date_--utc"] = f"{_local(end, node.style).astimezone(UTC):%a %b %e %H:%M:%S %Z %Y}\n"
+            files[f"{top}/sos_commands/date/date_--utc"] = (
+                f"{_local(end, node.style).astimezone(UTC):%a %b %e %H:%M:%S %Z %Y}\n"
+            )
             _pack(tarfile.open(directory / f"{top}.tar.xz", "w:xz", preset=1), files, end)  # noqa: SIM115
         elif not archive:
             (directory / node.name).mkdir()

@@ -58,7 +58,9 @@ class Cause(StrEnum):
     TOO_MANY_STOPPED = "too-many-stopped"
 
 
-HEALTHY = frozenset({Cause.NOTHING, Cause.PLANNED_STOP, Cause.PLANNED_RESTART, Cause.ROLLING_RESTART, Cause.JOIN, Cause.RELOAD})
+HEALTHY = frozenset(
+    {Cause.NOTHING, Cause.PLANNED_STOP, Cause.PLANNED_RESTART, Cause.ROLLING_RESTART, Cause.JOIN, Cause.RELOAD}
+)
 MISMATCHES = frozenset(
     {Cause.KEY, Cause.CIPHER, Cause.HASH, Cause.TRANSPORT, Cause.VERSION, Cause.PORT}
     | {Cause.CONFIG_VERSION, Cause.UNLISTED_NODE, Cause.SHORT_NODELIST, Cause.TIMEOUTS}
@@ -154,8 +156,18 @@ class Plan:
         return f"fd84:{link + 1}::{number}" if self.ipv6 else f"10.84.{link}.{number}"
 
     def __str__(self) -> str:
-        features = {"links=2": self.links == 2, "ipv6": self.ipv6, self.cipher: self.cipher != "none", "qdevice": self.qdevice}
-        features |= {"pacemaker": self.pacemaker, "traffic": bool(self.senders), "key": self.has_key, "config": self.has_config}
+        features = {
+            "links=2": self.links == 2,
+            "ipv6": self.ipv6,
+            self.cipher: self.cipher != "none",
+            "qdevice": self.qdevice,
+        }
+        features |= {
+            "pacemaker": self.pacemaker,
+            "traffic": bool(self.senders),
+            "key": self.has_key,
+            "config": self.has_config,
+        }
         words = " ".join(word for word, is_set in features.items() if is_set)
         cluster = f"{self.daemon} {self.transport} nodes={self.nodes} {words}".strip()
         return f"{self.cause} {','.join(map(str, self.victims))}; {cluster}; recorded on {self.recorder}, from {self.start}"

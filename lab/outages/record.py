@@ -105,11 +105,17 @@ def record(plan: Plan, scratch: Path, layer: Path) -> Path:
     fault = next(event.time for event in cluster.events if event.action == "fault")
     if entry := unplanned(plan, entries, fault):
         raise SpoiledError(f"node {entry.host} logged {entry.text.strip()!r}")
-    start = {"before": began, "during": fault + plan.between(0.15, 0.8) * plan.detection, "after": fault + plan.detection + 1.5}[plan.start]
+    start = {
+        "before": began,
+        "during": fault + plan.between(0.15, 0.8) * plan.detection,
+        "after": fault + plan.detection + 1.5,
+    }[plan.start]
 
     result = scratch / "recording"
     result.mkdir()
-    (result / "capture.pcap.gz").write_bytes(gzip.compress(trim((scratch / "capture.pcap").read_bytes(), start), compresslevel=1))
+    (result / "capture.pcap.gz").write_bytes(
+        gzip.compress(trim((scratch / "capture.pcap").read_bytes(), start), compresslevel=1)
+    )
     for name, is_given in (("authkey", plan.has_key), ("corosync.conf", plan.has_config)):
         if is_given:
             shutil.copy(cluster.hosts[plan.recorder].disk / "etc/corosync" / name, result)
@@ -122,7 +128,14 @@ def record(plan: Plan, scratch: Path, layer: Path) -> Path:
         }
         for host in sorted(cluster.hosts)
     }
-    truth = {"plan": dataclasses.asdict(plan), "hosts": hosts, "start": start, "fault": fault, "end": end, "lateness": lateness}
+    truth = {
+        "plan": dataclasses.asdict(plan),
+        "hosts": hosts,
+        "start": start,
+        "fault": fault,
+        "end": end,
+        "lateness": lateness,
+    }
     truth |= {"events": list(map(dataclasses.asdict, cluster.events)), "log": list(map(dataclasses.asdict, entries))}
     (result / "truth.json").write_text(json.dumps(truth) + "\n")
     return result

@@ -57,8 +57,12 @@ class Recorder:
 def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m lab.quorum", description=__doc__)
     parser.add_argument("--seeds", type=_seeds, required=True, metavar="A..B", help="the seeds to run")
-    parser.add_argument("--output", type=Path, required=True, metavar="FILE", help="the table to write, with one JSON object a line")
-    parser.add_argument("--lanes", type=int, default=6 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 6 per core)")
+    parser.add_argument(
+        "--output", type=Path, required=True, metavar="FILE", help="the table to write, with one JSON object a line"
+    )
+    parser.add_argument(
+        "--lanes", type=int, default=6 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 6 per core)"
+    )
     options = parser.parse_args()
     if options.lanes < 1:
         parser.error("--lanes must be at least 1")
@@ -72,7 +76,10 @@ def _write_table(experiments: list[Experiment], output: Path, lanes: int) -> lis
     for daemon in {experiment.daemon for experiment in experiments}:
         system(daemon)  # A missing daemon must not cost the earlier table.
     unsettled = []
-    with output.open("w", buffering=1) as table, tempfile.TemporaryDirectory(prefix="ringbridge-quorum-", dir="/var/tmp") as scratch:
+    with (
+        output.open("w", buffering=1) as table,
+        tempfile.TemporaryDirectory(prefix="ringbridge-quorum-", dir="/var/tmp") as scratch,
+    ):
         recorder, pool = Recorder(Path(scratch)), ThreadPoolExecutor(lanes)
         try:
             for experiment, line in zip(experiments, pool.map(recorder.record, experiments), strict=True):

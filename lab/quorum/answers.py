@@ -42,13 +42,21 @@ def parse_answer(text: str) -> Answer | None:
     rows = re.findall(r"(?m)^ *(\d+) +(\d+) +(NR|N?A,N?V,N?MW)? *\S.*\n", text)
     members = {int(node): flags for node, _, flags in rows if node != "0"}
     try:
-        count, expected, total, needed = (int(fields[key]) for key in ("Nodes", "Highest expected", "Total votes", "Quorum"))
+        count, expected, total, needed = (
+            int(fields[key]) for key in ("Nodes", "Highest expected", "Total votes", "Quorum")
+        )
         ring, is_quorate = fields["Ring ID"], {"Yes": True, "No": False}[fields["Quorate"]]
     except (KeyError, ValueError):
         return None
-    if count != len(members) or total != sum(int(votes) for _, votes, _ in rows) or is_quorate == ("Activity blocked" in text):
+    if (
+        count != len(members)
+        or total != sum(int(votes) for _, votes, _ in rows)
+        or is_quorate == ("Activity blocked" in text)
+    ):
         return None
-    return Answer(ring, members, expected, total, needed, is_quorate, sum(int(votes) for node, votes, _ in rows if node == "0"))
+    return Answer(
+        ring, members, expected, total, needed, is_quorate, sum(int(votes) for node, votes, _ in rows if node == "0")
+    )
 
 
 @dataclass(frozen=True)

@@ -83,7 +83,9 @@ class Station:
 
     def clear(self) -> None:
         """Kills the daemons, and removes all that they and the experiment have left, such as the tracked expected_votes."""
-        daemons = [process.pid for process in self.host.processes() if process.arguments and COROSYNC in process.arguments[0]]
+        daemons = [
+            process.pid for process in self.host.processes() if process.arguments and COROSYNC in process.arguments[0]
+        ]
         self.host.signal(daemons, signal.SIGKILL)
         if not wait_until(lambda: not any(map(self.services.is_active, (COROSYNC, QDEVICE))), PATIENCE, period=0.05):
             raise LaboratoryError(f"the daemons of {self.host.name} do not end")

@@ -18,7 +18,12 @@ def corosync_conf(experiment: Experiment) -> str:
         "secauth: off",
     )
     nodes = [
-        section("node", f"ring0_addr: {address(NETWORK, host, 0)}", f"nodeid: {node}", "" if votes is None else f"quorum_votes: {votes}")
+        section(
+            "node",
+            f"ring0_addr: {address(NETWORK, host, 0)}",
+            f"nodeid: {node}",
+            "" if votes is None else f"quorum_votes: {votes}",
+        )
         for host, (node, votes) in enumerate(experiment.votes.items(), 1)
     ]
     quorum = _nested("quorum", {"provider": "corosync_votequorum"} | experiment.options)

@@ -38,7 +38,11 @@ class Experiment:
 
 def _device(algorithm: str | None, votes: int | None) -> Options:
     options = {"device.model": "net", "device.net.host": address(NETWORK, QUORUM_SERVER, 0), "device.net.tls": "off"}
-    return options | ({"device.net.algorithm": algorithm} if algorithm else {}) | ({} if votes is None else {"device.votes": str(votes)})
+    return (
+        options
+        | ({"device.net.algorithm": algorithm} if algorithm else {})
+        | ({} if votes is None else {"device.votes": str(votes)})
+    )
 
 
 _TWO: Votes = {1: None, 2: None}
@@ -83,7 +87,8 @@ def _stops(random: Random, ids: list[int]) -> tuple[int, ...]:
 def _votes(random: Random) -> Votes:
     count = random.choices((2, 3, 4, 5, 6), (33, 30, 25, 7, 5))[0]
     ids = random.choices(
-        (list(range(1, count + 1)), random.sample(range(1, 20), count), random.sample(range(1, 2**31), count)), (60, 32, 8)
+        (list(range(1, count + 1)), random.sample(range(1, 20), count), random.sample(range(1, 2**31), count)),
+        (60, 32, 8),
     )[0]
     kind = random.choices(("unwritten", "even", "uneven", "zero"), (52, 14, 24, 10))[0]
     if kind == "unwritten":
@@ -95,7 +100,9 @@ def _votes(random: Random) -> Votes:
 
 
 def _expected_votes(random: Random, right: int, least: int) -> Options:
-    value = random.choices((None, right, right - random.randint(1, 2), right + random.randint(1, 3)), (52, 18, 14, 16))[0]
+    value = random.choices((None, right, right - random.randint(1, 2), right + random.randint(1, 3)), (52, 18, 14, 16))[
+        0
+    ]
     return {} if value is None else {"expected_votes": str(max(least, value))}
 
 

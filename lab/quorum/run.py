@@ -35,7 +35,9 @@ class Run:
         line: dict[str, object] = {
             "seed": experiment.seed,
             "daemon": experiment.daemon,
-            "nodes": [{"id": node} | ({} if votes is None else {"votes": votes}) for node, votes in experiment.votes.items()],
+            "nodes": [
+                {"id": node} | ({} if votes is None else {"votes": votes}) for node, votes in experiment.votes.items()
+            ],
             "quorum": experiment.options,
         }
         line["starts"] = starts = self._start_corosync()

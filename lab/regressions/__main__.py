@@ -23,12 +23,22 @@ ATTEMPTS = 2
 
 def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m lab.regressions", description=__doc__)
-    parser.add_argument("names", nargs="*", metavar="NAME", help="the cases to run, with shell wildcards (default: all)")
+    parser.add_argument(
+        "names", nargs="*", metavar="NAME", help="the cases to run, with shell wildcards (default: all)"
+    )
     parser.add_argument("--list", action="store_true", help="print the cases, and run nothing")
-    parser.add_argument("--crashes", type=int, default=10, metavar="N", help="relay crashes and hangs in `crashes-*` (default: 10)")
-    parser.add_argument("--package", type=Path, metavar="DEB", help="test this Debian package (default: this checkout's test build)")
-    parser.add_argument("--lanes", type=int, default=3 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 3 per core)")
-    parser.add_argument("--output", type=Path, default=REPOSITORY / ".build/regressions", help="for evidence (%(default)s)")
+    parser.add_argument(
+        "--crashes", type=int, default=10, metavar="N", help="relay crashes and hangs in `crashes-*` (default: 10)"
+    )
+    parser.add_argument(
+        "--package", type=Path, metavar="DEB", help="test this Debian package (default: this checkout's test build)"
+    )
+    parser.add_argument(
+        "--lanes", type=int, default=3 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 3 per core)"
+    )
+    parser.add_argument(
+        "--output", type=Path, default=REPOSITORY / ".build/regressions", help="for evidence (%(default)s)"
+    )
     parser.add_argument("--keep", action="store_true", help="keep the evidence of cases that pass too")
     options = parser.parse_args()
     if options.lanes < 1 or options.crashes < 1:
@@ -45,10 +55,16 @@ def _lack(case: Case, installation: Installation) -> str | None:
         return "RINGBRIDGE_DAEMON names no corosync 2.4"
     if case.needs_promtool and not PROMTOOL.exists():
         return f"{PROMTOOL} is missing: run `scripts/setup test`"
-    return "RINGBRIDGE_RELEASE names no earlier release" if case.plan.needs_release and not installation.has_release else None
+    return (
+        "RINGBRIDGE_RELEASE names no earlier release"
+        if case.plan.needs_release and not installation.has_release
+        else None
+    )
 
 
-def _attempt(case: Case, installation: Installation, directory: Path, keeps: bool, delay: float) -> tuple[Result, float]:
+def _attempt(
+    case: Case, installation: Installation, directory: Path, keeps: bool, delay: float
+) -> tuple[Result, float]:
     time.sleep(delay)
     started = time.monotonic()
     for _ in range(ATTEMPTS):
@@ -64,9 +80,14 @@ def _conduct(options: argparse.Namespace) -> dict[str, Result]:
     def report(case: Case, result: Result, seconds: float) -> None:
         results[case.name] = result
         lines = [*result.lines, f"evidence: {output / case.name}"] if result.lines else []
-        print(f"{case.name}: {result.outcome} ({seconds:.0f} s)", *(f"    {line}" for line in lines), sep="\n", flush=True)
+        print(
+            f"{case.name}: {result.outcome} ({seconds:.0f} s)", *(f"    {line}" for line in lines), sep="\n", flush=True
+        )
 
-    with tempfile.TemporaryDirectory(prefix="ringbridge-regressions-", dir="/var/tmp") as scratch, campaign.pool(options.lanes) as pool:
+    with (
+        tempfile.TemporaryDirectory(prefix="ringbridge-regressions-", dir="/var/tmp") as scratch,
+        campaign.pool(options.lanes) as pool,
+    ):
         installation = install(Path(scratch), options.package)
         running = {}
         for index, case in enumerate(options.cases):

@@ -37,15 +37,32 @@ def rule_test(first: Samples, second: Samples, alerts: set[str]) -> dict[str, ob
         labelled = f'{name}{{job="ringbridge",instance="node"{"," * bool(labels)}{labels or "}"}'
         inputs.append({"series": labelled, "values": f"{value:f}+{growth:f}x{SCRAPES}"})
     expected = [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in sorted(alerts)]
-    query = {"expr": 'group by (alertname) (ALERTS{alertstate="firing"})', "eval_time": f"{SCRAPES}m", "exp_samples": expected}
-    return {"rule_files": [str(RULES)], "tests": [{"interval": "1m", "input_series": inputs, "promql_expr_test": [query]}]}
+    query = {
+        "expr": 'group by (alertname) (ALERTS{alertstate="firing"})',
+        "eval_time": f"{SCRAPES}m",
+        "exp_samples": expected,
+    }
+    return {
+        "rule_files": [str(RULES)],
+        "tests": [{"interval": "1m", "input_series": inputs, "promql_expr_test": [query]}],
+    }
 
 
 def _start_monitor(node: Node) -> None:
     """With the capabilities of its unit, and the read-only file system. A node without a relay gets `--cluster`."""
     unit = node.services.unit(MONITOR)
     kept = "".join(f",+{name.removeprefix('CAP_').lower()}" for name in unit.words("CapabilityBoundingSet"))
-    confined = ["unshare", "--mount", "sh", "-ec", READ_ONLY, "sh", "setpriv", "--no-new-privs", f"--bounding-set=-all{kept}"]
+    confined = [
+        "unshare",
+        "--mount",
+        "sh",
+        "-ec",
+        READ_ONLY,
+        "sh",
+        "setpriv",
+        "--no-new-privs",
+        f"--bounding-set=-all{kept}",
+    ]
     command = f"{shlex.join(confined)} {unit.last('ExecStart', '')}{' --cluster' * (not node.has_ringbridge)}"
     node.drop_in(MONITOR, "confined.conf", f"ExecStart=\nExecStart={command}\n")
     node.services.start(MONITOR)
@@ -115,12 +132,16 @@ def _device(stage: Stage) -> None:
 def _no_margin(stage: Stage) -> None:
     node = stage[3]
     _start_monitor(node)
-    _expect_alerts(stage, 3, {'ringbridge_quorum_votes{side="ring",type="quorum"}': 2}, "NeedsAttention", "QuorumAtRisk")
+    _expect_alerts(
+        stage, 3, {'ringbridge_quorum_votes{side="ring",type="quorum"}': 2}, "NeedsAttention", "QuorumAtRisk"
+    )
     stage.play("stop-stack 1")
     _expect_alerts(stage, 3, {'ringbridge_quorate{side="ring"}': 0}, "NeedsAttention", "NotQuorate", "RingLacksVotes")
     node.impair(Excuse.UNTIL_REPAIR)
     node.signal("corosync", signal.SIGSTOP)
-    _expect_alerts(stage, 3, {'ringbridge_observed{source="corosync",status="unknown"}': 1}, "NeedsAttention", "DaemonNotAnswering")
+    _expect_alerts(
+        stage, 3, {'ringbridge_observed{source="corosync",status="unknown"}': 1}, "NeedsAttention", "DaemonNotAnswering"
+    )
 
 
 def _long_token(stage: Stage) -> None:

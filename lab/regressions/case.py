@@ -76,13 +76,18 @@ class Stage:
         def holds() -> bool:
             found, status = self[number].status(cluster)
             values = {key: status.get(key, "") for key in (*patterns, "problems")}
-            texts = {key: value if isinstance(value, str) else json.dumps(value, sort_keys=True) for key, value in values.items()}
+            texts = {
+                key: value if isinstance(value, str) else json.dumps(value, sort_keys=True)
+                for key, value in values.items()
+            }
             seen[:] = found, texts
             return found == code and all(re.search(pattern, texts[key]) for key, pattern in patterns.items())
 
         if not self._await(holds):
             command = f"status{' --cluster' * cluster} on node{number}"
-            raise UnmetError(f"{command} exits with {code} and has {patterns}, but it exits with {seen[0]} and has {seen[1]}")
+            raise UnmetError(
+                f"{command} exits with {code} and has {patterns}, but it exits with {seen[0]} and has {seen[1]}"
+            )
 
     def expect_bypass(self) -> None:
         """Every relay must come to advise its own end."""

@@ -21,5 +21,9 @@ def _old_node_without_pacemaker(stage: Stage) -> None:
 
 CASES = (
     Case("cib-of-the-only-node", f"{ONE_UPGRADED}; stop-stack 1; restart 2 pacemaker", _expect_set_aside_once),
-    Case("cib-beside-a-stopped-pacemaker", f"{ONE_UPGRADED}; stop 2 pacemaker; stop 1 pacemaker", _old_node_without_pacemaker),
+    Case(
+        "cib-beside-a-stopped-pacemaker",
+        f"{ONE_UPGRADED}; stop 2 pacemaker; stop 1 pacemaker",
+        _old_node_without_pacemaker,
+    ),
 )

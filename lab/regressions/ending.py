@@ -18,7 +18,9 @@ def _expect_held_back(stage: Stage, pair: str) -> None:
     with stage.steady():
         stage.wait(3)
         for number in stage.cluster.nodes:
-            stage.expect_status(number, 1, problems=rf"UDP port ({ports}) is blocked from node\d to node\d", progress="^(?!aside)")
+            stage.expect_status(
+                number, 1, problems=rf"UDP port ({ports}) is blocked from node\d to node\d", progress="^(?!aside)"
+            )
         stage.play("repair")
         stage.expect_bypass()
         stage.wait(1.5)
@@ -57,7 +59,10 @@ def _rollback(stage: Stage) -> None:
 def _strangers_after_the_bypass(stage: Stage) -> None:
     stage.expect_bypass()
     sockets = [node.host.path("/proc/1/net/udp") for node in stage.cluster.nodes.values()]
-    stage.expect("the old port is closed", lambda: all(f":{configuration.OLD_PORT:04X} " not in path.read_text() for path in sockets))
+    stage.expect(
+        "the old port is closed",
+        lambda: all(f":{configuration.OLD_PORT:04X} " not in path.read_text() for path in sockets),
+    )
     stage.play_steadily("disturb 1 junk; disturb 3 replay")
     stage.expect_bypass()
 
@@ -76,15 +81,38 @@ def _earlier_release(stage: Stage) -> None:
 
 RETIRED = "retire-relay 1; retire-relay 2"
 CASES = (
-    Case("late-relay-of-two", "cluster nodes=2 token=2000 pacemaker; upgrade 2; upgrade 1; retire-relay 1", _late_relay),
+    Case(
+        "late-relay-of-two", "cluster nodes=2 token=2000 pacemaker; upgrade 2; upgrade 1; retire-relay 1", _late_relay
+    ),
     Case("late-relay", f"cluster nodes=3 token=2000; {ALL_UPGRADED}; {RETIRED}", _late_relay),
-    Case("late-relay-without-netmtu", f"cluster nodes=3 token=2000; {ALL_UPGRADED}; {RETIRED}; reload no-netmtu", _late_relay),
-    Case("closed-port", "cluster nodes=3 token=2000; upgrade 3; close-port-on-new-systems new; upgrade 2", _closed_everywhere),
-    Case("closed-port-ipv6", "cluster nodes=3 token=2000 ipv6; upgrade 3; upgrade 2; close-port 3 new", _closed_on_node3),
-    Case("closed-port-of-one-link", "cluster nodes=3 token=2000 rings=2; upgrade 3; upgrade 2; close-link 3 1", _closed_on_node3),
+    Case(
+        "late-relay-without-netmtu",
+        f"cluster nodes=3 token=2000; {ALL_UPGRADED}; {RETIRED}; reload no-netmtu",
+        _late_relay,
+    ),
+    Case(
+        "closed-port",
+        "cluster nodes=3 token=2000; upgrade 3; close-port-on-new-systems new; upgrade 2",
+        _closed_everywhere,
+    ),
+    Case(
+        "closed-port-ipv6", "cluster nodes=3 token=2000 ipv6; upgrade 3; upgrade 2; close-port 3 new", _closed_on_node3
+    ),
+    Case(
+        "closed-port-of-one-link",
+        "cluster nodes=3 token=2000 rings=2; upgrade 3; upgrade 2; close-link 3 1",
+        _closed_on_node3,
+    ),
     Case("rollback-after-bypass", f"cluster nodes=3 token=2000; {ALL_UPGRADED}", _rollback),
-    Case("rollback-after-retirement", f"cluster nodes=3 token=2000; {ALL_UPGRADED}; {RETIRED}; retire-relay 3; rollback 1"),
+    Case(
+        "rollback-after-retirement",
+        f"cluster nodes=3 token=2000; {ALL_UPGRADED}; {RETIRED}; retire-relay 3; rollback 1",
+    ),
     Case("strangers-after-bypass", f"cluster nodes=3 token=2000; {ALL_UPGRADED}", _strangers_after_the_bypass),
-    Case("strangers-with-old-key", "cluster nodes=3 token=2000 encrypted; upgrade 3; upgrade 2", _strangers_with_an_old_key),
+    Case(
+        "strangers-with-old-key",
+        "cluster nodes=3 token=2000 encrypted; upgrade 3; upgrade 2",
+        _strangers_with_an_old_key,
+    ),
     Case("earlier-release", "cluster nodes=3 token=2000; upgrade 3; upgrade-with-release 2", _earlier_release),
 )

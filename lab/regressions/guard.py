@@ -20,7 +20,11 @@ def _stand_in(stage: Stage) -> None:
     node = stage[3]
 
     def stand_ins() -> list[bool]:
-        return ["--stand-in" in process.arguments for process in node.host.processes() if process.arguments[1:2] == ["relay"]]
+        return [
+            "--stand-in" in process.arguments
+            for process in node.host.processes()
+            if process.arguments[1:2] == ["relay"]
+        ]
 
     with stage.steady():
         stage.play("abandon-relay 3; kill 3 guard; kill 3 relay; hang 3 relay 1.5")
@@ -44,7 +48,9 @@ def _latch(stage: Stage) -> None:
     command = node.services.unit(guard).last("ExecStart", "")
     node.drop_in(guard, "no-reset.conf", f"ExecStart=\nExecStart={command} --no-reset\n")
     stage.play("restart 3 guard")
-    stage.expect("the guard may not reset", lambda: any("--no-reset" in process.arguments for process in node.host.processes()))
+    stage.expect(
+        "the guard may not reset", lambda: any("--no-reset" in process.arguments for process in node.host.processes())
+    )
     shutil.copy(node.host.path("/usr/bin/sleep"), node.host.path("/tmp/sbd"))
     impostor_runs = stage.start_by_hand(3, "/tmp/sbd infinity")
     stage.play("break-relay 3")
@@ -52,7 +58,9 @@ def _latch(stage: Stage) -> None:
     stage.expect("the guard kills corosync alone", lambda: impostor_runs() and not node.runs("corosync"))
     stage.cluster.write_files(node)
     stage.expect("systemd does not start corosync", lambda: not node.services.start("corosync"))
-    stage.expect("status advises fencing", lambda: (answer := node.run_status()).code and "fence" in answer.text + answer.errors)
+    stage.expect(
+        "status advises fencing", lambda: (answer := node.run_status()).code and "fence" in answer.text + answer.errors
+    )
     corosync_runs = stage.start_by_hand(3, "/usr/sbin/corosync -f")
     stage.expect("the guard kills a corosync that is started by hand", lambda: not corosync_runs())
     stage.wait(2.5)
@@ -67,7 +75,9 @@ def _rollback_without_reboot(stage: Stage) -> None:
     node.signal("relay", signal.SIGKILL)
     stage.wait(1)
     node.write("/etc/corosync/corosync.conf", stage.cluster.files["old"])
-    command = f"/usr/bin/env LD_LIBRARY_PATH={prefix}/lib {prefix}/sbin/corosync -f -p" if prefix else "/usr/sbin/corosync -f"
+    command = (
+        f"/usr/bin/env LD_LIBRARY_PATH={prefix}/lib {prefix}/sbin/corosync -f -p" if prefix else "/usr/sbin/corosync -f"
+    )
     corosync_runs = stage.start_by_hand(3, command)
     stage.expect("the old corosync joins", lambda: stage[1].view.ring == {1, 2, 3})
     stage.wait(3)
@@ -105,7 +115,10 @@ def crashes(count: int) -> Iterator[Case]:
     for index, first in enumerate(range(0, count, CRASHES_PER_CLUSTER)):
         script, nodes = clusters[index % len(clusters)]
         generator = random.Random(index)
-        steps = [faults[number % len(faults)].format(generator.choice(nodes)) for number in range(first, count)[:CRASHES_PER_CLUSTER]]
+        steps = [
+            faults[number % len(faults)].format(generator.choice(nodes))
+            for number in range(first, count)[:CRASHES_PER_CLUSTER]
+        ]
         yield Case(f"crashes-{index + 1}", script, Steadily("; ".join(steps)))
 
 

@@ -49,7 +49,9 @@ def _keeps_retransmitting(stage: Stage) -> None:
 
 def _counts_the_device(stage: Stage) -> None:
     """The judge tries whether node2 keeps quorum without node1."""
-    stage.expect_status(2, 0, nextStep="^upgrade node1", observed='"expected": 3, "isQuorate": true, "needed": 2, "total": 3')
+    stage.expect_status(
+        2, 0, nextStep="^upgrade node1", observed='"expected": 3, "isQuorate": true, "needed": 2, "total": 3'
+    )
     stage.play("follow-advice")
     stage.expect("node1 is upgraded", lambda: stage[1].upgraded)
 
@@ -80,7 +82,9 @@ def _members_in_bypass(stage: Stage) -> None:
 def _old_nodes(stage: Stage) -> None:
     """With RINGBRIDGE_DAEMON these are the tools of corosync 2.4. node1 has two votes of four, so the others cannot spare it."""
     stage.expect("plain status exits with 2", lambda: stage[1].status()[0] == 2)
-    stage.expect_status(1, 0, cluster=True, program="^node$", next='"action": "leave", "node": 3', nodes='"standing": "unknown"')
+    stage.expect_status(
+        1, 0, cluster=True, program="^node$", next='"action": "leave", "node": 3', nodes='"standing": "unknown"'
+    )
     stage.play("stop-stack 3")
     stage.expect_status(1, 1, cluster=True, problemKinds="node-missing", problems="node3")
     stage.expect_status(3, 1, cluster=True, problemKinds="corosync-stopped")
@@ -88,7 +92,11 @@ def _old_nodes(stage: Stage) -> None:
 
 @contextmanager
 def _hung(node: Node, program: str) -> Iterator[None]:
-    pids = [process.pid for process in node.host.processes() if process.arguments and process.arguments[0].endswith(f"/{program}")]
+    pids = [
+        process.pid
+        for process in node.host.processes()
+        if process.arguments and process.arguments[0].endswith(f"/{program}")
+    ]
     node.host.signal(pids, signal.SIGSTOP)
     try:
         yield
@@ -101,7 +109,9 @@ def _hung_corosync(stage: Stage) -> None:
     for number, cluster in ((3, False), (1, True)):
         stage[number].impair(Excuse.UNTIL_REPAIR)
         with _hung(stage[number], "corosync"):
-            stage.expect_status(number, 1, cluster, problemKinds="unknown", observed=r'"corosync": \{[^{}]*"state": "unknown"')
+            stage.expect_status(
+                number, 1, cluster, problemKinds="unknown", observed=r'"corosync": \{[^{}]*"state": "unknown"'
+            )
 
 
 def _failed_action(stage: Stage) -> None:
@@ -115,7 +125,9 @@ def _failed_action(stage: Stage) -> None:
 
 def _writer(stage: Stage) -> str:
     """The node that runs the service."""
-    return next((node.host.name for node in stage.cluster.nodes.values() if node.host.path("/run/writer.pid").exists()), "node1")
+    return next(
+        (node.host.name for node in stage.cluster.nodes.values() if node.host.path("/run/writer.pid").exists()), "node1"
+    )
 
 
 @contextmanager
@@ -168,17 +180,27 @@ def _quick_restart(stage: Stage) -> None:
     node.services.start("corosync")
     answer = node.host.run("ringbridge", "wait-for-ring", "--wait", "3", timeout=60)
     # A node that heard nobody for the whole wait says so, and starts alone.
-    stage.expect(f"wait-for-ring does not take node3 for joined: {answer}", lambda: answer.code == 1 or "starts alone" in answer.text)
+    stage.expect(
+        f"wait-for-ring does not take node3 for joined: {answer}",
+        lambda: answer.code == 1 or "starts alone" in answer.text,
+    )
     reconnect()
     answer = node.host.run("ringbridge", "wait-for-ring", timeout=60)
-    stage.expect(f"wait-for-ring lets node3 go once it has joined: {answer}", lambda: answer.code == 0 and len(node.view.ring) > 1)
+    stage.expect(
+        f"wait-for-ring lets node3 go once it has joined: {answer}",
+        lambda: answer.code == 0 and len(node.view.ring) > 1,
+    )
 
 
 CASES = (
     Case("status-alone", "cluster nodes=3 token=2000; upgrade 3; unplug 3 0", _is_alone),
     Case("status-after-a-restart", "cluster nodes=3 token=2000; upgrade 3; crash 1; kill 3 relay", _misses_node1),
     Case("status-never-joined", f"cluster nodes=3 token=1000; {BOOTED}; unplug 3 0; start-corosync 3", _is_alone),
-    Case("status-with-wrong-key", f"cluster nodes=3 token=1000 encrypted; {BOOTED}; replace-key 3; start-corosync 3", _is_alone),
+    Case(
+        "status-with-wrong-key",
+        f"cluster nodes=3 token=1000 encrypted; {BOOTED}; replace-key 3; start-corosync 3",
+        _is_alone,
+    ),
     Case("status-of-a-stalled-ring", "cluster nodes=3 token=2000 message=6000", _ring_stands_still),
     Case("status-of-retransmissions", "cluster nodes=2 token=2000 message=6000; upgrade 2", _keeps_retransmitting),
     Case("status-with-a-device", WITH_DEVICE, _counts_the_device),

@@ -6,5 +6,13 @@ from lab.regressions.case import Case
 
 def cases(crashes: int) -> list[Case]:
     """Those with a long token timeout or with Pacemaker come first, because they take longest."""
-    found = [*guard.crashes(crashes), *cib.CASES, *guard.CASES, *ending.CASES, *surroundings.CASES, *status.CASES, *alerts.CASES]
+    found = [
+        *guard.crashes(crashes),
+        *cib.CASES,
+        *guard.CASES,
+        *ending.CASES,
+        *surroundings.CASES,
+        *status.CASES,
+        *alerts.CASES,
+    ]
     return sorted(found, key=lambda case: (case.plan.shape.token < 10_000, not case.plan.shape.pacemaker))

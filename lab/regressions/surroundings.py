@@ -13,7 +13,10 @@ ONE_UPGRADED = "cluster nodes=3 token=2000; upgrade 3"
 def _rejoins_its_group(stage: Stage) -> None:
     group = ipaddress.ip_address(configuration.multicast_group(stage.cluster.shape, 0))
     groups = stage[3].host.path("/proc/1/net/igmp")
-    stage.expect("the relay is in the multicast group", lambda: f"{int.from_bytes(group.packed, sys.byteorder):08X}" in groups.read_text())
+    stage.expect(
+        "the relay is in the multicast group",
+        lambda: f"{int.from_bytes(group.packed, sys.byteorder):08X}" in groups.read_text(),
+    )
     stage.expect_status(3, 0)
 
 
@@ -47,21 +50,48 @@ def _relay_port_closed(stage: Stage) -> None:
 
 
 CASES = (
-    Case("recreated-interface", "cluster nodes=3 token=2000 multicast; upgrade 3; recreate-interfaces 3", _rejoins_its_group),
-    Case("later-routing-rule", "cluster nodes=2 token=2000; upgrade 2", Steadily("source-rule 2; first-rule 2; flush-rules 2")),
-    Case("earlier-routing-rule", "cluster nodes=3 token=2000; stop-stack 3; boot-new 3; first-rule 3; start-corosync 3"),
+    Case(
+        "recreated-interface",
+        "cluster nodes=3 token=2000 multicast; upgrade 3; recreate-interfaces 3",
+        _rejoins_its_group,
+    ),
+    Case(
+        "later-routing-rule",
+        "cluster nodes=2 token=2000; upgrade 2",
+        Steadily("source-rule 2; first-rule 2; flush-rules 2"),
+    ),
+    Case(
+        "earlier-routing-rule", "cluster nodes=3 token=2000; stop-stack 3; boot-new 3; first-rule 3; start-corosync 3"
+    ),
     Case("token-in-one-file", f"{ONE_UPGRADED}; reload token", _token_in_one_file),
     Case("token-in-both-files", f"{ONE_UPGRADED}; reload token-and-copy", _follows_the_reload),
     Case("added-node", f"{ONE_UPGRADED}; reload node", _follows_the_reload),
-    Case("added-node-with-coefficient", "cluster nodes=3 token=1500 coefficient; upgrade 3; reload node", _follows_the_reload),
+    Case(
+        "added-node-with-coefficient",
+        "cluster nodes=3 token=1500 coefficient; upgrade 3; reload node",
+        _follows_the_reload,
+    ),
     Case("removed-node", "cluster nodes=4 token=2000; upgrade 3; remove-node 2", _follows_the_reload),
-    Case("restart-without-dns", "cluster nodes=3 token=2000 names; upgrade 3", Steadily("break-dns 3 silent; kill 3 guard; kill 3 relay")),
+    Case(
+        "restart-without-dns",
+        "cluster nodes=3 token=2000 names; upgrade 3",
+        Steadily("break-dns 3 silent; kill 3 guard; kill 3 relay"),
+    ),
     Case("restart-with-replaced-key", f"{ONE_UPGRADED}; upgrade 2", Steadily("replace-key 3; kill 3 relay")),
-    Case("one-address-missing", "cluster nodes=3 token=2000 rings=2; upgrade 3", Steadily("remove-address 3 1; kill 3 relay")),
-    Case("dropped-fragments", "cluster nodes=3 token=2000 message=6000; drop-fragments 1; upgrade 3; upgrade 2; drop-fragments 3"),
+    Case(
+        "one-address-missing",
+        "cluster nodes=3 token=2000 rings=2; upgrade 3",
+        Steadily("remove-address 3 1; kill 3 relay"),
+    ),
+    Case(
+        "dropped-fragments",
+        "cluster nodes=3 token=2000 message=6000; drop-fragments 1; upgrade 3; upgrade 2; drop-fragments 3",
+    ),
     Case(
         "same-node-lost-again",
-        "cluster nodes=3 token=2000 reversed; upgrade 2; upgrade 1; " + "kill 1 corosync; restart 1 corosync; " * 2 + "kill 1 corosync",
+        "cluster nodes=3 token=2000 reversed; upgrade 2; upgrade 1; "
+        + "kill 1 corosync; restart 1 corosync; " * 2
+        + "kill 1 corosync",
     ),
     Case("closed-relay-port", f"{ONE_UPGRADED}; upgrade 2; close-port-on-new-systems relay", _relay_port_closed),
 )

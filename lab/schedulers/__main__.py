@@ -18,13 +18,19 @@ from lab.schedulers.tools import Pacemaker
 def _options() -> argparse.Namespace:
     roots = REPOSITORY / ".build" / "debian"
     parser = argparse.ArgumentParser(prog="python3 -m lab.schedulers", description=__doc__)
-    parser.add_argument("directory", type=Path, help="a directory of CIBs, such as cts/scheduler/xml in Pacemaker's sources")
+    parser.add_argument(
+        "directory", type=Path, help="a directory of CIBs, such as cts/scheduler/xml in Pacemaker's sources"
+    )
     parser.add_argument("--seed", type=int, default=1, help="shuffles the files (default: 1)")
     parser.add_argument("--skip", type=int, default=0, metavar="COUNT", help="leave out the first files of that order")
     parser.add_argument("--count", type=int, help="judge only so many files (default: all)")
-    parser.add_argument("--old-root", type=Path, default=roots / "bookworm", metavar="DIR", help="the old system (default: Debian 12)")
+    parser.add_argument(
+        "--old-root", type=Path, default=roots / "bookworm", metavar="DIR", help="the old system (default: Debian 12)"
+    )
     parser.add_argument("--old-version", default="2.1.5", metavar="VERSION", help="its Pacemaker (default: 2.1.5)")
-    parser.add_argument("--new-root", type=Path, default=roots / "trixie", metavar="DIR", help="the new system (default: Debian 13)")
+    parser.add_argument(
+        "--new-root", type=Path, default=roots / "trixie", metavar="DIR", help="the new system (default: Debian 13)"
+    )
     options = parser.parse_args()
     if os.geteuid() != 0:
         parser.error("run it as root: the tools run under chroot")

@@ -69,7 +69,11 @@ def settle(cib: ET.Element, old: Pacemaker) -> ET.Element | None:
 
 def resources(cib: ET.Element) -> set[str | None]:
     """The ids of primitives and bundles."""
-    return {element.get("id") for tag in ("primitive", "bundle") for element in cib.iterfind(f"configuration/resources//{tag}")}
+    return {
+        element.get("id")
+        for tag in ("primitive", "bundle")
+        for element in cib.iterfind(f"configuration/resources//{tag}")
+    }
 
 
 def truth(cib: ET.Element, old: Pacemaker, new: Pacemaker) -> str:
@@ -91,14 +95,18 @@ def check(program: Path, cib: ET.Element, old: Pacemaker, new: Pacemaker) -> lis
         f"node {{\nring0_addr: 192.0.2.{node.get('id')}\nnodeid: {node.get('id')}\nname: {node.get('uname')}\n}}\n"
         for node in cluster_nodes(cib)
     )
-    (old.work / "old.conf").write_text(f"totem {{\nversion: 2\nsecauth: off\ntransport: udpu\n}}\nnodelist {{\n{nodes}}}\n")
+    (old.work / "old.conf").write_text(
+        f"totem {{\nversion: 2\nsecauth: off\ntransport: udpu\n}}\nnodelist {{\n{nodes}}}\n"
+    )
     ET.ElementTree(cib).write(old.work / "cib.xml")
     roots = ["--old-root", str(old.root), "--new-root", str(new.root)]
     for arguments in (
         ["convert", "old.conf", "--udpu", "--output", "new.conf", "--force"],
         ["check", "--old", "old.conf", "--new", "new.conf", "--json", *roots],
     ):
-        result = subprocess.run([program, *arguments, "--cib", "cib.xml"], cwd=old.work, capture_output=True, text=True, check=False)
+        result = subprocess.run(
+            [program, *arguments, "--cib", "cib.xml"], cwd=old.work, capture_output=True, text=True, check=False
+        )
         if result.returncode not in (0, 1):
             return f"{arguments[0]} exited with {result.returncode}: {result.stderr.strip()}"
     return [entry for entry in json.loads(result.stdout)["checks"] if entry["verdict"] == "fail"]
@@ -113,13 +121,18 @@ def lacks_fencing(cib: ET.Element, status: ET.Element) -> bool:
     uncovered = set(nodes)
     for device in status.iterfind("resources//resource"):
         name = device.get("id", "").partition(":")[0]
-        if not device.get("resource_agent", "").startswith("stonith:") or device.get("target_role", "").lower() == "stopped":
+        if (
+            not device.get("resource_agent", "").startswith("stonith:")
+            or device.get("target_role", "").lower() == "stopped"
+        ):
             continue
         if is_opt_in and device.get("active") != "true":
             continue
         hosts = nodes - {ban.get("node", "").lower() for ban in status.iterfind(f"bans/ban[@resource='{name}']")}
         pairs = cib.iterfind(f"configuration/resources//primitive[@id='{name}']/*/nvpair")
-        lists = [pair.get("value", "").lower() for pair in pairs if pair.get("name") in ("pcmk_host_list", "pcmk_host_map")]
+        lists = [
+            pair.get("value", "").lower() for pair in pairs if pair.get("name") in ("pcmk_host_list", "pcmk_host_map")
+        ]
         targets = set(re.split(r"[\s,;:=]+", " ".join(lists))) if lists else nodes
         uncovered -= {target for target in targets if hosts - {target} or hosts == nodes}
     return bool(uncovered)
@@ -130,7 +143,9 @@ def is_unready(status: ET.Element) -> bool:
     nodes = status.findall("nodes/node[@type='member']")
     return (
         any(
-            node.get("online") != "true" or "true" in (node.get("maintenance"), node.get("pending"), node.get("shutdown")) for node in nodes
+            node.get("online") != "true"
+            or "true" in (node.get("maintenance"), node.get("pending"), node.get("shutdown"))
+            for node in nodes
         )
         or sum(node.get("standby") == "true" for node in nodes) == len(nodes) - 1 > 0
         or status.find("summary/cluster_options[@maintenance-mode='true']") is not None
@@ -177,6 +192,8 @@ def judge(path: Path, program: Path, old: Pacemaker, new: Pacemaker, version: st
     status = old.status(cib) if set(verdict.failed) - PREDICTIONS else None
     for failure in failures:
         subject = failure["subject"]
-        if verdict.truth != "rejects" and not (verdict.truth != "same" if subject in PREDICTIONS else is_confirmed(subject, cib, status)):
+        if verdict.truth != "rejects" and not (
+            verdict.truth != "same" if subject in PREDICTIONS else is_confirmed(subject, cib, status)
+        ):
             verdict.errors.append(f"false refusal: {subject}: {failure['finding']} {failure.get('details', '')}")
     return verdict

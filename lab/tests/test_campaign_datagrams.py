@@ -15,7 +15,9 @@ def record(kind, packet):
 
 
 def ipv4(protocol=17, fragment=0):
-    return record(b"\x08\x00", struct.pack("!B5xHxB2x4s4x", 0x45, fragment, protocol, bytes([10, 83, 0, 1])) + UDP + b"padding")
+    return record(
+        b"\x08\x00", struct.pack("!B5xHxB2x4s4x", 0x45, fragment, protocol, bytes([10, 83, 0, 1])) + UDP + b"padding"
+    )
 
 
 class CaptureTests(unittest.TestCase):
@@ -23,4 +25,6 @@ class CaptureTests(unittest.TestCase):
         ipv6 = record(b"\x86\xdd", struct.pack("!6xBx16s16x", 17, ipaddress.ip_address("fd83:1::2").packed) + UDP)
         others = record(b"\x08\x06", bytes(28)) + ipv4(protocol=6) + ipv4(fragment=0x2000) + ipv4(fragment=185)
         pcap = bytes(24) + ipv4(fragment=0x4000) + others + ipv6 + ipv4()[:-9]
-        self.assertEqual(list(captured(pcap)), [Datagram("10.83.0.1", 5405, b"abc"), Datagram("fd83:1::2", 5405, b"abc")])
+        self.assertEqual(
+            list(captured(pcap)), [Datagram("10.83.0.1", 5405, b"abc"), Datagram("fd83:1::2", 5405, b"abc")]
+        )

@@ -37,8 +37,16 @@ class OperatorTests(unittest.TestCase):
         self.assertEqual(follow(problem("relay", "UDP port 5406 is blocked from node1 to node2")), ["repair"])
 
     def test_a_passing_problem_is_waited_out(self):
-        self.assertEqual(follow(problem("unknown"), problem("pacemaker-busy"), {"next": {"action": "upgrade", "node": 1}}), ["upgrade 1"])
+        self.assertEqual(
+            follow(problem("unknown"), problem("pacemaker-busy"), {"next": {"action": "upgrade", "node": 1}}),
+            ["upgrade 1"],
+        )
 
     def test_advice_that_it_does_not_know_is_recorded_as_such(self):
-        for answer in ({"next": {"action": "dance"}}, {"next": {"action": "upgrade", "node": 7}}, problem("relay", "new"), problem("new")):
+        for answer in (
+            {"next": {"action": "dance"}},
+            {"next": {"action": "upgrade", "node": 7}},
+            problem("relay", "new"),
+            problem("new"),
+        ):
             self.assertIsNone(follow(answer))

@@ -37,7 +37,12 @@ class DrawingTests(unittest.TestCase):
     def test_every_step_has_one_implementation(self):
         for verb in VERBS.keys() - {"follow-advice"}:
             self.assertEqual(
-                sum(hasattr(actor, verb.replace("-", "_")) for actor in (Procedure, Faults, RelayFaults, Reloads, Operator)), 1, verb
+                sum(
+                    hasattr(actor, verb.replace("-", "_"))
+                    for actor in (Procedure, Faults, RelayFaults, Reloads, Operator)
+                ),
+                1,
+                verb,
             )
 
 
@@ -71,7 +76,9 @@ class ScriptTests(unittest.TestCase):
             text = str(plan)
             start = generator.randrange(len(text))
             text = (
-                text[:start] + generator.choice(["", ";", " ", "=", "9", "-1", "\0", "٣", "1e9"]) + text[start + generator.randrange(3) :]
+                text[:start]
+                + generator.choice(["", ";", " ", "=", "9", "-1", "\0", "٣", "1e9"])
+                + text[start + generator.randrange(3) :]
             )
             try:
                 mutant = parse(text)
@@ -83,14 +90,18 @@ class ScriptTests(unittest.TestCase):
 
 
 class ShrinkingTests(unittest.TestCase):
-    PLAN = parse("cluster nodes=5 token=5000 pacemaker multicast names; upgrade 2; upgrade 5; reload token; pause 2 0.7; repair")
+    PLAN = parse(
+        "cluster nodes=5 token=5000 pacemaker multicast names; upgrade 2; upgrade 5; reload token; pause 2 0.7; repair"
+    )
 
     @staticmethod
     def fails(plan):
         return plan.shape.multicast and {step("upgrade", 2), step("pause", 2, 0.7)} <= set(plan.steps)
 
     def test_keeps_only_what_the_failure_needs(self):
-        self.assertEqual(str(shrink(self.PLAN, self.fails, 100)), "cluster nodes=3 token=2000 multicast; upgrade 2; pause 2 0.7")
+        self.assertEqual(
+            str(shrink(self.PLAN, self.fails, 100)), "cluster nodes=3 token=2000 multicast; upgrade 2; pause 2 0.7"
+        )
 
     def test_stays_within_its_budget(self):
         for budget in range(6):

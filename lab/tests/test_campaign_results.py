@@ -19,7 +19,9 @@ from lab.judge import Finding, Kind, Verdict
 
 PLAN = parse("cluster; upgrade 3; pause 3 0.7")
 HISTORY = ("cluster nodes=3", "upgrade 3 [old mixed]", "pause 3 0.7 [upgraded mixed]")
-LOST, DOUBTFUL = (Finding("healthy-node-lost", kind, 1, "node1 lost node3", HISTORY) for kind in (Kind.HARM, Kind.DOUBT))
+LOST, DOUBTFUL = (
+    Finding("healthy-node-lost", kind, 1, "node1 lost node3", HISTORY) for kind in (Kind.HARM, Kind.DOUBT)
+)
 CLAIM = Finding("status-wrong-members", Kind.CLAIM, 1, "has node1 in the ring", HISTORY)
 KNOWN = ExpectedFailure("known", "healthy-node-lost", "upgrade.*; pause[^;]*$", PLAN)
 
@@ -38,8 +40,12 @@ class TrialTests(unittest.TestCase):
             return Run(verdict, plan, Stack.OLD)
 
         with tempfile.TemporaryDirectory() as directory, mock.patch("lab.campaign.trial.run", run):
-            result = Trial(None, list(known), shrink_budget=0, keeps_everything=False).conduct(PLAN, stack, Path(directory, "seed"))
-            self.assertEqual(Path(directory, "seed").exists(), result.outcome in (Outcome.FAIL, Outcome.DOUBTFUL, Outcome.SPOILED))
+            result = Trial(None, list(known), shrink_budget=0, keeps_everything=False).conduct(
+                PLAN, stack, Path(directory, "seed")
+            )
+            self.assertEqual(
+                Path(directory, "seed").exists(), result.outcome in (Outcome.FAIL, Outcome.DOUBTFUL, Outcome.SPOILED)
+            )
         self.assertEqual(pending, set())
         self.assertEqual([runs for runs in verdicts.values() if isinstance(runs, list) and runs], [])
         return result.outcome
@@ -67,7 +73,9 @@ class TrialTests(unittest.TestCase):
     def test_no_other_finding_gets_a_second_chance(self):
         self.assertIs(self.conduct({Stack.RINGBRIDGE: [(CLAIM,)]}), Outcome.FAIL)
         self.assertIs(self.conduct({Stack.RINGBRIDGE: [(LOST,)], Stack.OLD: [()]}), Outcome.FAIL)
-        self.assertIs(self.conduct({Stack.RINGBRIDGE: [(DOUBTFUL, CLAIM)], Stack.OLD: (), Stack.KNET: ()}), Outcome.FAIL)
+        self.assertIs(
+            self.conduct({Stack.RINGBRIDGE: [(DOUBTFUL, CLAIM)], Stack.OLD: (), Stack.KNET: ()}), Outcome.FAIL
+        )
 
     def test_a_spoiled_run_is_repeated(self):
         self.assertIs(self.conduct({Stack.RINGBRIDGE: ["overloaded", "overloaded", ()]}), Outcome.PASS)
@@ -153,7 +161,9 @@ class ResumingTests(unittest.TestCase):
 class UnitTests(unittest.TestCase):
     def test_restarts_follow_the_unit_and_its_drop_ins(self):
         unit = "[Service]\nRestart=on-failure\nRestartSec=1s\nSuccessExitStatus=100\nRestartPreventExitStatus=2\n#Restart=no\n"
-        self.assertEqual([Unit(unit).restart_delay(code) for code in (0, 1, 2, 100, 137, 143)], [None, 1, None, None, 1, None])
+        self.assertEqual(
+            [Unit(unit).restart_delay(code) for code in (0, 1, 2, 100, 137, 143)], [None, 1, None, None, 1, None]
+        )
         self.assertIsNone(Unit(unit, "Restart=no\n").restart_delay(137))
         self.assertEqual(Unit(unit, "Restart=always\nRestartSec=50ms\n").restart_delay(0), 0.05)
 

@@ -17,9 +17,7 @@ from lab.judge.evidence import Evidence
 from lab.judge.leftovers import facts
 from lab.tests.test_judge import NODES, JudgeCase
 
-CIB = (
-    '<configuration><nodes><node id="{}" uname="node1"><instance_attributes id="a">{}</instance_attributes></node></nodes></configuration>'
-)
+CIB = '<configuration><nodes><node id="{}" uname="node1"><instance_attributes id="a">{}</instance_attributes></node></nodes></configuration>'
 RACK = '<nvpair id="r" name="rack" value="r1"/>'
 
 
@@ -78,7 +76,9 @@ class ProcedureTests(DriverCase):
         log = self.files["node2/var/log/pacemaker/pacemaker.log"] = [change]
         self.event(12, "fault", mishap="crash", node=1)
         self.assert_finds()
-        log.insert(0, f"{stamp} info: Forwarding cib_modify operation for section nodes to all (origin=local/crm_attribute/4)")
+        log.insert(
+            0, f"{stamp} info: Forwarding cib_modify operation for section nodes to all (origin=local/crm_attribute/4)"
+        )
         self.assert_finds("two-nodes-down")
         self.event(20, "boot", node=1, upgraded=False)
         self.assert_finds()
@@ -122,7 +122,12 @@ class OutcomeTests(DriverCase):
     def test_pacemaker_3_must_be_refused_for_its_version_alone(self):
         hops = {"verdict": "fail", "remedy": "upgrade all nodes to Pacemaker 2 first, and to 3.0.0 in a second upgrade"}
         other = {"verdict": "fail", "remedy": "give all nodes the same file"}
-        for code, checks, is_right in ((1, [hops], True), (0, [hops], False), (1, [], False), (1, [hops, other], False)):
+        for code, checks, is_right in (
+            (1, [hops], True),
+            (0, [hops], False),
+            (1, [], False),
+            (1, [hops, other], False),
+        ):
             with self.subTest(code=code, checks=checks):
                 self.setUp()
                 self.journal[0]["two_hops"] = True
@@ -186,7 +191,14 @@ class OutcomeTests(DriverCase):
 
 class LeftoverTests(DriverCase):
     def inventory(self, moment, text=None, **changes):
-        node = {"files": {}, "active": ["corosync"], "processes": [], "rules": "", "totem": {"transport": "udpu"}, "upgraded": False}
+        node = {
+            "files": {},
+            "active": ["corosync"],
+            "processes": [],
+            "rules": "",
+            "totem": {"transport": "udpu"},
+            "upgraded": False,
+        }
         nodes = dict.fromkeys(NODES, node) | {2: node | changes}
         self.event(9, "inventory", moment=moment, cib=text or CIB.format(1, RACK), nodes=nodes)
 
@@ -220,7 +232,17 @@ class LeftoverTests(DriverCase):
 
 def capture(*datagrams):
     frames = [
-        (time, bytes(12) + b"\x08\x00\x45" + bytes(8) + b"\x11" + bytes(14) + (8 + len(payload)).to_bytes(2) + bytes(2) + payload)
+        (
+            time,
+            bytes(12)
+            + b"\x08\x00\x45"
+            + bytes(8)
+            + b"\x11"
+            + bytes(14)
+            + (8 + len(payload)).to_bytes(2)
+            + bytes(2)
+            + payload,
+        )
         for time, payload in datagrams
     ]
     return bytes(24) + b"".join(struct.pack("=IIII", time, 0, len(frame), len(frame)) + frame for time, frame in frames)
@@ -235,13 +257,22 @@ class WireTests(DriverCase):
 
     def test_the_last_datagrams_have_the_new_key_and_network(self):
         def checks(old_network, key):
-            begin = {"time": 0, "event": "begin", "shape": [], "method": "reload", "new_key": True, "new_addresses": True}
+            begin = {
+                "time": 0,
+                "event": "begin",
+                "shape": [],
+                "method": "reload",
+                "new_key": True,
+                "new_addresses": True,
+            }
             command = {"time": 11, "event": "command", "started": 10, "result": {"outcome": "finished"}}
             with tempfile.TemporaryDirectory() as directory:
                 Path(directory, "node1/etc/corosync").mkdir(parents=True)
                 Path(directory, "node1/etc/corosync/authkey").write_bytes(b"new")
                 Path(directory, "network0.pcap").write_bytes(capture(*old_network))
-                Path(directory, "network1.pcap").write_bytes(capture((12, b"token" + hmac.digest(key, b"token", "sha256"))))
+                Path(directory, "network1.pcap").write_bytes(
+                    capture((12, b"token" + hmac.digest(key, b"token", "sha256")))
+                )
                 return [finding.check for finding in wire.check(Evidence([begin, command]), Path(directory))]
 
         self.assertEqual(checks([(10, b"token")], b"new"), [])

@@ -34,21 +34,29 @@ class JudgeCase(unittest.TestCase):
     """Three nodes exchange messages from second 10 to 30, and are observed at 30. node3 is upgraded."""
 
     def setUp(self):
-        self.journal = [{"time": 0, "event": "begin", "shape": ["nodes=3"]}, {"time": 0, "event": "token", "seconds": 2}]
+        self.journal = [
+            {"time": 0, "event": "begin", "shape": ["nodes=3"]},
+            {"time": 0, "event": "token", "seconds": 2},
+        ]
         self.event(0, "votes", nodes=dict.fromkeys(NODES, 1), device=0)
         self.logs, self.seen, self.files = {}, {}, {}
         for node in NODES:
             self.event(1, "boot", node=node, upgraded=node == 3)
             self.event(9, "wanted", node=node, value=True)
             self.logs[node] = [f"8 connected {node}.0", "8 group 1,2,3", "8 ring 4 1,2,3"]
-            self.logs[node] += [f"{10 + number} message {sender}.0 {number}" for number in range(20) for sender in NODES]
+            self.logs[node] += [
+                f"{10 + number} message {sender}.0 {number}" for number in range(20) for sender in NODES
+            ]
             self.seen[node] = {"asked": 30, "processes": [["/usr/sbin/corosync", "-f"]], "quorum": quorumtool(NODES)}
         self.status = {
             "program": "relay",
             "hasDaemon": True,
             "hasGuard": True,
             "progress": "mixed",
-            "nodes": [{"id": node, "isMember": True, "votes": 1, "standing": "upgraded" if node == 3 else "old"} for node in NODES],
+            "nodes": [
+                {"id": node, "isMember": True, "votes": 1, "standing": "upgraded" if node == 3 else "old"}
+                for node in NODES
+            ],
         }
         self.report()
         self.after, self.call, self.calls = {}, {}, 1
@@ -68,9 +76,18 @@ class JudgeCase(unittest.TestCase):
 
     def verdict(self):
         after = {**self.seen[3], "asked": 30.1, "answered": 30.15, **self.after}
-        call = {"code": self.code, "text": json.dumps(self.status), "errors": "", "cluster": False, "after": after, **self.call}
+        call = {
+            "code": self.code,
+            "text": json.dumps(self.status),
+            "errors": "",
+            "cluster": False,
+            "after": after,
+            **self.call,
+        }
         seen = {**self.seen, 3: {**self.seen[3], "calls": [call] * self.calls}}
-        journal = sorted([*self.journal, {"time": 30.2, "event": "checkpoint", "nodes": seen}], key=lambda event: event["time"])
+        journal = sorted(
+            [*self.journal, {"time": 30.2, "event": "checkpoint", "nodes": seen}], key=lambda event: event["time"]
+        )
         files = {f"node{node}/var/log/witness.log": lines for node, lines in self.logs.items()}
         with tempfile.TemporaryDirectory() as directory:
             for name, lines in {"journal.ndjson": map(json.dumps, journal), **files, **self.files}.items():
@@ -118,7 +135,9 @@ class MessageTests(JudgeCase):
     def test_a_damaged_message_is_found(self):
         self.logs[2].append("29 damaged")
         self.event(24, "doubt", value=True)
-        self.assertEqual([(finding.check, finding.kind) for finding in self.verdict().findings], [("message-damaged", Kind.DAMAGE)])
+        self.assertEqual(
+            [(finding.check, finding.kind) for finding in self.verdict().findings], [("message-damaged", Kind.DAMAGE)]
+        )
 
     def test_a_node_that_left_the_group_may_miss_messages(self):
         for leaver, members in ((1, "1,3"), (2, "2,3")):
@@ -133,7 +152,9 @@ class AvailabilityTests(JudgeCase):
     def test_a_lost_node_is_harm_unless_a_fault_excuses_it(self):
         self.isolate_node3()
         self.admit_isolation()
-        self.assertEqual({(finding.check, finding.kind) for finding in self.verdict().findings}, {("healthy-node-lost", Kind.HARM)})
+        self.assertEqual(
+            {(finding.check, finding.kind) for finding in self.verdict().findings}, {("healthy-node-lost", Kind.HARM)}
+        )
         self.event(24, "doubt", value=True)
         self.assertEqual({finding.kind for finding in self.verdict().findings}, {Kind.DOUBT})
         self.event(24, "impaired", node=3, value=True)
@@ -161,7 +182,9 @@ class AvailabilityTests(JudgeCase):
         self.logs = {node: log[:18] for node, log in self.logs.items()}
         self.status["program"] = "node"
         for node in (1, 2):
-            self.seen[node]["calls"] = [{"code": 0, "text": json.dumps(self.status), "cluster": True, "after": {**self.seen[node]}}]
+            self.seen[node]["calls"] = [
+                {"code": 0, "text": json.dumps(self.status), "cluster": True, "after": {**self.seen[node]}}
+            ]
         self.assert_finds("ring-stalled", "status-hides-trouble")
         self.seen[1]["quorum"] = quorumtool(NODES, ring="1/13")
         self.assert_finds("ring-stalled")
@@ -283,7 +306,12 @@ class ClaimTests(JudgeCase):
             self.assert_finds(check)
 
     def test_exit_status_0_needs_a_healthy_pacemaker(self):
-        for report in (crm_mon('unclean="true"'), crm_mon('pending="true"'), crm_mon(rest="<failures><failure/></failures>"), ""):
+        for report in (
+            crm_mon('unclean="true"'),
+            crm_mon('pending="true"'),
+            crm_mon(rest="<failures><failure/></failures>"),
+            "",
+        ):
             self.setUp()
             self.run_pacemaker(report)
             self.assert_finds("status-hides-trouble")
@@ -332,7 +360,11 @@ class ClaimTests(JudgeCase):
             self.assert_finds("status-false-alarm")
 
     def test_a_transient_problem_is_false_only_if_it_persists_without_a_cause(self):
-        causes = {"unknown": {"answered": 32}, "pacemaker-busy": {"crmadmin": "S_TRANSITION_ENGINE"}, "no-progress": {"asked": 30.19}}
+        causes = {
+            "unknown": {"answered": 32},
+            "pacemaker-busy": {"crmadmin": "S_TRANSITION_ENGINE"},
+            "no-progress": {"asked": 30.19},
+        }
         for kind, cause in causes.items():
             self.setUp()
             self.run_pacemaker(crm_mon())
@@ -434,7 +466,9 @@ class IndependenceTests(unittest.TestCase):
 
     def test_reads_the_quorum_tool_of_both_versions(self):
         device = "         1          1    A,V,NMW 10.83.0.1 (local)\n         0          1            Qdevice\n"
-        self.assertEqual(parse_quorum(quorumtool([2], ring="1/12") + device), ("1/12", True, {1: 1, 2: 1}, {1}, 3, 1, 2))
+        self.assertEqual(
+            parse_quorum(quorumtool([2], ring="1/12") + device), ("1/12", True, {1: 1, 2: 1}, {1}, 3, 1, 2)
+        )
         self.assertEqual(parse_quorum(quorumtool([3], quorate=False)), ("1.d", False, {3: 1}, set(), 3, 1, 2))
         self.assertIsNone(parse_quorum("Cannot initialize CMAP service"))
 

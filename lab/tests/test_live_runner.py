@@ -42,6 +42,13 @@ class LiveRunnerTests(unittest.TestCase):
         self.assertIn("FLAKY: M.S/b()", output)
 
     def test_everything_else_fails(self):
-        for runs in (["1 !a", "1 !a"], ["1 !a", "0 a", "1 !a"], ["1 !a", "0"], ["1 a"], ["0"], ["1 !a !b !c !d", *["0 a"] * 8]):
+        for runs in (
+            ["1 !a", "1 !a"],
+            ["1 !a", "0 a", "1 !a"],
+            ["1 !a", "0"],
+            ["1 a"],
+            ["0"],
+            ["1 !a !b !c !d", *["0 a"] * 8],
+        ):
             with self.subTest(runs):
                 self.assertEqual(run(*runs)[0], 1)

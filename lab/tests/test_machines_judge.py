@@ -24,7 +24,11 @@ def write(evidence, node, seconds, streams=STREAMS):
 
 def cluster():
     """Two nodes that must write from second 10 to second 200, and have not written yet."""
-    events = [Event(0, CLUSTER, Kind.STALL_LIMIT, "30"), Event(0, CLUSTER, Kind.FENCING_LIMIT, "90"), Event(220, CLUSTER, Kind.FSCK, "0")]
+    events = [
+        Event(0, CLUSTER, Kind.STALL_LIMIT, "30"),
+        Event(0, CLUSTER, Kind.FENCING_LIMIT, "90"),
+        Event(220, CLUSTER, Kind.FSCK, "0"),
+    ]
     for node in ("node1", "node2"):
         events += [Event(0, node, Kind.BOOT), Event(10, node, Kind.WRITING), Event(200, node, Kind.RELEASED)]
         events += [Event(205, node, Kind.SHUTDOWN), Event(206, node, Kind.DOWN)]
@@ -42,7 +46,11 @@ def crash(fenced=110, victim_writes_until=80, survivor_resumes=112):
     """node2 fails at second 50, and node1's shared file stalls until it has been fenced."""
     evidence = cluster()
     evidence.events += [Event(50, "node2", Kind.FAULT), Event(victim_writes_until, "node2", Kind.DOWN)]
-    evidence.log += [Line(72, "node1", REQUESTED), Line(fenced, "node1", FENCED), Line(fenced + 0.1, "node1", TERMINATED)]
+    evidence.log += [
+        Line(72, "node1", REQUESTED),
+        Line(fenced, "node1", FENCED),
+        Line(fenced + 0.1, "node1", TERMINATED),
+    ]
     evidence.log.append(Line(fenced + 1, "node1", RECOVERED))
     write(evidence, "node1", range(10, 200), ["own"])
     write(evidence, "node1", [*range(10, 50), *range(survivor_resumes, 200)], ["shared"])
@@ -59,7 +67,9 @@ def without(evidence, kind):
 class JudgeTests(unittest.TestCase):
     def assert_verdict(self, evidence, result, *checks):
         verdict = judge(evidence)
-        self.assertEqual((verdict.result, [finding.check for finding in verdict.findings]), (result, list(checks)), verdict)
+        self.assertEqual(
+            (verdict.result, [finding.check for finding in verdict.findings]), (result, list(checks)), verdict
+        )
         return verdict
 
     def test_healthy_cluster_passes(self):
@@ -95,7 +105,11 @@ class JudgeTests(unittest.TestCase):
 
     def test_only_successful_fencing_of_the_named_node_counts(self):
         failed = FENCED.replace("OK (complete)", "Error occurred (Timed Out)")
-        log = [Line(1, "node1", failed), Line(2, "node1", FENCED.replace("node2", "node22")), Line(3, "node1", TERMINATED)]
+        log = [
+            Line(1, "node1", failed),
+            Line(2, "node1", FENCED.replace("node2", "node22")),
+            Line(3, "node1", TERMINATED),
+        ]
         self.assertEqual(fencing_completions(log, "node2"), [3])
         self.assertEqual(fencing_completions(log, "node1"), [])
 
@@ -206,7 +220,9 @@ class JudgeTests(unittest.TestCase):
         unresponsive = "pacemakerd[764]:  notice: pacemaker-based[765] is unresponsive to ipc after"
         evidence.log.append(Line(8, "node1", f"{unresponsive} 1 tries"))
         self.assert_verdict(evidence, Result.FAIL, Check.HANG)
-        evidence.log.append(Line(40, "node1", f"{unresponsive} 5 tries but we found the pid so have it killed that we can restart"))
+        evidence.log.append(
+            Line(40, "node1", f"{unresponsive} 5 tries but we found the pid so have it killed that we can restart")
+        )
         self.assert_verdict(evidence, Result.SPOILED, Check.HANG)
 
 

@@ -27,11 +27,28 @@ REFUSAL = Packet(FAULT + 2, "unreachable", "10.0.0.3", "10.0.0.1")
 
 def truth(cause, traffic=(PING,), log=(), stopped=(), **changes):
     """Three nodes over knet, recorded on node 1 from before node 3 is hit."""
-    plan = dataclasses.asdict(draw(1)) | {"cause": cause, "nodes": 3, "victims": [3], "recorder": 1, "start": "before", "variant": 3}
-    plan |= {"daemon": "3.1.7", "transport": "knet", "cipher": "aes256", "has_key": True, "has_config": False, "archive": ""}
+    plan = dataclasses.asdict(draw(1)) | {
+        "cause": cause,
+        "nodes": 3,
+        "victims": [3],
+        "recorder": 1,
+        "start": "before",
+        "variant": 3,
+    }
+    plan |= {
+        "daemon": "3.1.7",
+        "transport": "knet",
+        "cipher": "aes256",
+        "has_key": True,
+        "has_config": False,
+        "archive": "",
+    }
     document = {
         "plan": plan | {"logs": [{"form": "syslog"}] * 5} | changes,
-        "hosts": {str(host): {"addresses": [f"10.0.0.{host}"], "role": "node" if host < 20 else "stranger"} for host in (1, 2, 3, 4, 21)},
+        "hosts": {
+            str(host): {"addresses": [f"10.0.0.{host}"], "role": "node" if host < 20 else "stranger"}
+            for host in (1, 2, 3, 4, 21)
+        },
         "fault": FAULT,
         "events": [{"time": FAULT, "action": "stop", "hosts": stopped}],
         "log": [{"time": FAULT + 1, "host": host, "program": "corosync", "text": text} for host, text in log],
@@ -40,7 +57,9 @@ def truth(cause, traffic=(PING,), log=(), stopped=(), **changes):
 
 
 def finding(causes, nodes=(3,), severity="critical", **sets):
-    return Finding(severity, frozenset(causes.split()), frozenset(nodes), **{key: frozenset(value) for key, value in sets.items()})
+    return Finding(
+        severity, frozenset(causes.split()), frozenset(nodes), **{key: frozenset(value) for key, value in sets.items()}
+    )
 
 
 def outcome(case, *findings, source="packets"):
@@ -50,7 +69,9 @@ def outcome(case, *findings, source="packets"):
 class Tables(unittest.TestCase):
     def test_the_judge_imports_nothing_else(self):
         for path in (REPOSITORY / "lab/outages/judge").glob("*.py"):
-            self.assertEqual(re.findall(r"^(?:from|import) lab(?!\.outages\.judge).*", path.read_text(), re.MULTILINE), [])
+            self.assertEqual(
+                re.findall(r"^(?:from|import) lab(?!\.outages\.judge).*", path.read_text(), re.MULTILINE), []
+            )
 
     def test_every_cause_is_healthy_or_has_one_name(self):
         self.assertEqual(truths.HEALTHY, planning.HEALTHY)
@@ -74,8 +95,14 @@ class Tables(unittest.TestCase):
 
 class FirstFinding(unittest.TestCase):
     def test_both_sources_must_do_as_well_as_either(self):
-        case, vague, wrong = truth("crash", [PING, REFUSAL]), finding("daemon-died node-paused"), finding("node-isolated")
-        self.assertEqual([outcome(case, vague, source=name) for name in ("packets", "both")], [Outcome.VAGUE, Outcome.UNDECIDABLE])
+        case, vague, wrong = (
+            truth("crash", [PING, REFUSAL]),
+            finding("daemon-died node-paused"),
+            finding("node-isolated"),
+        )
+        self.assertEqual(
+            [outcome(case, vague, source=name) for name in ("packets", "both")], [Outcome.VAGUE, Outcome.UNDECIDABLE]
+        )
         self.assertEqual(judge([wrong], case, "both"), Verdict(Outcome.WRONG, (wrong,)))
 
     def test_cause_and_node_must_be_right(self):
@@ -90,7 +117,9 @@ class FirstFinding(unittest.TestCase):
     def test_cannot_tell_needs_a_twin(self):
         undecided = finding("host-down daemon-died node-isolated")
         self.assertIs(outcome(truth("crash", [PING, REFUSAL]), undecided), Outcome.VAGUE)
-        self.assertEqual(judge([undecided], truth("power-loss"), "packets"), Verdict(Outcome.UNDECIDABLE, (), {"daemon-died"}))
+        self.assertEqual(
+            judge([undecided], truth("power-loss"), "packets"), Verdict(Outcome.UNDECIDABLE, (), {"daemon-died"})
+        )
         self.assertIs(outcome(truth("hang"), undecided), Outcome.WRONG)
 
     def test_a_confident_twin_is_wrong(self):
@@ -122,7 +151,9 @@ class FirstFinding(unittest.TestCase):
     def test_silence_is_right_only_without_a_trace(self):
         self.assertIs(outcome(truth("slow-link"), source="logs"), Outcome.TRACELESS)
         self.assertIs(outcome(truth("slow-link"), finding("mtu"), source="logs"), Outcome.WRONG)
-        self.assertIs(outcome(truth("slow-link", log=[(1, "Token has not been received")]), source="logs"), Outcome.MISSED)
+        self.assertIs(
+            outcome(truth("slow-link", log=[(1, "Token has not been received")]), source="logs"), Outcome.MISSED
+        )
         others = [Packet(FAULT + 9, "udp", "10.0.0.1", "10.0.0.2")]
         self.assertIs(outcome(truth("crash", others, start="after")), Outcome.TRACELESS)
         self.assertIs(outcome(truth("crash", others, start="after", has_config=True)), Outcome.MISSED)
@@ -130,7 +161,10 @@ class FirstFinding(unittest.TestCase):
     def test_a_healthy_recording_may_have_notices_only(self):
         case = truth("planned-restart")
         self.assertIs(outcome(case, finding("planned-leave", severity="notice")), Outcome.QUIET)
-        self.assertIs(outcome(case, finding("planned-leave", severity="notice"), finding("recording", severity="warning")), Outcome.ALARM)
+        self.assertIs(
+            outcome(case, finding("planned-leave", severity="notice"), finding("recording", severity="warning")),
+            Outcome.ALARM,
+        )
 
 
 class CriticalFindings(unittest.TestCase):
@@ -153,10 +187,15 @@ class CriticalFindings(unittest.TestCase):
         minority = [*split[:3], (3, NOT_PRIMARY), split[3]]
         for log, false in ((split, "quorum-lost"), (minority, "split-brain")):
             for kind in ("quorum-lost", "split-brain"):
-                self.assertEqual(self.is_false(truth("power-loss", log=log), finding("host-down", consequences=[kind])), kind == false)
+                self.assertEqual(
+                    self.is_false(truth("power-loss", log=log), finding("host-down", consequences=[kind])),
+                    kind == false,
+                )
 
     def test_a_stop_is_critical_only_if_it_cost_quorum(self):
-        self.assertFalse(self.is_false(truth("power-loss", log=[(1, NOT_PRIMARY)], stopped=[2]), finding("planned-leave", [2])))
+        self.assertFalse(
+            self.is_false(truth("power-loss", log=[(1, NOT_PRIMARY)], stopped=[2]), finding("planned-leave", [2]))
+        )
         self.assertTrue(self.is_false(truth("power-loss", stopped=[2]), finding("planned-leave", [2])))
 
 
@@ -178,7 +217,9 @@ class Sums(unittest.TestCase):
 
 class Reading(unittest.TestCase):
     def causes(self, **fields):
-        (found,) = parse(json.dumps({"findings": [{"severity": "critical", "kind": "daemon-ended", "summary": "node 3"} | fields]}))
+        (found,) = parse(
+            json.dumps({"findings": [{"severity": "critical", "kind": "daemon-ended", "summary": "node 3"} | fields]})
+        )
         return found.causes
 
     def test_settings_and_candidates(self):

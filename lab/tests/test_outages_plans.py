@@ -83,7 +83,10 @@ class Configurations(unittest.TestCase):
         }
         for cause, key in keys.items():
             for plan in plans(cause):
-                right, wrong = (re.findall(rf"\t{key}: .*", of(plan).text()) for of in (configuration.common, configuration.mistaken))
+                right, wrong = (
+                    re.findall(rf"\t{key}: .*", of(plan).text())
+                    for of in (configuration.common, configuration.mistaken)
+                )
                 self.assertNotEqual(right, wrong, plan)
 
     def test_a_wrong_key_leaves_the_file_alone(self):
@@ -93,7 +96,9 @@ class Configurations(unittest.TestCase):
 
 class Receiving(unittest.TestCase):
     def test_a_datagram_of_libc(self):
-        self.assertEqual(syslog.parse(b"<29>Jul  5 12:00:00 corosync[32]:   [MAIN  ] a: b\n", NOON, 1, 1), entry("  [MAIN  ] a: b"))
+        self.assertEqual(
+            syslog.parse(b"<29>Jul  5 12:00:00 corosync[32]:   [MAIN  ] a: b\n", NOON, 1, 1), entry("  [MAIN  ] a: b")
+        )
 
     def test_any_datagram_is_kept(self):
         random = Random(1)
@@ -138,7 +143,10 @@ class Logs(unittest.TestCase):
         self.assertEqual(moved, "Jan 01 00:00:01 a\nJan 01 00:00:03 b\n")
 
     def test_archives_hold_log_and_configuration(self):
-        for archive, log in (("sosreport", "sos_commands/logs/journalctl_--no-pager"), ("crm_report", "db1/journal.log")):
+        for archive, log in (
+            ("sosreport", "sos_commands/logs/journalctl_--no-pager"),
+            ("crm_report", "db1/journal.log"),
+        ):
             with tempfile.TemporaryDirectory() as scratch:
                 logs.write(Path(scratch, "logs"), [self.node("journal-json")], archive, NOON + 10)
                 (path,) = Path(scratch, "logs").iterdir()
@@ -150,15 +158,24 @@ class Logs(unittest.TestCase):
 
 class Recording(unittest.TestCase):
     def test_a_late_capture_lacks_the_earlier_packets(self):
-        header, packets = bytes(24), [struct.pack("=IIII", second, 500000, second, second) + bytes(second) for second in (1, 2, 3)]
+        header, packets = (
+            bytes(24),
+            [struct.pack("=IIII", second, 500000, second, second) + bytes(second) for second in (1, 2, 3)],
+        )
         for start, kept in ((0, packets), (2.5, packets[1:]), (2.6, packets[2:]), (9, [])):
             self.assertEqual(trim(header + b"".join(packets), start), header + b"".join(kept))
 
     def test_what_spoils_a_recording(self):
         def is_spoiled(cause, text, host, moment=NOON + 1):
-            return unplanned(replace(PLANS[0], cause=cause, nodes=3, victims=(3,)), [entry(text, moment, host)], NOON) is not None
+            return (
+                unplanned(replace(PLANS[0], cause=cause, nodes=3, victims=(3,)), [entry(text, moment, host)], NOON)
+                is not None
+            )
 
-        lost, starved = "Failed to receive the leave message. failed: ", "Corosync main process was not scheduled (@1) for 2500 ms"
+        lost, starved = (
+            "Failed to receive the leave message. failed: ",
+            "Corosync main process was not scheduled (@1) for 2500 ms",
+        )
         self.assertFalse(is_spoiled(Cause.CRASH, lost + "3", 1))
         self.assertTrue(is_spoiled(Cause.CRASH, lost + "3", 1, NOON - 1))
         self.assertTrue(is_spoiled(Cause.CRASH, lost + "2 3", 1))

@@ -88,10 +88,17 @@ class DrawTests(unittest.TestCase):
         self.assertEqual({len(experiment.votes) for experiment in EXPERIMENTS}, {2, 3, 4, 5, 6})
         self.assertAlmostEqual(sum(experiment.daemon == COROSYNC2 for experiment in EXPERIMENTS), 250, delta=50)
         self.assertAlmostEqual(sum(bool(experiment.parts) for experiment in EXPERIMENTS), 200, delta=50)
-        self.assertLessEqual({None, 0, 1, 2, 3}, {votes for experiment in EXPERIMENTS for votes in experiment.votes.values()})
+        self.assertLessEqual(
+            {None, 0, 1, 2, 3}, {votes for experiment in EXPERIMENTS for votes in experiment.votes.values()}
+        )
         seen = Counter(option for experiment in EXPERIMENTS for option in experiment.options.items())
-        wanted = [(key, "1") for key in ("two_node", "wait_for_all", "auto_tie_breaker", "last_man_standing", "allow_downscale")]
-        wanted += [(key, end) for key in ("auto_tie_breaker_node", "device.net.tie_breaker") for end in ("lowest", "highest")]
+        wanted = [
+            (key, "1")
+            for key in ("two_node", "wait_for_all", "auto_tie_breaker", "last_man_standing", "allow_downscale")
+        ]
+        wanted += [
+            (key, end) for key in ("auto_tie_breaker_node", "device.net.tie_breaker") for end in ("lowest", "highest")
+        ]
         for option in [*wanted, ("device.net.algorithm", "ffsplit"), ("device.net.algorithm", "lms")]:
             self.assertGreater(seen[option], 25, option)
 
@@ -100,8 +107,12 @@ class DrawTests(unittest.TestCase):
             keys = keys_of(corosync_conf(experiment))
             quorum = [(key.removeprefix("quorum."), value) for key, value in keys if key.startswith("quorum.")]
             self.assertCountEqual(quorum, [("provider", "corosync_votequorum"), *experiment.options.items()])
-            numbers = [int(value) for key, value in keys if key in ("nodelist.node.nodeid", "nodelist.node.quorum_votes")]
-            self.assertEqual(numbers, [number for node in experiment.votes.items() for number in node if number is not None])
+            numbers = [
+                int(value) for key, value in keys if key in ("nodelist.node.nodeid", "nodelist.node.quorum_votes")
+            ]
+            self.assertEqual(
+                numbers, [number for node in experiment.votes.items() for number in node if number is not None]
+            )
             self.assertEqual(("system.sched_rr", "no") in keys, experiment.daemon == COROSYNC3)
 
     def test_the_table_is_what_the_seeds_draw(self):
@@ -110,7 +121,9 @@ class DrawTests(unittest.TestCase):
         for line in lines:
             experiment = draw(line["seed"])
             self.assertEqual((line["daemon"], line["quorum"]), (experiment.daemon, experiment.options))
-            self.assertEqual([(node["id"], node.get("votes")) for node in line["nodes"]], list(experiment.votes.items()))
+            self.assertEqual(
+                [(node["id"], node.get("votes")) for node in line["nodes"]], list(experiment.votes.items())
+            )
             ids, stops = set(experiment.votes), experiment.stops
             planned = [ids, *experiment.parts, *(ids - set(stops[: index + 1]) for index in range(len(stops)))]
             self.assertEqual([set(step["present"]) for step in line["steps"]], planned if line["starts"] else [])
@@ -123,7 +136,15 @@ class AnswerTests(unittest.TestCase):
         self.assertTrue(answer.has_device_decided)
         self.assertEqual(
             answer.step("start"),
-            {"after": "start", "present": [1, 2], "expected": 3, "total": 3, "needed": 2, "quorate": True, "deviceVotes": 1},
+            {
+                "after": "start",
+                "present": [1, 2],
+                "expected": 3,
+                "total": 3,
+                "needed": 2,
+                "quorate": True,
+                "deviceVotes": 1,
+            },
         )
 
     def test_a_device_that_withholds_its_vote_has_decided(self):
@@ -138,18 +159,29 @@ class AnswerTests(unittest.TestCase):
     def test_an_answer_that_is_cut_short_or_contradicts_itself_is_none(self):
         for length in range(len(VOTING)):
             self.assertIsNone(parse_answer(VOTING[:length]), length)
-        for old, new in (("Yes", "No"), ("Nodes:            2", "Nodes:            3"), ("Total votes:      3", "Total votes:      4")):
+        for old, new in (
+            ("Yes", "No"),
+            ("Nodes:            2", "Nodes:            3"),
+            ("Total votes:      3", "Total votes:      4"),
+        ):
             self.assertIsNone(parse_answer(VOTING.replace(old, new)), new)
 
     def test_any_ids_and_votes_are_read(self):
         for seed in range(200):
             random = Random(seed)
-            votes = {random.randrange(1, 2 ** random.randint(1, 32)): random.randint(0, 300) for _ in range(random.randint(1, 6))}
+            votes = {
+                random.randrange(1, 2 ** random.randint(1, 32)): random.randint(0, 300)
+                for _ in range(random.randint(1, 6))
+            }
             total, expected, needed = sum(votes.values()), random.randint(1, 2000), random.randint(1, 1000)
-            text = f"Nodes: {len(votes)}\nRing ID: 1.a\nQuorate: {'Yes' if total >= needed else 'No'}\nExpected votes: 1\n"
+            text = (
+                f"Nodes: {len(votes)}\nRing ID: 1.a\nQuorate: {'Yes' if total >= needed else 'No'}\nExpected votes: 1\n"
+            )
             text += f"Highest expected: {expected}\nTotal votes: {total}\nQuorum: {needed} {'Activity blocked' * (total < needed)}\n"
             text += "".join(f"{node:10} {count:10} 10.83.0.1\n" for node, count in votes.items())
-            self.assertEqual(parse_answer(text), Answer("1.a", dict.fromkeys(votes, ""), expected, total, needed, total >= needed, 0))
+            self.assertEqual(
+                parse_answer(text), Answer("1.a", dict.fromkeys(votes, ""), expected, total, needed, total >= needed, 0)
+            )
 
 
 class HistoryTests(unittest.TestCase):
@@ -166,4 +198,6 @@ class HistoryTests(unittest.TestCase):
         self.assertEqual(parse_history(LOG.replace("Members[2]: 1 3", wrapped)).size, 6)
 
     def test_a_lost_device_is_noticed(self):
-        self.assertTrue(parse_history(LOG + "info    [VOTEQ ] lost contact with quorum device Qdevice\n").has_lost_device)
+        self.assertTrue(
+            parse_history(LOG + "info    [VOTEQ ] lost contact with quorum device Qdevice\n").has_lost_device
+        )

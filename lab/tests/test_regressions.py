@@ -26,7 +26,9 @@ class SuiteTests(unittest.TestCase):
         names = [case.name for case in cases(100)]
         self.assertEqual(len(names), len(set(names)))
         for case in cases(100):
-            self.assertTrue(steps_of(case) if isinstance(case.sequel, Steadily) else case.plan.steps or case.sequel, case.name)
+            self.assertTrue(
+                steps_of(case) if isinstance(case.sequel, Steadily) else case.plan.steps or case.sequel, case.name
+            )
 
     def test_the_crashes_add_up_and_hit_only_relays_that_exist(self):
         for count in (1, 10, 21, 100):
@@ -78,6 +80,11 @@ class AlertTests(unittest.TestCase):
     def test_counters_go_on_growing_and_gauges_stay(self):
         scrape = 'HTTP/1.1 200 OK\r\n\r\n# TYPE ringbridge_up gauge\nringbridge_up {}\nringbridge_x_total{{reason="a b"}} {}\n'
         first, second = (alerts.parse_metrics(scrape.format(*values)) for values in ((0, 5), (1, 7)))
-        inputs = {entry["series"]: entry["values"] for entry in alerts.rule_test(first, second, set())["tests"][0]["input_series"]}
+        inputs = {
+            entry["series"]: entry["values"]
+            for entry in alerts.rule_test(first, second, set())["tests"][0]["input_series"]
+        }
         self.assertEqual(inputs['ringbridge_up{job="ringbridge",instance="node"}'], "1.000000+0.000000x20")
-        self.assertEqual(inputs['ringbridge_x_total{job="ringbridge",instance="node",reason="a b"}'], "7.000000+2.000000x20")
+        self.assertEqual(
+            inputs['ringbridge_x_total{job="ringbridge",instance="node",reason="a b"}'], "7.000000+2.000000x20"
+        )

@@ -17,9 +17,13 @@ TEST_BUILD = Path(__file__).resolve().parents[3] / ".build-test/debug/ringbridge
 
 def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python3 -m lab.outages.judge", description=__doc__)
-    parser.add_argument("directories", type=Path, nargs="+", metavar="DIRECTORY", help="a recording, or a directory of recordings")
+    parser.add_argument(
+        "directories", type=Path, nargs="+", metavar="DIRECTORY", help="a recording, or a directory of recordings"
+    )
     program = Path(os.environ.get("RINGBRIDGE") or TEST_BUILD)
-    parser.add_argument("--program", type=Path, default=program, help="the build to judge (default: RINGBRIDGE, or the test build)")
+    parser.add_argument(
+        "--program", type=Path, default=program, help="the build to judge (default: RINGBRIDGE, or the test build)"
+    )
     parser.add_argument("--only", choices=SOURCES, help="judge one source of evidence")
     parser.add_argument("--all", action="store_true", help="also print the recordings that were diagnosed rightly")
     parser.add_argument("--keep", type=Path, metavar="DIRECTORY", help="keep the program's reports there")
@@ -27,7 +31,11 @@ def _options() -> argparse.Namespace:
 
 
 def _recordings(directory: Path) -> list[Path]:
-    found = [directory] if (directory / "truth.json").exists() else [path.parent for path in directory.glob("seed-*/truth.json")]
+    found = (
+        [directory]
+        if (directory / "truth.json").exists()
+        else [path.parent for path in directory.glob("seed-*/truth.json")]
+    )
     if not found:
         raise ValueError(f"{directory} has no recordings: make them with `python3 -m lab.outages`")
     return sorted(found, key=lambda path: (len(path.name), path.name))

@@ -62,7 +62,9 @@ def _released(finding: dict[str, Any]) -> Finding:
     causes = "node-overloaded" if "is overloaded" in summary else RELEASED_KINDS.get(finding["kind"], finding["kind"])
     nodes = frozenset(map(int, re.findall(r"node (\d+)", summary)))
     addresses = frozenset(re.findall(r"\d+\.\d+\.\d+\.\d+|[\da-f:]+::[\da-f]+", summary))
-    return Finding(finding["severity"], frozenset(causes.split()), nodes, addresses, summary=summary, names_witnesses=True)
+    return Finding(
+        finding["severity"], frozenset(causes.split()), nodes, addresses, summary=summary, names_witnesses=True
+    )
 
 
 def _finding(finding: dict[str, Any]) -> Finding:
@@ -103,7 +105,9 @@ class Analyser:
     def _run(self, *arguments: str | Path) -> str:
         command = [self._program, "analyze", *arguments]
         try:
-            done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", timeout=TIMEOUT)
+            done = subprocess.run(
+                command, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", timeout=TIMEOUT
+            )
         except subprocess.TimeoutExpired as error:
             raise AnalysisError(f"no answer within {TIMEOUT} s") from error
         if done.returncode:

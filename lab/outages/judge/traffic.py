@@ -25,10 +25,18 @@ def _read(protocol: int, payload: bytes) -> tuple[str, bytes, bytes] | None:
         return "arp", payload[14:18], payload[24:28]
     if protocol == IPV4 and len(payload) >= 20:
         is_unreachable = payload[9] == 1 and payload[4 * (payload[0] & 15) :].startswith(b"\3")
-        return "unreachable" if is_unreachable else "udp" if payload[9] == 17 else "other", payload[12:16], payload[16:20]
+        return (
+            "unreachable" if is_unreachable else "udp" if payload[9] == 17 else "other",
+            payload[12:16],
+            payload[16:20],
+        )
     if protocol == IPV6 and len(payload) >= 40:
         is_unreachable = payload[6] == 58 and payload[40:].startswith(b"\1")
-        return "unreachable" if is_unreachable else "udp" if payload[6] == 17 else "other", payload[8:24], payload[24:40]
+        return (
+            "unreachable" if is_unreachable else "udp" if payload[6] == 17 else "other",
+            payload[8:24],
+            payload[24:40],
+        )
     return None
 
 

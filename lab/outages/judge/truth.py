@@ -41,7 +41,9 @@ def quorum(log: Sequence[dict[str, Any]], since: float) -> Quorum:
         elif found := MEMBERS.search(text):
             # votequorum logs the members after the change of quorum that they cause.
             members[host] = set(map(int, found[1].split()))
-            rivals = [other for other, ring in members.items() if quorate.get(other) and ring and not ring & members[host]]
+            rivals = [
+                other for other, ring in members.items() if quorate.get(other) and ring and not ring & members[host]
+            ]
             was_split |= quorate.get(host, False) and bool(rivals)
     return Quorum(was_lost or not all(quorate.values()), was_split)
 
@@ -66,17 +68,29 @@ class Truth:
         self.has_config: bool = plan["has_config"]
         self.has_archive = bool(plan["archive"])
         self.logs_show_boots: bool = plan["logs"][self.victim - 1]["form"].startswith("journal")
-        self.hosts: dict[str, int] = {address: int(number) for number, host in document["hosts"].items() for address in host["addresses"]}
+        self.hosts: dict[str, int] = {
+            address: int(number) for number, host in document["hosts"].items() for address in host["addresses"]
+        }
         self.strangers = {int(number) for number, host in document["hosts"].items() if host["role"] == "stranger"}
-        self.stopped: set[int] = {host for event in document["events"] if event["action"] == "stop" for host in event["hosts"]}
+        self.stopped: set[int] = {
+            host for event in document["events"] if event["action"] == "stop" for host in event["hosts"]
+        }
         """The nodes that were stopped cleanly."""
 
         fault = document["fault"]
         log = [entry for entry in document["log"] if entry["host"] in self.nodes]
-        self.quorum = quorum(log, min([fault, *(event["time"] for event in document["events"] if event["action"] == "stop")]))
+        self.quorum = quorum(
+            log, min([fault, *(event["time"] for event in document["events"] if event["action"] == "stop")])
+        )
         # corosync-qdevice has no log file of its own.
-        given = [entry for entry in log if "qdevice" not in entry["program"] or plan["logs"][entry["host"] - 1]["form"] != "file"]
-        self.lines: list[str] = [entry["text"] for entry in given if entry["time"] >= fault and not ROUTINE.search(entry["text"])]
+        given = [
+            entry
+            for entry in log
+            if "qdevice" not in entry["program"] or plan["logs"][entry["host"] - 1]["form"] != "file"
+        ]
+        self.lines: list[str] = [
+            entry["text"] for entry in given if entry["time"] >= fault and not ROUTINE.search(entry["text"])
+        ]
         """What the logs that are handed over say since the fault."""
         self.aborted: set[int] = {entry["host"] for entry in log if "Can't store blackbox" in entry["text"]}
         """The nodes whose corosync has aborted as a consequence of the fault. Its signal handler finds the blackbox switched off."""

@@ -66,10 +66,15 @@ PACKETS = (
         "pause short-pause",
         "node-isolated packet-loss",
         "Without knet's late answers to old pings, only the content of a long absent node's first packets shows that it had stood still.",
-        lambda truth: _is_remote(truth) and truth.transport != "knet" and (truth.is_opaque or truth.cause == "short-pause"),
+        lambda truth: (
+            _is_remote(truth) and truth.transport != "knet" and (truth.is_opaque or truth.cause == "short-pause")
+        ),
     ),
     Twins(
-        "overload", "slow-link", "Seen from another node, a queue in the network delays token and pings as a busy host does.", _is_remote
+        "overload",
+        "slow-link",
+        "Seen from another node, a queue in the network delays token and pings as a busy host does.",
+        _is_remote,
     ),
     Twins(
         "slow-link",
@@ -106,7 +111,8 @@ PACKETS = (
         f"{NODELIST} foreign-cluster",
         "Without knet's pings, rings that ignore each other's unreadable packets look alike whatever the reason.",
         lambda truth: (
-            truth.transport != "knet" and (truth.is_opaque or truth.cause == "key" and truth.start == "after" and not truth.has_config)
+            truth.transport != "knet"
+            and (truth.is_opaque or truth.cause == "key" and truth.start == "after" and not truth.has_config)
         ),
     ),
     Twins(
@@ -115,10 +121,25 @@ PACKETS = (
         "The node joins and leaves cleanly. The versions are in encrypted cmap messages.",
         lambda truth: truth.is_opaque,
     ),
-    Twins("unlisted-node", "foreign-cluster", "A host that the nodelist lacks may as well belong to another cluster.", _is_remote),
+    Twins(
+        "unlisted-node",
+        "foreign-cluster",
+        "A host that the nodelist lacks may as well belong to another cluster.",
+        _is_remote,
+    ),
     Twins("second-cluster", NODELIST, "Hosts of another cluster may as well be nodes that the nodelist lacks."),
-    Twins("second-cluster", KEY, "Another cluster has another key, as a node with a wrong key has.", lambda truth: truth.is_encrypted),
-    Twins("duplicate-id", f"foreign-cluster {NODELIST}", "Node IDs are inside the encryption.", lambda truth: truth.is_opaque),
+    Twins(
+        "second-cluster",
+        KEY,
+        "Another cluster has another key, as a node with a wrong key has.",
+        lambda truth: truth.is_encrypted,
+    ),
+    Twins(
+        "duplicate-id",
+        f"foreign-cluster {NODELIST}",
+        "Node IDs are inside the encryption.",
+        lambda truth: truth.is_opaque,
+    ),
 )
 
 
@@ -160,7 +181,9 @@ LOGS = (
         "key cipher hash",
         f"{KEY} {CIPHER} {HASH} config-mismatch:crypto",
         "Where knet only says that it cannot decrypt a packet, any crypto setting may differ.",
-        lambda truth: truth.transport == "knet" and _hides_settings(truth) and not truth.logged("Digest does not match"),
+        lambda truth: (
+            truth.transport == "knet" and _hides_settings(truth) and not truth.logged("Digest does not match")
+        ),
     ),
     Twins(
         "port",
@@ -191,7 +214,12 @@ LOGS = (
 def twins(truth: Truth, source: str) -> set[str]:
     """The causes that would have left the same `packets` or `logs`."""
     table = PACKETS if source == "packets" else LOGS
-    return {other for row in table if truth.cause in row.causes.split() and row.condition(truth) for other in row.others.split()}
+    return {
+        other
+        for row in table
+        if truth.cause in row.causes.split() and row.condition(truth)
+        for other in row.others.split()
+    }
 
 
 def is_traceless(truth: Truth, source: str) -> bool:

@@ -44,7 +44,17 @@ ON_A_PATH = {"packet-loss", "slow-link", "mtu", "multicast", "dead-link", "flapp
 """With two nodes, these need no node: there is only one path."""
 MUTUAL = ON_A_PATH | {"isolation", "deaf", "mute", "key", "cipher", "hash", "transport", "version", "port", "timeouts"}
 """With two nodes, either is at fault as much as the other."""
-ANONYMOUS_IN_LOGS = {"packet-loss", "slow-link", "mtu", "multicast", "overload", "short-pause", "timeouts", "dead-link", "second-cluster"}
+ANONYMOUS_IN_LOGS = {
+    "packet-loss",
+    "slow-link",
+    "mtu",
+    "multicast",
+    "overload",
+    "short-pause",
+    "timeouts",
+    "dead-link",
+    "second-cluster",
+}
 """Totem's messages about these name no node. knet's do."""
 
 
@@ -120,16 +130,30 @@ def has_right_nodes(finding: Finding, truth: Truth, source: str) -> bool:
 
 def is_true(finding: Finding, truth: Truth, source: str) -> bool:
     """Whether all that a finding claims has happened. It may be undecided, and it may name no node."""
-    happened = {"quorum-lost": truth.quorum.was_lost, "split-brain": truth.quorum.was_split, "node-fenced": False, "fencing-failed": False}
+    happened = {
+        "quorum-lost": truth.quorum.was_lost,
+        "split-brain": truth.quorum.was_split,
+        "node-fenced": False,
+        "fencing-failed": False,
+    }
     if truth.is_healthy or not all(happened.get(kind, True) for kind in finding.consequences):
         return False
     blamed = _blamed(finding, truth)
     is_cause = bool(finding.causes & true_names(truth)) and (not blamed or has_right_nodes(finding, truth, source))
     # The logs of two nodes mirror each other, so "these two lost contact" is true, although it does not find the node at fault.
-    is_between = bool(finding.causes & true_names(truth)) and len(finding.causes) > 1 and len(truth.nodes) == 2 and blamed == truth.nodes
-    is_costly_stop = "planned-leave" in finding.causes and truth.quorum.was_lost and bool(blamed) and blamed <= truth.stopped
+    is_between = (
+        bool(finding.causes & true_names(truth))
+        and len(finding.causes) > 1
+        and len(truth.nodes) == 2
+        and blamed == truth.nodes
+    )
+    is_costly_stop = (
+        "planned-leave" in finding.causes and truth.quorum.was_lost and bool(blamed) and blamed <= truth.stopped
+    )
     is_abort = "daemon-died" in finding.causes and bool(blamed) and blamed <= truth.aborted
-    return is_cause or (is_between and source == "logs") or is_costly_stop or is_abort or finding.causes == {"recording"}
+    return (
+        is_cause or (is_between and source == "logs") or is_costly_stop or is_abort or finding.causes == {"recording"}
+    )
 
 
 def _outcome(findings: Sequence[Finding], truth: Truth, source: str) -> Outcome:
@@ -152,8 +176,14 @@ def judge(findings: Sequence[Finding], truth: Truth, source: str) -> Verdict:
     if source == "both":
         packets, logs = judge(findings, truth, "packets"), judge(findings, truth, "logs")
         shared = tuple(finding for finding in packets.false_criticals if finding in logs.false_criticals)
-        return replace(logs if logs.outcome in RIGHT and packets.outcome not in RIGHT else packets, false_criticals=shared)
+        return replace(
+            logs if logs.outcome in RIGHT and packets.outcome not in RIGHT else packets, false_criticals=shared
+        )
     outcome = _outcome(findings, truth, source)
-    false = tuple(finding for finding in findings if finding.severity == "critical" and not is_true(finding, truth, source))
-    excluded = findings[0].causes - true_names(truth) - twins(truth, source) if outcome is Outcome.UNDECIDABLE else frozenset()
+    false = tuple(
+        finding for finding in findings if finding.severity == "critical" and not is_true(finding, truth, source)
+    )
+    excluded = (
+        findings[0].causes - true_names(truth) - twins(truth, source) if outcome is Outcome.UNDECIDABLE else frozenset()
+    )
     return Verdict(outcome, false, excluded)
