@@ -40,6 +40,7 @@ help:
 	@echo "make build  the program: .build/release/ringbridge"
 	@echo "make package  one static executable, and packages of it, in dist/"
 	@echo "make lint   check the formatting of Swift, and Python and shell scripts"
+	@echo "make check-api  compare the libraries' API with that of the last release"
 	@echo "make fuzz   every parser and engine, for MINUTES=n in all"
 	@echo "make sanitize  tests of whole programs under the address and thread sanitisers"
 	@echo "make bench  the benchmarks"
@@ -117,6 +118,11 @@ sanitize: build-tests
 lint:
 	swift format lint --strict --parallel --recursive Package.swift Sources Tests Benchmarks Fuzzing
 	scripts/lint
+
+.PHONY: check-api
+check-api:
+	@scripts/setup build
+	scripts/check-api 159edb5
 
 package:
 	@scripts/setup build
