@@ -1,8 +1,10 @@
 """What scripts/test-live makes of a test runner's reports."""
 
+import shutil
 import subprocess
 import sys
 import tempfile
+import tomllib
 import unittest
 from pathlib import Path
 
@@ -22,33 +24,57 @@ sys.exit(int(status))
 """
 
 
-def run(*runs):
+LISTED = '"M.S/flaky()" = "a daemon races"\n"M.S/other()" = "a port is shared"'
+
+
+def run(*runs, listed=LISTED):
+    """Runs a copy of the script beside its own list of flaky tests."""
     with tempfile.TemporaryDirectory() as directory:
-        script = Path(directory, "runs")
-        script.write_text("\n".join(runs))
-        command = [REPOSITORY / "scripts/test-live", "some", "others", "--", sys.executable, "-c", RUNNER, script]
+        root = Path(directory)
+        (root / "scripts").mkdir()
+        (root / "Tests").mkdir()
+        (root / "Tests/flaky-tests.toml").write_text(listed)
+        (root / "runs").write_text("\n".join(runs))
+        script = shutil.copy(REPOSITORY / "scripts/test-live", root / "scripts")
+        command = [sys.executable, script, "some", "others", "--", sys.executable, "-c", RUNNER, root / "runs"]
         result = subprocess.run(command, capture_output=True, text=True, check=False)
-        return result.returncode, result.stdout
+        return result.returncode, result.stdout.splitlines()
+
+
+FIRST_RUN = "ran --filter some --skip others"
 
 
 class LiveRunnerTests(unittest.TestCase):
     def test_a_run_that_passes_is_not_repeated(self):
-        self.assertEqual(run("0 a b"), (0, "ran --filter some --skip others\n"))
+        self.assertEqual(run("0 a flaky"), (0, [FIRST_RUN]))
 
-    def test_a_test_that_passes_twice_alone_is_named_as_flaky(self):
-        status, output = run("1 a !b", "0 b", "0 b")
-        self.assertEqual(status, 0)
-        self.assertEqual(output.count(r"ran --filter ^M\.S/b\(\)"), 2)
-        self.assertIn("FLAKY: M.S/b()", output)
+    def test_each_listed_test_is_retried_alone_and_printed_with_its_reason(self):
+        expected = [
+            FIRST_RUN,
+            "test-live: RETRY M.S/flaky(): a daemon races",
+            r"ran --filter ^M\.S/flaky\(\)",
+            "test-live: RETRY M.S/other(): a port is shared",
+            r"ran --filter ^M\.S/other\(\)",
+        ]
+        self.assertEqual(run("1 a !flaky !other", "0 flaky", "0 other"), (0, expected))
 
-    def test_everything_else_fails(self):
-        for runs in (
-            ["1 !a", "1 !a"],
-            ["1 !a", "0 a", "1 !a"],
-            ["1 !a", "0"],
-            ["1 a"],
-            ["0"],
-            ["1 !a !b !c !d", *["0 a"] * 8],
-        ):
-            with self.subTest(runs):
-                self.assertEqual(run(*runs)[0], 1)
+    def test_an_unlisted_failure_is_final_even_beside_a_listed_one(self):
+        for first in ("1 !a", "1 !flaky !a", "1 !flaky2"):
+            with self.subTest(first):
+                self.assertEqual(run(first, "0 a", "0 a"), (1, [FIRST_RUN]))
+
+    def test_a_listed_test_gets_one_retry_which_must_run_and_pass(self):
+        for retry in ("1 !flaky", "0", "1 flaky"):
+            with self.subTest(retry):
+                self.assertEqual(run("1 !flaky", retry, "0 flaky")[0], 1)
+
+    def test_a_crash_an_empty_run_and_a_contradictory_or_broken_report_are_final(self):
+        for first in ("1 flaky", "0", "0 !flaky", "1 !flaky <"):
+            with self.subTest(first):
+                self.assertEqual(run(first, "0 flaky"), (1, [FIRST_RUN]))
+
+    def test_an_entry_needs_a_reason(self):
+        self.assertEqual(run("0 a", listed='"M.S/flaky()" = " "'), (1, []))
+
+    def test_the_list_has_not_grown(self):
+        self.assertEqual(tomllib.loads((REPOSITORY / "Tests/flaky-tests.toml").read_text()), {})
