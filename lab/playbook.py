@@ -10,8 +10,8 @@ import time
 from pathlib import Path
 
 from lab.campaign import campaign
-from lab.campaign.cluster import wait_until
 from lab.campaign.observation import observe
+from lab.cluster.waiting import wait_until
 from lab.driver import inventory, run
 from lab.driver.administrator import DIRECTORY
 from lab.driver.cases import KNET
@@ -114,7 +114,7 @@ def _upgrade(site: Site, directory: Path) -> list[str]:
             return [
                 f"run {number} should have ended as {ending} with {upgraded} nodes upgraded: read playbook-{number}.out"
             ]
-    wait_until(lambda: site.is_managed(list(site.servers.values())), 60, period=1)
+    wait_until(lambda: site.are_online(list(site.servers.values())), 60, period=1)
     inventory.record(site, "after")
     observe(site)
     return []

@@ -16,9 +16,9 @@ from lab.campaign import campaign, expected
 from lab.campaign.campaign import Job, Results
 from lab.campaign.cluster import Stack
 from lab.campaign.draw import draw
-from lab.campaign.installation import install, named_corosync2, named_release
 from lab.campaign.plan import Plan, ScriptError, parse
 from lab.campaign.trial import Result, Trial
+from lab.cluster.installation import install, named_corosync2, named_release
 from lab.harness import REPOSITORY, LaboratoryError
 
 

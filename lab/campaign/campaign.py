@@ -148,6 +148,8 @@ def summary(results: dict[str, Result]) -> list[str]:
             lines.append(
                 f"{outcome}: {' '.join(name for name, result in results.items() if result.outcome is outcome)}"
             )
+    if repeats := [f"    {name}: {repeat}" for name, result in results.items() for repeat in result.repeats]:
+        lines += [f"{len(repeats)} runs were discarded or repeated:", *repeats]
     if answers := sum(result.answers for result in results.values()):
         lines.append(
             f"{answers} answers of status judged, {sum(result.unknown for result in results.values())} of them with `unknown`"

@@ -1,25 +1,22 @@
-"""A campaign's cluster: its hosts, files, power switch and packet captures."""
+"""A reference cluster in a manual upgrade: which wire protocol each node speaks, and the files that it has for that."""
 
-import contextlib
-import os
 import re
-import subprocess
-import threading
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from enum import Enum
-from pathlib import Path
 
-from lab.campaign import configuration
-from lab.campaign.installation import Installation
-from lab.campaign.journal import Journal
-from lab.campaign.node import Excuse, Node
-from lab.campaign.plan import Shape
-from lab.harness import TIMED_OUT, Laboratory, LaboratoryError
+from lab.cluster import corosync_conf
+from lab.cluster.cib import Cib
+from lab.cluster.cluster import Cluster
+from lab.cluster.corosync_conf import DEFAULT_PORT, NO_REAL_TIME
+from lab.cluster.installation import Installation
+from lab.cluster.journal import Journal
+from lab.cluster.node import Excuse, Node
+from lab.cluster.shape import Shape
+from lab.harness import TIMED_OUT, Laboratory, LaboratoryError, System
 
 
 class Stack(Enum):
-    """What the nodes run. In a control they go through the same steps, but stay on one wire protocol and never have Ringbridge."""
+    """What the nodes run. In a control they take the same steps, but keep one wire protocol and never get Ringbridge."""
 
     RINGBRIDGE = "ringbridge"
     OLD = "old"
@@ -30,87 +27,23 @@ class RefusedError(Exception):
     """The product refused a configuration that corosync accepts."""
 
 
-def wait_until(condition: Callable[[], object], seconds: float, period: float = 0.1) -> bool:
-    """Whether `condition` came true in time."""
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(period)
-    return True
-
-
-class Cluster:
-    """The nodes of a shape, and what they share."""
+class MixedCluster(Cluster):
+    """As after `pcs cluster setup`, the cluster stack is not enabled: a fenced node boots, and waits for the operator."""
 
     def __init__(
         self, shape: Shape, stack: Stack, installation: Installation, laboratory: Laboratory, journal: Journal
     ) -> None:
-        self.shape = shape
+        super().__init__(shape, installation, laboratory, journal)
         self.stack = stack
-        self.journal = journal
-        self.nodes: dict[int, Node] = {}
-        self.token = 0.0
-        """The token timeout in seconds, as corosync computes it."""
         self.is_complete = False
         """Whether the relays should have been bypassed, so that the old wire protocol is out of use."""
         # Unless told otherwise, knet takes one port for each link.
         links = shape.rings if stack is Stack.KNET else 1
-        self.ports = {
-            "old": {configuration.OLD_PORT},
-            "stock": {configuration.OLD_PORT + link for link in range(links)},
-        }
+        self.ports = {"old": {DEFAULT_PORT}, "stock": {DEFAULT_PORT + link for link in range(links)}}
         self.files: dict[str, str] = {}
         """corosync.conf of `old` and of `new` nodes, and the relay's `copy` of the old one."""
         self.new_system_setup: list[Callable[[Node], None]] = []
         """Faults that every upgraded node has from its boot on."""
-        self.power = threading.RLock()
-        """Held to keep fencing from cutting a host's power in the middle of a boot."""
-        self.installation = installation
-        self.captures: list[Path] = []
-        self._laboratory = laboratory
-        self._key = os.urandom(256)
-        for number in range(1, shape.nodes + 1):
-            self.add_node(number)
-        self.set_token(shape.token)
-
-    def add_node(self, number: int) -> Node:
-        """Adds a host that is switched off."""
-        self.nodes[number] = self._host(number)
-        self._record_votes()
-        return self.nodes[number]
-
-    def remove_node(self, node: Node) -> None:
-        """Switches a host off for good."""
-        with self.power:
-            node.power_off()
-            del self.nodes[node.number]
-        self._record_votes()
-
-    def _record_votes(self) -> None:
-        votes = {node: configuration.votes(self.shape, node) for node in self.nodes}
-        self.journal.record("votes", nodes=votes, device=configuration.votes(self.shape, configuration.QUORUM_SERVER))
-
-    def _host(self, number: int) -> Node:
-        interfaces = [
-            [configuration.interface_address(self.shape, number, network)] for network in range(self.shape.rings)
-        ]
-        return Node(number, self._laboratory.add_host(f"node{number}", number, interfaces), self.journal)
-
-    def set_token(self, milliseconds: int) -> None:
-        """Notes the `token` setting."""
-        self.token = (milliseconds + 650 * self.shape.coefficient * (len(self.nodes) - 2)) / 1000
-        self.journal.record("token", seconds=self.token)
-
-    @property
-    def recovery_time(self) -> float:
-        """How long a ring may take to form after a failure: token and consensus timeouts, more than once, and the quorum device."""
-        return 4 * self.token + 4 + self.shape.qdevice * 4 * configuration.device_timeout(self.shape) / 1000
-
-    @property
-    def healthy(self) -> list[Node]:
-        """The nodes that should be members."""
-        return [node for node in self.nodes.values() if node.is_wanted and not node.excuse]
 
     @property
     def is_on_knet(self) -> bool:
@@ -123,32 +56,28 @@ class Cluster:
         return all(node.upgraded for node in self.nodes.values())
 
     def note_progress(self) -> None:
-        """The relays are bypassed once every node is upgraded and every path is open. A control must come to the same answer."""
+        """The relays are bypassed once every node is upgraded and every path is open. A control must agree."""
         is_held_back = any(
             node.blocks_bypass or node.excuse is Excuse.UNTIL_REPAIR or not node.host.is_on
             for node in self.nodes.values()
         )
         self.is_complete = self.is_upgraded and (self.is_complete or not is_held_back)
 
-    def prepare(self) -> None:
-        """Writes the configuration, boots every host, and starts the quorum device's server."""
+    def create(self, survivor: int) -> None:
+        """Starts the old cluster. Of two nodes, `survivor` wins a fence race."""
         is_corosync3 = self.stack is Stack.KNET or not self.installation.corosync2
-        plain = configuration.CorosyncConf(self.shape).text("knet" if self.stack is Stack.KNET else "old")
-        self.files = dict.fromkeys(("old", "new", "copy"), plain + configuration.NO_REAL_TIME * is_corosync3)
+        plain = corosync_conf.reference(self.shape, is_knet=self.stack is Stack.KNET).text()
+        self.files = dict.fromkeys(("old", "new", "copy"), plain + NO_REAL_TIME * is_corosync3)
         for node in self.nodes.values():
             self.boot(node)
         if self.stack is Stack.RINGBRIDGE:
             self._convert(plain)
-        self.start_quorum_server()
-
-    def start_quorum_server(self) -> None:
-        """Boots the host of corosync-qnetd, if the cluster has a quorum device."""
-        if self.shape.qdevice:
-            server = self._host(configuration.QUORUM_SERVER)
-            server.host.boot(self.installation.system(upgraded=False, old_wire=False))
-            server.drop_in("corosync-qnetd", "lab.conf", "ExecStart=\nExecStart=/usr/bin/corosync-qnetd -f -s off\n")
-            if not server.services.start("corosync-qnetd"):
-                raise LaboratoryError("corosync-qnetd does not start")
+        cib = Cib(self.shape)
+        cib.add_fence_devices(survivor)
+        if self.shape.nodes > 2:
+            # For the node that `reload node` adds.
+            cib.add_fence_device(self.shape.nodes + 1)
+        self.start(list(self.nodes.values()), str(cib))
 
     def _convert(self, old: str) -> None:
         node = self.nodes[1]
@@ -158,30 +87,29 @@ class Cluster:
             raise LaboratoryError("convert timed out")
         if output.code:
             raise RefusedError(f"convert: {output.errors.strip()}")
-        self.files["new"] = node.host.path("/tmp/new.conf").read_text() + configuration.NO_REAL_TIME
+        self.files["new"] = node.host.path("/tmp/new.conf").read_text() + NO_REAL_TIME
         ports = {int(port) for port in re.findall(r"mcastport: *(\d+)", self.files["new"])}
         self.ports |= {"new": ports, "relay": {max(ports) + 1}}
 
-    def boot(self, node: Node) -> None:
-        """Boots the system that `node` has now."""
+    def system(self, node: Node) -> System:
+        """Debian 12 or 13, with the corosync that speaks the node's wire protocol."""
         old_wire = self.stack is Stack.OLD or (self.stack is Stack.RINGBRIDGE and not node.upgraded)
-        with self.power:
-            node.boot(self.installation.system(node.upgraded, old_wire, node.has_release), self.shape.message)
-            self.write_files(node)
-            self.write_names(node)
-            for fault in self.new_system_setup if node.upgraded else ():
-                fault(node)
+        return self.installation.system(node.upgraded, old_wire, node.has_release)
+
+    def configure(self, node: Node) -> None:
+        """Installs the node's files and faults."""
+        node.start_witness(self.shape.message)
+        self.write_files(node)
+        for fault in self.new_system_setup if node.upgraded else ():
+            fault(node)
 
     def write_files(self, node: Node) -> None:
         """Installs corosync's files."""
-        directory = node.host.disk / "etc/corosync"
-        (directory / "corosync.conf").write_text(self.files["new" if node.upgraded else "old"])
-        (directory / "corosync-old.conf").write_text(self.files["copy"])
-        (directory / "authkey").write_bytes(self._key)
-        (directory / "authkey").chmod(0o400)
+        node.write_corosync_files(self.files["new" if node.upgraded else "old"], self.key)
+        (node.host.disk / "etc/corosync/corosync-old.conf").write_text(self.files["copy"])
 
     def correct_files(self) -> bool:
-        """Makes the relay's two files agree on every node, as `status` asks after a reload. Returns whether they had disagreed."""
+        """Makes the relay's two files agree on every node, as `status` asks after a reload. Returns whether they had not."""
         before = dict(self.files)
         self.files["copy"] = self.files["old"]
         # `convert` writes the whole timeout down, so the new file does not follow the number of nodes.
@@ -191,53 +119,3 @@ class Cluster:
             if not node.cannot_start:
                 self.write_files(node)
         return self.files != before
-
-    def write_names(self, node: Node) -> None:
-        """Installs /etc/hosts, with a spare name for a node that is added later."""
-        node.write("/etc/hosts", configuration.hosts_file(self.shape, range(1, self.shape.nodes + 2)))
-        node.write("/etc/resolv.conf", "nameserver 127.0.0.1\n")
-
-    @contextlib.contextmanager
-    def running(self, directory: Path, networks: int | None = None) -> Iterator[None]:
-        """Captures the first `networks`, by default all, into `directory`, and serves the fence agents."""
-        requests = self._laboratory.shared / "power"
-        requests.mkdir(parents=True, exist_ok=True)
-        is_over = threading.Event()
-        switch = threading.Thread(target=self._serve_fencing, args=(requests, is_over), daemon=True)
-        switch.start()
-        self.captures = [
-            directory / f"network{network}.pcap"
-            for network in range(self.shape.rings if networks is None else networks)
-        ]
-        recorders = [self._capture(network, path) for network, path in enumerate(self.captures)]
-        try:
-            yield
-        finally:
-            is_over.set()
-            switch.join()
-            for node in self.nodes.values():
-                node.services.end()
-            for recorder in recorders:
-                recorder.terminate()
-                recorder.wait()
-
-    def _capture(self, network: int, path: Path) -> "subprocess.Popen[bytes]":
-        command = [*self._laboratory.switch, "tcpdump", "-U", "-Z", "root", "-i", f"br{network}", "-w", "-"]
-        with path.open("wb") as file:
-            return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.DEVNULL)
-
-    def powered(self, number: int) -> Node | None:
-        """The host at an outlet of the power switch."""
-        return self.nodes.get(number)
-
-    def _serve_fencing(self, requests: Path, is_over: threading.Event) -> None:
-        """Like a real power switch, it carries out a request even if the sender has lost power since."""
-        while self.shape.pacemaker and not is_over.wait(0.2):
-            for request in sorted(requests.iterdir()):
-                sender, number = (int(name.removeprefix("node")) for name in request.name.split("-")[:2])
-                with self.power:
-                    self.journal.record("fence", node=number, by=sender)
-                    if target := self.powered(number):
-                        target.impair(Excuse.UNTIL_RESTART)
-                        target.power_off()
-                request.unlink()

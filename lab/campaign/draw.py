@@ -5,7 +5,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TypeVar
 
-from lab.campaign.plan import PORTS, Plan, Shape, Step, step
+from lab.campaign.plan import PORTS, Plan, Step, step
+from lab.cluster.shape import TOKENS, Shape
 
 T = TypeVar("T")
 RELEASE_PERIOD = 16
@@ -53,9 +54,10 @@ class _Drawing:
         network = self.pick({"udpu": 60, "multicast": 25, "ipv6": 15})
         return Shape(
             nodes=nodes,
-            token=self.pick({1000: 20, 2000: 40, 3000: 25, 5000: 10, 10_000: 4, 30_000: 1}),
+            token=self.pick(TOKENS),
             message=self.pick({200: 2, 6000: 2, 40_000: 1}),
-            pacemaker=self.chance(0.25),
+            pacemaker=True,
+            postgresql=network != "ipv6" and nodes <= 3 and self.chance(0.25),
             qdevice=quorum == "qdevice",
             uneven=quorum == "uneven",
             rings=self.pick({1: 4, 2: 1}),
@@ -65,6 +67,7 @@ class _Drawing:
             encrypted=self.chance(0.5),
             coefficient=self.chance(0.2),
             reversed=self.chance(0.3),
+            noise=self.chance(0.5),
         )
 
     def moment(self) -> None:
@@ -72,7 +75,7 @@ class _Drawing:
         count = self.shape.nodes
         phase = self.pick({"between nodes": 40, "within a move": 20, "rollback": 12, "end": 20, "after the end": 8})
         # A newer Pacemaker lets no older one back in once the last old node has left.
-        furthest = count - 1 if self.shape.pacemaker or phase != "rollback" else count
+        furthest = count - 1
         self.upgraded = self.order[: count if phase.endswith("end") else self.random.randint(1, furthest)]
         for node in self.upgraded:
             self.add("upgrade", node)
@@ -125,7 +128,7 @@ class _Drawing:
                 "relay": 6 * ours,
                 "guard": ours,
                 "corosync": 2,
-                "pacemaker": 3 * self.shape.pacemaker,
+                "pacemaker": 3,
                 "qdevice": 3 * self.shape.qdevice,
             }
         )

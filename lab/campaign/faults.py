@@ -5,15 +5,14 @@ import signal
 import time
 from collections.abc import Callable
 
-from lab.campaign import configuration
-from lab.campaign.cluster import Cluster, Stack
-from lab.campaign.node import Excuse, Node
+from lab.campaign.cluster import MixedCluster, Stack
+from lab.cluster.node import Excuse, Node
 
 
 class Faults:
     """The steps of a script that plan.FAULTS lists. A fault of something that a node does not run has no effect."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: MixedCluster) -> None:
         self.cluster = cluster
         self.repairs: list[Callable[[], None]] = []
         """Undo the faults that survive a boot."""
@@ -78,7 +77,7 @@ class Faults:
         node.services.is_awake.set()
 
     def crash(self, node: Node) -> None:
-        """Cuts the power."""
+        """The host goes down at once, as in a kernel panic. Fencing boots it again."""
         node.impair(Excuse.UNTIL_RESTART)
         node.power_off()
 
@@ -91,8 +90,8 @@ class Faults:
     def unplug(self, node: Node, network: int) -> None:
         """Pulls one cable."""
         self._lose_network(node)
-        node.host.cable(network, plugged=False)
-        self.repairs.append(lambda: node.host.cable(network, plugged=True))
+        node.plug(network, is_plugged=False)
+        self.repairs.append(lambda: node.plug(network, is_plugged=True))
 
     def flap(self, node: Node, tokens: float) -> None:
         """Loses all packets of a host for a while."""
@@ -111,7 +110,7 @@ class Faults:
         """Takes away one address."""
         self._lose_network(node)
         self.doubt()
-        address = [configuration.interface_address(self.cluster.shape, node.number, network), "dev", f"eth{network}"]
+        address = [self.cluster.shape.interface_address(node.number, network), "dev", f"eth{network}"]
         node.host.configure_network("ip", "address", "flush", "scope", "global", *address[1:])
         self._until_repaired(node, "ip", "address", "replace", *address, *["nodad"] * self.cluster.shape.ipv6)
 
@@ -177,7 +176,7 @@ class Faults:
     def blackhole_route(self, node: Node, peer: Node) -> None:
         """A route discards what one node sends to another on the first network."""
         self.doubt()
-        route = ("blackhole", configuration.address(self.cluster.shape, peer.number, 0), "proto", "static")
+        route = ("blackhole", self.cluster.shape.address(peer.number, 0), "proto", "static")
         node.host.configure_network(*self._ip, "route", "replace", *route)
         self._until_repaired(node, *self._ip, "route", "flush", "proto", "static")
 
@@ -190,9 +189,9 @@ class Faults:
         self._add_rule(node, "priority", "100")
 
     def _add_rule(self, node: Node, *priority: str) -> None:
-        rule = (*priority, "from", configuration.address(self.cluster.shape, node.number, 0), "lookup", "100")
+        rule = (*priority, "from", self.cluster.shape.address(node.number, 0), "lookup", "100")
         node.host.configure_network(
-            *self._ip, "route", "replace", configuration.subnet(self.cluster.shape, 0), "dev", "eth0", "table", "100"
+            *self._ip, "route", "replace", self.cluster.shape.subnet(0), "dev", "eth0", "table", "100"
         )
         if priority:
             node.host.configure_network(*self._ip, "rule", "flush", *priority, "table", "100")
@@ -210,7 +209,7 @@ class Faults:
         with self.cluster.power:
             if not node.host.is_on:
                 return
-            node.write("/etc/hosts", configuration.hosts_file(self.cluster.shape, range(0)))
+            node.write("/etc/hosts", self.cluster.shape.hosts_file(range(0)))
             node.repairs.append(lambda: self.cluster.write_names(node))
             node.cannot_start = True
         if manner == "silent":

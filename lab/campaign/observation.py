@@ -4,9 +4,11 @@ import re
 import time
 from dataclasses import asdict
 
-from lab.campaign.cluster import Cluster, Stack, wait_until
-from lab.campaign.node import Excuse, Node, document
+from lab.campaign.cluster import MixedCluster, Stack
 from lab.campaign.procedure import Procedure
+from lab.cluster.cluster import Cluster
+from lab.cluster.node import Excuse, Node, document
+from lab.cluster.waiting import wait_until
 from lab.judge.alarms import PERSISTENT, TRANSIENT
 
 STATUS_DELAY = 1.3
@@ -17,7 +19,7 @@ NO_ANSWER = 2
 """The exit status of `ringbridge status` without a relay."""
 
 
-def settle(cluster: Cluster, procedure: Procedure) -> None:
+def settle(cluster: MixedCluster, procedure: Procedure) -> None:
     """Waits for more than a token timeout, which it takes a failure to show, and then until every ring delivers messages again."""
     shown = time.time() + max(1.2 * cluster.token + 0.3, 1 + STATUS_DELAY)
 
@@ -36,18 +38,20 @@ def settle(cluster: Cluster, procedure: Procedure) -> None:
     if any(node.excuse is Excuse.UNTIL_RECOVERY for node in cluster.nodes.values()):
         procedure.await_returns()
         wait_until(are_calm, cluster.recovery_time)
+    cluster.await_boots()
 
 
 def observe(cluster: Cluster, event: str = "checkpoint") -> None:
     """Records what every running host says."""
-    with_status = cluster.stack is Stack.RINGBRIDGE and event == "checkpoint"
+    with_status = isinstance(cluster, MixedCluster) and cluster.stack is Stack.RINGBRIDGE and event == "checkpoint"
+    cluster.record_rows()
     cluster.journal.record(
         event,
         nodes={node.number: _ask(cluster, node, with_status) for node in cluster.nodes.values() if node.host.is_on},
     )
 
 
-def observe_recovery(cluster: Cluster) -> None:
+def observe_recovery(cluster: MixedCluster) -> None:
     """Gives a broken ring time to form again: a stock stack that stumbles and recovers is no excuse for a ring that stays broken."""
     healthy = {node.number for node in cluster.healthy}
 
@@ -59,7 +63,7 @@ def observe_recovery(cluster: Cluster) -> None:
     observe(cluster, "recovery")
 
 
-def observe_absence(cluster: Cluster, away: Node) -> None:
+def observe_absence(cluster: MixedCluster, away: Node) -> None:
     """Records whether the cluster has quorum without a node that has just stopped. A quorum device needs a moment to vote."""
     answers: dict[int, str] = {}
 

@@ -4,11 +4,12 @@ import re
 import time
 from typing import Any
 
-from lab.campaign.cluster import Cluster, Stack, wait_until
+from lab.campaign.cluster import MixedCluster, Stack
 from lab.campaign.faults import Faults
-from lab.campaign.node import SERVICES, Excuse, Node
 from lab.campaign.plan import Step, step
 from lab.campaign.procedure import PACEMAKER_TIME, Procedure
+from lab.cluster.node import SERVICES, Excuse, Node
+from lab.cluster.waiting import wait_until
 from lab.judge.alarms import TRANSIENT
 
 PATIENCE = 15
@@ -28,7 +29,7 @@ REPAIR = re.compile(
 class Operator:
     """Each public method but `advice` is a step of a script."""
 
-    def __init__(self, cluster: Cluster, procedure: Procedure, faults: Faults) -> None:
+    def __init__(self, cluster: MixedCluster, procedure: Procedure, faults: Faults) -> None:
         self.cluster = cluster
         self.procedure = procedure
         self.faults = faults

@@ -7,6 +7,8 @@ import re
 from dataclasses import dataclass, fields
 from typing import Any
 
+from lab.cluster.shape import Shape
+
 LONGEST_SCRIPT = 10_000
 PROCESSES = ("relay", "guard", "corosync", "pacemaker", "qdevice")
 PORTS = ("old", "new", "relay")
@@ -85,37 +87,6 @@ class ScriptError(Exception):
     """A script is malformed."""
 
 
-@dataclass(frozen=True)
-class Shape:
-    """A cluster before its upgrade. The defaults are the simplest one."""
-
-    nodes: int = 3
-    token: int = 2000
-    """In milliseconds."""
-    message: int = 200
-    """The size of the clients' largest message."""
-    pacemaker: bool = False
-    qdevice: bool = False
-    """Two nodes without a quorum device have `two_node`."""
-    uneven: bool = False
-    """node1 has two votes."""
-    rings: int = 1
-    multicast: bool = False
-    ipv6: bool = False
-    names: bool = False
-    """The nodelist has host names instead of addresses."""
-    encrypted: bool = False
-    coefficient: bool = False
-    """`token_coefficient` has its default instead of 0."""
-    reversed: bool = False
-    """Addresses descend as node ids ascend."""
-
-    def words(self) -> list[str]:
-        """The size, the token timeout, and what else differs from the defaults."""
-        values = [(field.name, getattr(self, field.name), field.default) for field in fields(self)]
-        return [n if v is True else f"{n}={v}" for n, v, default in values if v != default or n in ("nodes", "token")]
-
-
 RANGES = {"nodes": range(2, 6), "token": range(1000, 30_001), "message": range(64, 100_001), "rings": range(1, 3)}
 
 
@@ -187,7 +158,10 @@ def _parse_shape(words: list[str]) -> Shape:
             values[name] = int(value)
         else:
             raise ScriptError(f"{word!r}: {name} must be between {RANGES[name][0]} and {RANGES[name][-1]}")
-    return Shape(**values)
+    try:
+        return Shape(**values)
+    except ValueError as error:
+        raise ScriptError(str(error)) from None
 
 
 def _parse_step(words: list[str], shape: Shape) -> Step:

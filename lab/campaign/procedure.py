@@ -1,13 +1,11 @@
 """The documented upgrade, step by step, as an operator who waits for each step's result."""
 
-import re
 import shutil
-from concurrent.futures import ThreadPoolExecutor
 
-from lab.campaign import configuration
-from lab.campaign.cluster import Cluster, Stack, wait_until
-from lab.campaign.node import SERVICES, Excuse, Node
-from lab.harness import LaboratoryError
+from lab.campaign.cluster import MixedCluster, Stack
+from lab.cluster.cluster import are_together
+from lab.cluster.node import SERVICES, Excuse, Node
+from lab.cluster.waiting import wait_until
 
 PACEMAKER_TIME = 30
 """How many seconds Pacemaker gets to start, to stop, or to recover."""
@@ -17,27 +15,8 @@ STOP_RELAYS = "stop the guards, then the relays"
 class Procedure:
     """Each public method but the waits is a step of a script."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: MixedCluster) -> None:
         self.cluster = cluster
-
-    def create(self, survivor: int) -> None:
-        """Starts the old cluster. Of two nodes, `survivor` wins a fence race."""
-        cluster, nodes = self.cluster, list(self.cluster.nodes.values())
-        cluster.prepare()
-        with ThreadPoolExecutor() as pool:
-            list(pool.map(self._start_daemons, nodes))
-        if not wait_until(lambda: self._are_together(nodes), cluster.recovery_time + 10):
-            raise LaboratoryError("the old cluster does not form")
-        if cluster.shape.pacemaker:
-            for node in nodes:
-                node.write("/var/lib/pacemaker/cib/cib.xml", configuration.first_cib(cluster.shape, survivor))
-                node.host.run("chown", "hacluster:haclient", "/var/lib/pacemaker/cib/cib.xml")
-                node.services.start("pacemaker")
-            if not wait_until(lambda: self.is_managed(nodes[0], nodes), 2 * PACEMAKER_TIME, period=0.7):
-                raise LaboratoryError("Pacemaker does not start in the old cluster")
-        for node in nodes:
-            node.want(True)
-            node.manage(cluster.shape.pacemaker)
 
     def upgrade(self, node: Node) -> None:
         """Moves a node to the new system."""
@@ -103,13 +82,6 @@ class Procedure:
         self.start_corosync(node)
         self.start_pacemaker(node)
 
-    def _start_daemons(self, node: Node) -> bool:
-        has_started = node.services.start("corosync")
-        if has_started and self.cluster.shape.qdevice:
-            wait_until(lambda: node.view.members, self.cluster.recovery_time)
-            node.services.start(SERVICES["qdevice"])
-        return has_started
-
     def start_corosync(self, node: Node) -> None:
         """Starts corosync, and waits until the node has joined."""
         cluster = self.cluster
@@ -121,23 +93,25 @@ class Procedure:
             node.excuse = Excuse.UNTIL_RECOVERY
         # A relay refuses to start with files that disagree, and the operator then corrects them. After the bypass that must not be needed.
         may_correct = node.has_ringbridge and not was_complete
-        if self._start_daemons(node) or (may_correct and cluster.correct_files() and self._start_daemons(node)):
+        if cluster.start_corosync(node) or (may_correct and cluster.correct_files() and cluster.start_corosync(node)):
             wait_until(
-                lambda: self._are_together([node, *cluster.healthy]) or not node.runs("corosync"), cluster.recovery_time
+                lambda: are_together([node, *cluster.healthy]) or not node.runs("corosync"), cluster.recovery_time
             )
         if node.host.is_on:
             node.want(True)
 
     def start_pacemaker(self, node: Node) -> None:
         """Starts Pacemaker if the node has joined, and waits until it is online."""
-        if not self.cluster.shape.pacemaker or not self._are_together([node, *self.cluster.healthy]):
+        if not self.cluster.shape.pacemaker or not are_together([node, *self.cluster.healthy]):
             return
         peers = [other for other in self.cluster.nodes.values() if other.runs("pacemaker")]
         if not node.upgraded and any(other.upgraded for other in peers):
             # If a newer Pacemaker is the DC, it refuses this one, which then shuts corosync down.
             self.cluster.journal.record("doubt", value=True)
         if node.services.start("pacemaker"):
-            wait_until(lambda: not node.runs("pacemaker") or self.is_managed(node, [node]), PACEMAKER_TIME, period=0.7)
+            wait_until(
+                lambda: not node.runs("pacemaker") or self.cluster.is_managed(node, [node]), PACEMAKER_TIME, period=0.7
+            )
         node.manage(True)
 
     def retire_relay(self, node: Node) -> None:
@@ -164,7 +138,7 @@ class Procedure:
             return node.excuse is Excuse.UNTIL_RECOVERY and node.is_wanted
 
         def is_back(node: Node) -> bool:
-            return self._are_together([node, *cluster.healthy])
+            return are_together([node, *cluster.healthy])
 
         nodes = cluster.nodes.values()
         wait_until(
@@ -172,33 +146,13 @@ class Procedure:
             cluster.recovery_time,
         )
         for node in filter(is_due, nodes):
-            if not cluster.shape.pacemaker or (is_back(node) and self.is_managed(node, [node])):
+            if not cluster.shape.pacemaker or (is_back(node) and self.cluster.is_managed(node, [node])):
                 node.recover()
 
     def await_pacemaker(self) -> None:
         """Waits until Pacemaker has recovered from whatever happened, as the healthy nodes see it."""
 
         def has_recovered() -> bool:
-            return all(self.is_managed(node, [node]) for node in self.cluster.healthy if node.runs("pacemaker"))
+            return all(self.cluster.is_managed(node, [node]) for node in self.cluster.healthy if node.runs("pacemaker"))
 
         wait_until(has_recovered, PACEMAKER_TIME, period=0.7)
-
-    @staticmethod
-    def _are_together(nodes: list[Node]) -> bool:
-        return all(node.view.members >= {other.number for other in nodes} for node in nodes)
-
-    @staticmethod
-    def is_managed(asked: Node, online: list[Node]) -> bool:
-        """Whether Pacemaker has a DC, `online` online and, if it has quorum, nothing left to fence and the service running."""
-        text = asked.crm_mon()
-        if 'current_dc present="true"' not in text:
-            return False
-        if not all(
-            re.search(rf'<node name="node{node.number}"[^>]* online="true"[^>]* pending="false"', text)
-            for node in online
-        ):
-            return False
-        is_recovered = (
-            'unclean="true"' not in text and re.search(r'<resource id="writer"[^>]* role="Started"', text) is not None
-        )
-        return is_recovered or 'with_quorum="false"' in text

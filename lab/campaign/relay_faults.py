@@ -2,10 +2,10 @@
 
 import signal
 
-from lab.campaign import configuration, datagrams
-from lab.campaign.cluster import Cluster, Stack
+from lab.campaign import datagrams
+from lab.campaign.cluster import MixedCluster, Stack
 from lab.campaign.faults import Faults
-from lab.campaign.node import SERVICES, Excuse, Node
+from lab.cluster.node import SERVICES, Excuse, Node
 from lab.harness import LaboratoryError
 
 SAVED_SETTINGS = "/run/ringbridge/relay-settings.json"
@@ -16,7 +16,7 @@ REPLAYED = 100
 class RelayFaults:
     """Each public method is a step of a script."""
 
-    def __init__(self, cluster: Cluster, faults: Faults) -> None:
+    def __init__(self, cluster: MixedCluster, faults: Faults) -> None:
         self.cluster = cluster
         self.faults = faults
 
@@ -71,9 +71,7 @@ class RelayFaults:
             self.faults.doubt(is_lasting=False)
         ports = sorted(cluster.ports["old"] | cluster.ports.get("relay", set()))
         payloads = {port: datagrams.junk() if manner == "junk" else self._sent_by(node, port) for port in ports}
-        addresses = [
-            configuration.address(cluster.shape, other.number, 0) for other in cluster.nodes.values() if other.upgraded
-        ]
+        addresses = [cluster.shape.address(other.number, 0) for other in cluster.nodes.values() if other.upgraded]
         lines = [
             f"{address} {port} {payload.hex()}\n"
             for port in ports
@@ -93,7 +91,7 @@ class RelayFaults:
         cluster.journal.record("disturbed", node=node.number, datagrams=output.text.strip())
 
     def _sent_by(self, node: Node, port: int) -> list[bytes]:
-        source = configuration.address(self.cluster.shape, node.number, 0)
+        source = self.cluster.shape.address(node.number, 0)
         capture = datagrams.captured(self.cluster.captures[0].read_bytes())
         payloads = [datagram.payload for datagram in capture if datagram[:2] == (source, port) and datagram.payload]
         return payloads[:: len(payloads) // REPLAYED + 1]

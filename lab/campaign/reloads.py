@@ -3,16 +3,16 @@
 import re
 from collections.abc import Callable
 
-from lab.campaign import configuration
-from lab.campaign.cluster import Cluster
-from lab.campaign.node import Node
+from lab.campaign.cluster import MixedCluster
 from lab.campaign.procedure import Procedure
+from lab.cluster import corosync_conf
+from lab.cluster.node import Node
 
 
 class Reloads:
     """Each public method is a step of a script. A careful operator skips it unless every node is healthy."""
 
-    def __init__(self, cluster: Cluster, procedure: Procedure) -> None:
+    def __init__(self, cluster: MixedCluster, procedure: Procedure) -> None:
         self.cluster = cluster
         self.procedure = procedure
         self._is_resized = False
@@ -77,6 +77,6 @@ class Reloads:
         node.upgraded = is_upgraded
         # Until the bypass, a node with the new system needs a relay.
         node.has_ringbridge = is_upgraded and not cluster.is_complete and cluster.nodes[1].has_ringbridge
-        entry = "".join(f"\t{line}\n" for line in configuration.node_section(cluster.shape, node.number).splitlines())
+        entry = "".join(f"\t{line}\n" for line in corosync_conf.member(cluster.shape, node.number).text().splitlines())
         self._edit(r"(?ms)^nodelist \{.*?^(?=\})", rf"\g<0>{entry}", *cluster.files)
         return node

@@ -3,7 +3,8 @@
 from collections.abc import Callable, Iterator
 from dataclasses import fields, replace
 
-from lab.campaign.plan import Plan, ScriptError, Shape, parse
+from lab.campaign.plan import Plan, ScriptError, parse
+from lab.cluster.shape import Shape
 
 
 def shrink(plan: Plan, still_fails: Callable[[Plan], bool], budget: int) -> Plan:
@@ -31,7 +32,11 @@ def _simplifications(plan: Plan) -> Iterator[Plan]:
     for index in reversed(range(len(steps))):
         yield Plan(shape, steps[:index] + steps[index + 1 :])
     for field in fields(Shape):
-        yield Plan(replace(shape, **{field.name: getattr(simplest, field.name)}), steps)
+        try:
+            simpler = replace(shape, **{field.name: getattr(simplest, field.name)})
+        except ValueError:  # Another feature needs this one.
+            continue
+        yield Plan(simpler, steps)
     if shape.nodes > plain.nodes:
         yield Plan(
             replace(shape, nodes=shape.nodes - 1), tuple(step for step in steps if shape.nodes not in step.nodes)

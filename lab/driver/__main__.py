@@ -15,9 +15,9 @@ from lab.campaign import campaign
 from lab.campaign.__main__ import _seeds
 from lab.campaign.campaign import Job, Results
 from lab.campaign.cluster import Stack
-from lab.campaign.installation import Installation, named_corosync2
 from lab.campaign.trial import Outcome, Result
-from lab.driver import run
+from lab.cluster.installation import Installation, named_corosync2
+from lab.driver import expected, run
 from lab.driver.cases import CASES
 from lab.driver.draw import draw
 from lab.driver.installation import install, named_pacemaker1
@@ -138,6 +138,9 @@ def main() -> int:
     except KeyboardInterrupt:
         return 130
     print("", *campaign.summary(results), f"took {time.monotonic() - started:.0f} s", sep="\n")
+    if gone := expected.gone(results):
+        print(f"{', '.join(gone)} did not show: if it is fixed, remove it from {expected.LIST}")
+        return 1
     is_spoiled = not options.seeds and any(result.outcome is Outcome.SPOILED for result in results.values())
     return campaign.exit_status(results) or 2 * is_spoiled
 

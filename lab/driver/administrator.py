@@ -6,9 +6,8 @@ import threading
 import time
 from pathlib import Path
 
-from lab.campaign import configuration
-from lab.campaign.cluster import wait_until
 from lab.campaign.procedure import STOP_RELAYS
+from lab.cluster.waiting import wait_until
 from lab.driver import installation
 from lab.driver.command import WORKING_DIRECTORY, Command, Line
 from lab.driver.faults import LASTING, Faults
@@ -65,7 +64,7 @@ class Administrator:
         words += ["--program", str(installation.program(site.installation))] if plan.layout.bare else []
         words += ["--keep-system"] * plan.keep_system + ["--encrypt"] * plan.encrypt + ["--new-key"] * plan.new_key
         for number in site.nodes if plan.new_addresses else ():
-            words += ["--address", f"node{number}={configuration.address(plan.layout, number, plan.networks - 1)}"]
+            words += ["--address", f"node{number}={plan.layout.address(number, plan.networks - 1)}"]
         return words
 
     def make_plan(self) -> bool:

@@ -8,6 +8,7 @@ THREE = Layout(pacemaker=True)
 TWO = Layout(nodes=2, pacemaker=True)
 KNET = replace(THREE, knet=True)
 ENCRYPTED = replace(KNET, encrypted=True)
+POSTGRESQL = replace(THREE, postgresql=True)
 PACEMAKER1 = replace(THREE, pacemaker1=True, encrypted=True, promotable=True)
 
 CASES = {
@@ -41,6 +42,15 @@ CASES = {
     "remote-nodes": Plan(replace(TWO, knet=True, remote=True)),
     "remote-nodes-relay": Plan(replace(TWO, remote=True)),
     "upload": Plan(Layout(nodes=2, bare=True, sudo=True), reinstall=True),
+    "killed-driver": Plan(
+        replace(TWO, knet=True),
+        faults=(Fault(Mishap.KILL, "after", "standby"), Fault(Mishap.KILL_IN_HOOK, "in", "upgrade-system")),
+    ),
+    "postgresql": Plan(POSTGRESQL),
+    "postgresql-rolling": Plan(replace(POSTGRESQL, nodes=2, knet=True)),
+    "stale-replica": Plan(
+        replace(POSTGRESQL, knet=True), faults=(Fault(Mishap.STALE_REPLICA, "in", "upgrade-system"),)
+    ),
     "kill-everywhere": Plan(replace(TWO, delays=True), kill_everywhere=True),
     "plan-16-nodes": Plan(Layout(nodes=16, token=10_000, pacemaker=True), Ending.PLAN),
 }

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from lab.campaign.cluster import wait_until
+from lab.cluster.waiting import wait_until
 from lab.harness import Host, LaboratoryError
 
 Line = dict[str, Any]

@@ -1,16 +1,18 @@
-"""Draws a plan from a seed. Clusters are small, and two in three have no Pacemaker, so that many seeds fit on a small machine."""
+"""Draws a plan from a seed: a reference cluster, an upgrade, and one to three faults."""
 
 import random
 from dataclasses import replace
 
+from lab.cluster.shape import TOKENS
 from lab.driver.plan import ANY_STEP, Ending, Fault, Layout, Mishap, Plan
 
 IN_HOOKS = {Mishap.HOOK_FAILS: 3, Mishap.HOOK_HANGS: 2, Mishap.KILL_IN_HOOK: 2, Mishap.OLD_SYSTEM: 2}
 AT_STEPS = {Mishap.KILL: 12, Mishap.CUT_SSH: 4, Mishap.BLOCK_SSH: 2, Mishap.CRASH: 2, Mishap.BOUNCE: 2, Mishap.PAUSE: 1}
-"""The weights of the mishaps."""
+STALE_REPLICA_WEIGHT = 20
+"""The weights of the mishaps. Few plans can have a stale replica, so those often do."""
 ONLY_DONE = ("begin", "end", "remember", "hold")
 """The steps that the driver only reports afterwards."""
-RARE = ("renumber", "reopen", "restore-system")
+RARE = ("renumber", "restore-system")
 """The steps that few plans have."""
 
 
@@ -32,10 +34,14 @@ def _upgrade(chance: random.Random, is_corosync2: bool) -> Plan:
         return chance.random() < probability
 
     method = "relay" if is_corosync2 else chance.choices(("relay", "rolling", "reload"), (4, 3, 3))[0]
-    nodes, pacemaker = chance.choices((2, 3, 4), (11, 8, 1))[0], maybe(1 / 3)
+    nodes = chance.choices((2, 3, 4), (10, 9, 1))[0]
+    postgresql = maybe(0.4)
     layout = Layout(
         nodes=nodes,
-        pacemaker=pacemaker,
+        token=chance.choices(list(TOKENS), list(TOKENS.values()))[0],
+        pacemaker=True,
+        postgresql=postgresql,
+        noise=maybe(0.5),
         qdevice=nodes == 2 and not is_corosync2 and maybe(0.2),
         knet=method != "relay",
         corosync2=is_corosync2,
@@ -45,8 +51,8 @@ def _upgrade(chance: random.Random, is_corosync2: bool) -> Plan:
         names=maybe(0.2),
         sudo=maybe(0.3),
         bare=maybe(0.2),
-        promotable=pacemaker and maybe(0.3),
-        delays=pacemaker and nodes == 2 and maybe(0.5),
+        promotable=not postgresql and maybe(0.3),
+        delays=nodes == 2 and maybe(0.5),
     )
     if method == "reload":
         moves = maybe(0.35)
@@ -59,7 +65,7 @@ def _upgrade(chance: random.Random, is_corosync2: bool) -> Plan:
         Ending.FIRST_NODE: 3,
         Ending.FAILURE: 3,
         Ending.UPGRADED: method == "relay",
-        Ending.LAST_OLD_NODE: pacemaker,
+        Ending.LAST_OLD_NODE: 1,
     }
     keeps = not is_corosync2 and maybe(0.2)
     return Plan(
@@ -84,8 +90,7 @@ def steps(plan: Plan) -> dict[str, int]:
         return counts | dict.fromkeys(("write", "reload", "verify"), 2)
     upgrades, visits = (1, 2) if rolls_back else (layout.nodes, layout.nodes)
     counts |= dict.fromkeys(("begin", "stop", "stage", "start-corosync", "end"), visits) | {"hold": 1}
-    if layout.pacemaker:
-        counts |= dict.fromkeys(("standby", "start-pacemaker", "online"), visits) | {"remember": 1, "restore": 1}
+    counts |= dict.fromkeys(("standby", "start-pacemaker", "online"), visits) | {"remember": 1, "restore": 1}
     if _has_hooks(plan):
         counts |= dict.fromkeys(("snapshot", "upgrade-system", "after-node"), upgrades) | (
             {"restore-system": 1} if rolls_back else {}
@@ -93,15 +98,17 @@ def steps(plan: Plan) -> dict[str, int]:
     if layout.anonymous:
         counts |= dict.fromkeys(("renumber", "reload"), layout.nodes)
     if plan.method == "relay" and not rolls_back:
-        counts |= (
-            {"reopen": 1} if plan.ending is Ending.UPGRADED and not layout.pacemaker else {"detach": 1, "retire": 1}
-        )
+        counts |= {"detach": 1, "retire": 1}
     return counts
 
 
 def _fault(chance: random.Random, plan: Plan) -> Fault:
     weights = AT_STEPS | (IN_HOOKS if _has_hooks(plan) else {})
+    if _has_hooks(plan) and plan.layout.postgresql:
+        weights[Mishap.STALE_REPLICA] = STALE_REPLICA_WEIGHT
     mishap, counts = chance.choices(list(weights), list(weights.values()))[0], steps(plan)
+    if mishap is Mishap.STALE_REPLICA:
+        return Fault(mishap, "in", "upgrade-system", chance.randint(1, counts["upgrade-system"]))
     if mishap in IN_HOOKS:
         hooks = [
             name

@@ -6,13 +6,14 @@ import time
 from collections import Counter
 from collections.abc import Callable
 
-from lab.campaign.cluster import wait_until
-from lab.campaign.node import Excuse
+from lab.cluster.node import Excuse
+from lab.cluster.shape import CLIENT
+from lab.cluster.waiting import wait_until
 from lab.driver.plan import ANY_STEP, Fault, Mishap
 from lab.driver.server import Server
 from lab.driver.site import Site
 
-LASTING = (Mishap.BLOCK_SSH, Mishap.CRASH, Mishap.OLD_SYSTEM)
+LASTING = (Mishap.BLOCK_SSH, Mishap.CRASH, Mishap.OLD_SYSTEM, Mishap.STALE_REPLICA)
 """These keep a gate closed until they are repaired."""
 RETURN_TIME = 90
 """How many seconds a node gets to be fenced, and again to return."""
@@ -61,9 +62,24 @@ class Faults:
             node = others[choice % len(others)]
             self.record(mishap, node)
             node.impair(Excuse.UNTIL_RESTART)
+            node.is_broken = mishap is Mishap.CRASH
             node.power_off()
         if mishap is Mishap.BOUNCE:
             threading.Thread(target=self.revive, daemon=True).start()
+
+    def outrun_replica(self, node: Server) -> None:
+        """The primary recycles the WAL that the absent `node` needs. The repair is a new copy."""
+        site = self._site
+        if not (database := site.database) or not database.recycle_wal(site.hosts[CLIENT]):
+            return
+
+        def rebuild() -> None:
+            database.rebuild(node)
+            if node.runs("pacemaker"):
+                site.await_replication([node], RETURN_TIME)
+            self.record(Mishap.STALE_REPLICA, node, is_over=True)
+
+        self.repairs.append(rebuild)
 
     def repair(self) -> None:
         """Undoes the faults that have happened."""
@@ -78,7 +94,7 @@ class Faults:
             for _ in range(2):
                 for node in [node for node in site.servers.values() if node.excuse and site.workstation.is_on]:
                     self._revive(node)
-                if all(node.host.is_on for node in site.servers.values()):
+                if all(node.host.is_on and not node.excuse for node in site.servers.values()):
                     return
 
     def _revive(self, node: Server) -> None:
@@ -90,16 +106,19 @@ class Faults:
         def is_mourned() -> bool:
             managers = [peer for peer in peers() if peer.runs("pacemaker")][:1]
             return all(node.number not in peer.view.ring for peer in peers()) and (
-                not managers or site.is_managed(managers)
+                not managers or site.are_online(managers)
             )
 
         def is_back() -> bool:
             has_joined = all(node.number in peer.view.members for peer in [node, *peers()])
-            return has_joined and (not site.layout.pacemaker or site.is_managed([node]))
+            return has_joined and (not site.layout.pacemaker or site.are_online([node]))
 
         if not node.host.is_on:
             wait_until(is_mourned, RETURN_TIME, period=1)
-            site.switch_on(node)
+            with site.power:
+                node.is_broken = False
+                if not node.host.is_on:
+                    site.boot(node)
         if node.is_wanted:
             # The driver disables the stack of an upgraded node while the relays are installed.
             for unit in site.units:

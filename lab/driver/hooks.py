@@ -44,6 +44,8 @@ class Hooks:
             time.sleep(OUTLIVING)
         if Mishap.HOOK_HANGS in mishaps:
             release.wait()
+        if Mishap.STALE_REPLICA in mishaps:
+            self._faults.outrun_replica(node)
         if not (fails := Mishap.HOOK_FAILS in mishaps):
             self._act(name, node, keeps_old_system=Mishap.OLD_SYSTEM in mishaps)
         self._site.journal.record("hook-ended", name=name, node=node.number, call=call, failed=fails)
@@ -57,7 +59,7 @@ class Hooks:
             self.restore(node)
         elif name == "upgrade-system" and keeps_old_system:
             self._faults.record(Mishap.OLD_SYSTEM, node)
-            self._site.switch_on(node)
+            self._site.boot(node)
             self._faults.repairs.append(lambda: self._complete(node))
         elif name == "upgrade-system" and self._site.plan.late_reboot:
             threading.Timer(REBOOT_DELAY, self.upgrade, [node]).start()
@@ -75,11 +77,11 @@ class Hooks:
             if self._site.plan.reinstall:
                 node.erase()
             node.upgraded = True
-            self._site.switch_on(node)
+            self._site.boot(node)
 
     def restore(self, node: Server) -> None:
         """Boots the snapshot."""
         with self._site.power:
             node.restore_snapshot()
             node.upgraded = False
-            self._site.switch_on(node)
+            self._site.boot(node)

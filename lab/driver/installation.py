@@ -1,4 +1,4 @@
-"""What the hosts have installed beyond a campaign's: `systemctl`, the hooks, the guest's agent, and the settings of sshd and sudo."""
+"""What the driver's hosts also have: `systemctl`, the hooks, the guest's agent, and the settings of sshd and sudo."""
 
 import hashlib
 import os
@@ -6,8 +6,8 @@ import shutil
 from dataclasses import replace
 from pathlib import Path
 
-from lab.campaign import installation as campaign
-from lab.campaign.installation import Installation
+from lab.cluster import installation as base
+from lab.cluster.installation import Installation
 from lab.driver.plan import Layout
 from lab.harness import LaboratoryError, System
 
@@ -36,8 +36,8 @@ def named_pacemaker1() -> Path | None:
 
 
 def install(directory: Path, package: Path | None) -> Installation:
-    """Fills `directory` as a campaign does, and adds a layer."""
-    installation = campaign.install(directory, package)
+    """Fills `directory` as for any reference cluster, and adds a layer."""
+    installation = base.install(directory, package)
     for upgraded in (False, True):
         if (root := installation.system(upgraded, old_wire=False).root) and not (root / "usr/sbin/sshd").exists():
             raise LaboratoryError(f"{root} has no sshd: run `scripts/setup test`")
@@ -48,7 +48,7 @@ def install(directory: Path, package: Path | None) -> Installation:
         (layer / path).write_text(text)
         (layer / path).chmod(0o755 if text.startswith("#!") else 0o644)
     (layer / "usr/bin").mkdir()
-    campaign.must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/ask-laboratory", GUEST / "ask-laboratory.c")
+    base.must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/ask-laboratory", GUEST / "ask-laboratory.c")
     shutil.copy(layer / "usr/bin/ask-laboratory", layer / "usr/bin/systemctl")
     sources = sorted([*GUEST.iterdir(), *GUEST.parent.glob("*.py")])
     digest = hashlib.sha256(b"".join([installation.fingerprint.encode(), *(path.read_bytes() for path in sources)]))
@@ -57,11 +57,11 @@ def install(directory: Path, package: Path | None) -> Installation:
 
 def system(installation: Installation, layout: Layout, upgraded: bool) -> System:
     """The old system or the new one. A bare node lacks the product's files, but has the libraries that a dynamic build needs."""
-    base = installation.system(upgraded and not layout.pacemaker1, old_wire=layout.corosync2 and not upgraded)
+    plain = installation.system(upgraded and not layout.pacemaker1, old_wire=layout.corosync2 and not upgraded)
     if layout.pacemaker1 and not upgraded:
-        base = replace(base, root=named_pacemaker1())
-    layers = base.layers[:1] if layout.bare else base.layers
-    return replace(base, layers=(*layers, installation.directory / "driver"), binds=base.binds[:1])
+        plain = replace(plain, root=named_pacemaker1())
+    layers = plain.layers[:1] if layout.bare else plain.layers
+    return replace(plain, layers=(*layers, installation.directory / "driver"), binds=plain.binds[:1])
 
 
 def program(installation: Installation) -> Path:

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, fields
 from enum import StrEnum
 
-from lab.campaign.plan import Shape
+from lab.cluster.shape import Shape
 
 
 @dataclass(frozen=True)
@@ -55,7 +55,7 @@ class Mishap(StrEnum):
     CRASH = "crash"
     """Another node loses power until the driver has given up."""
     BOUNCE = "bounce"
-    """Another node loses power, and is booted as soon as the others have recovered."""
+    """Another node goes down, and boots again when it is fenced or the others have recovered."""
     PAUSE = "pause"
     SECOND_DRIVER = "second-driver"
     HOOK_FAILS = "hook-fails"
@@ -63,6 +63,8 @@ class Mishap(StrEnum):
     KILL_IN_HOOK = "kill-in-hook"
     OLD_SYSTEM = "old-system"
     """upgrade-system succeeds, but the node boots its old system."""
+    STALE_REPLICA = "stale-replica"
+    """upgrade-system takes so long that the primary recycles the WAL which the node's PostgreSQL needs to catch up."""
 
 
 ANY_STEP = "step"

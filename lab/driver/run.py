@@ -2,28 +2,27 @@
 
 import contextlib
 import shutil
-import threading
 import time
-import traceback
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from lab.campaign.cluster import Stack, wait_until
-from lab.campaign.installation import Installation
-from lab.campaign.journal import Journal
+from lab.campaign.cluster import Stack
 from lab.campaign.observation import observe
-from lab.campaign.trial import Outcome, Result
-from lab.driver import figures, inventory
+from lab.campaign.run import watching_threads
+from lab.campaign.trial import Outcome, Result, repeat_while_spoiled
+from lab.cluster.installation import Installation
+from lab.cluster.journal import Journal
+from lab.cluster.waiting import wait_until
+from lab.driver import expected, figures, inventory
 from lab.driver.administrator import Administrator
 from lab.driver.plan import Ending, Plan
 from lab.driver.runbook import Runbook
 from lab.driver.site import Site
-from lab.harness import Laboratory, LaboratoryError
+from lab.harness import Laboratory
 from lab.judge import judge
+from lab.judge.evidence import read
 
-ATTEMPTS = 3
-"""How often a plan runs at most while its runs are spoiled. A failed run is never repeated."""
 LAST_PACKETS = 2
 """For how many seconds the captures go on after a reload."""
 
@@ -34,8 +33,7 @@ def cluster(plan: Plan, installation: Installation, directory: Path) -> Iterator
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)
     (directory / "script").write_text(str(plan).replace("; ", "\n") + "\n")
-    with Journal(directory) as journal:
-        threading.excepthook = lambda failure: journal.record("spoiled", text=f"a thread failed: {failure.exc_value!r}")
+    with Journal(directory) as journal, watching_threads(journal):
         wishes = {
             "changes_system": plan.changes_system,
             "new_key": plan.encrypt or plan.new_key,
@@ -69,7 +67,7 @@ def _perform(site: Site, administrator: Administrator | Runbook) -> str:
     if site.plan.method == "reload":
         time.sleep(LAST_PACKETS)
     if managed := [site.servers[node.number] for node in site.healthy if node.runs("pacemaker")]:
-        wait_until(lambda: site.is_managed(managed), 60, period=1)
+        wait_until(lambda: site.are_online(managed), 60, period=1)
     observe(site)
     return outcome
 
@@ -93,26 +91,35 @@ class Trial:
 
     def conduct(self, plan: Plan, _: Stack, directory: Path) -> Result:
         """Keeps the evidence in `directory`, unless there is nothing in it to look at."""
-        for _attempt in range(ATTEMPTS):
-            if (result := self._attempt(plan, directory)).outcome is not Outcome.SPOILED:
-                break
+        result = repeat_while_spoiled(lambda: self._attempt(plan, directory), directory)
         if not (result.needs_a_look or self.keeps_everything):
             shutil.rmtree(directory)
         return result
 
     def _attempt(self, plan: Plan, directory: Path) -> Result:
-        try:
-            with cluster(plan, self.installation, directory) as (site, administrator):
-                outcome = _perform(site, Runbook(site, directory) if plan.runbook else administrator)
-            verdict = judge(directory)
-        except LaboratoryError as error:
-            return Result(Outcome.SPOILED, [str(error)])
-        except Exception:  # One broken run must not end a campaign.
-            return Result(Outcome.SPOILED, traceback.format_exc().splitlines())
-        findings = list(map(str, verdict.findings))
-        if verdict.spoiled and not verdict.is_damaged:
-            return Result(Outcome.SPOILED, [verdict.spoiled, *findings])
-        lines = [*findings, *figures.times(directory, administrator.lines)]
-        return Result(
-            Outcome.FAIL if findings else Outcome.PASS, lines, [f"{plan.method}: {outcome}", *figures.faults(directory)]
-        )
+        with cluster(plan, self.installation, directory) as (site, administrator):
+            outcome = _perform(site, Runbook(site, directory) if plan.runbook else administrator)
+        result = judged(directory)
+        if result.outcome is not Outcome.SPOILED:
+            result.lines += figures.times(directory, administrator.lines)
+            result.known += [f"{plan.method}: {outcome}", *figures.faults(directory)]
+        return result
+
+
+def judged(directory: Path) -> Result:
+    """What the judge and the list of expected failures make of a run."""
+    verdict = judge(directory)
+    if verdict.spoiled and not verdict.is_damaged:
+        return Result(Outcome.SPOILED, [verdict.spoiled, *map(str, verdict.findings)])
+    evidence = read(directory)
+    names = {finding: expected.explain(finding, evidence) for finding in verdict.findings}
+    lines = [f"{finding} ({name})" if name else str(finding) for finding, name in names.items()]
+    if evidence.writes:
+        # The client logs a pause only when it is over, and only if it took a second.
+        unfinished = [event["time"] - evidence.writes[-1][0] for event in evidence.events("rows-asked")[-1:]]
+        longest = max([0, *evidence.pauses, *unfinished])
+        pause = f"{longest:.1f} s" if longest >= 1 else "below 1 s"
+        lines.append(f"the client's longest pause was {pause}, in {len(evidence.writes)} writes")
+    known = sorted({name for name in names.values() if name})
+    outcome = Outcome.FAIL if None in names.values() else Outcome.EXPECTED if known else Outcome.PASS
+    return Result(outcome, lines, known)

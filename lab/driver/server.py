@@ -9,9 +9,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from lab.campaign.installation import SHIM
-from lab.campaign.journal import Journal
-from lab.campaign.node import Node
+from lab.cluster.installation import SHIM
+from lab.cluster.journal import Journal
+from lab.cluster.node import Node
+from lab.cluster.syslog import Syslog
 from lab.driver import tree
 from lab.driver.installation import USER
 from lab.driver.requests import Answer, Requests
@@ -41,8 +42,8 @@ def write_entrance(host: Host) -> None:
 class Server(Node):
     """A cluster node, a remote node or a guest node."""
 
-    def __init__(self, number: int, host: Host, journal: Journal) -> None:
-        super().__init__(number, host, journal)
+    def __init__(self, number: int, host: Host, journal: Journal, syslog: Syslog) -> None:
+        super().__init__(number, host, journal, syslog)
         self.systemctl = Systemctl(host, self.services)
         self.prefix: Path | None = None
         self._kept: tree.Tree = {}
@@ -51,9 +52,9 @@ class Server(Node):
         self._root: int | None = None
         """Keeps the root file system readable after the power is cut, exactly as it was left."""
 
-    def start(self, system: System, message_size: int, keys: Keys, answer: Callable[[list[str]], Answer]) -> None:
-        """Boots `system`, and sets up everything for sshd but starts neither it nor any enabled unit."""
-        self.boot(system, message_size)
+    def boot(self, system: System, networks: int) -> None:
+        """Boots `system` with the files that the host has kept."""
+        super().boot(system, networks)
         self.prefix = system.prefix
         self._root = os.open(self.host.path("/"), os.O_RDONLY)
         tree.write(self.host.path("/"), self._kept)
@@ -65,12 +66,15 @@ class Server(Node):
         ).code:
             raise LaboratoryError(f"cannot give {self.host.name} a boot id: {output.errors.strip()}")
         self.systemctl = Systemctl(self.host, self.services)
+
+    def open_to_driver(self, keys: Keys, answer: Callable[[list[str]], Answer]) -> None:
+        """Sets up everything for sshd, but starts neither it nor any enabled unit."""
         self._requests = Requests(self.host, answer)
         self._configure_logins(keys)
         self.drop_in(
             "pacemaker_remote",
             "lab.conf",
-            "Environment=PCMK_logfacility=none PCMK_logfile=/var/log/pacemaker/pacemaker.log\n",
+            "Environment=PCMK_logfile=/var/log/pacemaker/pacemaker.log\n",
         )
         write_entrance(self.host)
 

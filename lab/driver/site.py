@@ -1,70 +1,60 @@
 """The cluster under the driver, and the workstation on which that runs."""
 
-import re
 import threading
 import time
-from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 
-from lab.campaign import configuration
-from lab.campaign.cluster import Cluster, Stack, wait_until
-from lab.campaign.installation import Installation
-from lab.campaign.journal import Journal
-from lab.campaign.node import COROSYNC2_SERVICE, Node
-from lab.campaign.procedure import Procedure
+from lab.cluster import corosync_conf
+from lab.cluster.cluster import START_TIME, Cluster
+from lab.cluster.installation import Installation
+from lab.cluster.journal import Journal
+from lab.cluster.node import COROSYNC2_SERVICE, Node
+from lab.cluster.shape import CLIENT, QUORUM_SERVER
+from lab.cluster.waiting import wait_until
 from lab.driver import cib
 from lab.driver.installation import system
 from lab.driver.plan import Plan
 from lab.driver.requests import Answer, Requests
 from lab.driver.server import Keys, Server, write_entrance
-from lab.harness import Laboratory, LaboratoryError
+from lab.harness import Host, Laboratory, LaboratoryError, System
 
 WORKSTATION = 100
 STACK = ("corosync", "pacemaker", "pacemaker_remote")
-START_TIME = 240
-"""How many seconds the old cluster gets to start, on a loaded machine."""
 
 
 class Site(Cluster):
-    """To the campaign's code this is a stock cluster: only the driver installs Ringbridge."""
+    """A stock reference cluster with sshd, whose stack is enabled at boot. Only the driver installs Ringbridge."""
 
     def __init__(self, plan: Plan, installation: Installation, laboratory: Laboratory, journal: Journal) -> None:
         self.plan = plan
         self.layout = layout = plan.layout
         self.servers: dict[int, Server] = {}
         """The cluster nodes, then the remote node and the guest node."""
-        super().__init__(layout, Stack.KNET if layout.knet else Stack.OLD, installation, laboratory, journal)
+        super().__init__(layout, installation, laboratory, journal)
         for number in range(layout.nodes + 1, layout.nodes + 1 + 2 * layout.remote):
-            self._server(number)
-        self.workstation = laboratory.add_host(
-            "workstation", WORKSTATION, [[configuration.interface_address(layout, WORKSTATION, 0)]]
-        )
+            self.add_host(number)
+        self.workstation = laboratory.add_host("workstation", WORKSTATION, [[layout.interface_address(WORKSTATION, 0)]])
         self.units = [
             "corosync.service",
             *["corosync-qdevice.service"] * layout.qdevice,
             *["pacemaker.service"] * layout.pacemaker,
         ]
         """What runs on a cluster node."""
-        self._names = configuration.hosts_file(layout, range(1, len(self.servers) + 1))
         self._keys = Keys("", "")
         self._hooks: Requests | None = None
 
-    def _server(self, number: int) -> Server:
-        interfaces = [
-            [configuration.interface_address(self.layout, number, network)] for network in range(self.plan.networks)
-        ]
-        self.servers[number] = Server(
-            number, self._laboratory.add_host(f"node{number}", number, interfaces), self.journal
-        )
+    def add_host(self, number: int, interfaces: Sequence[Sequence[str]] | None = None) -> Node:
+        """Every host is also on the network to which a reload moves the ring."""
+        addresses = [[self.layout.interface_address(number, network)] for network in range(self.plan.networks)]
+        return super().add_host(number, interfaces or addresses)
+
+    def new_node(self, number: int, host: Host) -> Node:
+        """The driver does not log in to the client or to the quorum device's server."""
+        if number in (CLIENT, QUORUM_SERVER):
+            return super().new_node(number, host)
+        self.servers[number] = Server(number, host, self.journal, self.syslog)
         return self.servers[number]
-
-    def _host(self, number: int) -> Node:
-        return self._server(number) if number <= self.layout.nodes else super()._host(number)
-
-    def powered(self, number: int) -> Node | None:
-        """The remote node has a fence device too."""
-        return self.servers.get(number)
 
     def named(self, name: str) -> Server:
         """The node that the driver calls `name`."""
@@ -72,34 +62,21 @@ class Site(Cluster):
 
     def create(self, hook: Callable[[list[str]], Answer]) -> None:
         """Starts the workstation, whose hooks `hook` serves, and the old cluster."""
-        layout, nodes = self.layout, [self.servers[number] for number in self.nodes]
+        layout = self.layout
         self._start_workstation(hook)
-        self.start_quorum_server()
-        self.files = dict.fromkeys(("old", "copy"), self._corosync_conf())
         for node in self.servers.values():
-            self.switch_on(node)
-            node.systemctl.run("enable", *(self.units if node in nodes else ["pacemaker_remote.service"]))
-        for node in nodes:
-            self.write_files(node)
-            (node.host.disk / "etc/corosync/corosync-old.conf").unlink()
+            self.boot(node)
+            node.systemctl.run("enable", *(self.units if node.number in self.nodes else ["pacemaker_remote.service"]))
+        for member in self.nodes.values():
+            member.write_corosync_files(self._corosync_conf(), self.key)
             if not layout.encrypted:
-                (node.host.disk / "etc/corosync/authkey").unlink()
-        with ThreadPoolExecutor(len(nodes)) as pool:
-            list(pool.map(lambda node: node.services.start("corosync"), nodes))
-        if not wait_until(
-            lambda: all(node.view.members == self.nodes.keys() for node in nodes), START_TIME, period=0.25
-        ):
-            raise LaboratoryError("the old cluster does not form")
-        for node in nodes if layout.pacemaker else ():
-            node.write("/var/lib/pacemaker/cib/cib.xml", cib.first_cib(layout))
-            node.host.run("chown", "hacluster:haclient", "/var/lib/pacemaker/cib/cib.xml", timeout=60)
-        # Pacemaker boots the guest.
-        for node in list(self.servers.values())[: layout.nodes + layout.remote]:
-            node.systemctl.run("start", *node.systemctl.enabled())
-        if layout.pacemaker and not wait_until(
-            lambda: self.is_managed(list(self.servers.values())), START_TIME, period=1
-        ):
-            raise LaboratoryError("Pacemaker does not start in the old cluster")
+                (member.host.disk / "etc/corosync/authkey").unlink()
+        if layout.remote:
+            # Pacemaker boots the guest.
+            self.servers[layout.nodes + 1].systemctl.run("start", "pacemaker_remote.service")
+        self.start(list(self.nodes.values()), cib.first_cib(layout))
+        if layout.remote and not wait_until(lambda: self.are_online(list(self.servers.values())), START_TIME, period=1):
+            raise LaboratoryError("the remote node or the guest node does not come online")
         for node in self.servers.values():
             node.want(True)
             node.manage(layout.pacemaker)
@@ -113,19 +90,19 @@ class Site(Cluster):
             for node in self.servers.values():
                 node.power_off()
 
-    def is_managed(self, nodes: list[Server]) -> bool:
+    def are_online(self, nodes: list[Server]) -> bool:
         """Whether Pacemaker on the first of `nodes` has all of them online, and has started what it can."""
-        return Procedure.is_managed(nodes[0], list(nodes))
+        return self.is_managed(nodes[0], nodes)
 
     def _corosync_conf(self) -> str:
         layout = self.layout
-        text = configuration.CorosyncConf(layout).text("knet" if layout.knet else "old")
+        file = corosync_conf.reference(layout, is_knet=layout.knet)
         if not layout.encrypted:
-            text = re.sub(r"\t*crypto_.*\n", "", text)
+            file = file.with_totem(crypto_cipher=None, crypto_hash=None)
         if layout.anonymous:
-            text = re.sub(r"\t*nodeid: .*\n", "", text)
+            file = replace(file, members=[replace(member, nodeid=None) for member in file.members])
         # corosync 2 ignores this section, and the converted file inherits it.
-        return text + configuration.NO_REAL_TIME
+        return file.text() + corosync_conf.NO_REAL_TIME
 
     def _start_workstation(self, hook: Callable[[list[str]], Answer]) -> None:
         host = self.workstation
@@ -135,7 +112,7 @@ class Site(Cluster):
             )
         )
         write_entrance(host)
-        host.path("/etc/hosts").write_text(self._names)
+        host.path("/etc/hosts").write_text(self.layout.hosts_file(self.servers))
         for key in ("/root/.ssh/id_ed25519", "/tmp/host_key"):
             if (output := host.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key, timeout=60)).code:
                 raise LaboratoryError(f"ssh-keygen failed: {output.errors.strip()}")
@@ -143,24 +120,27 @@ class Site(Cluster):
         self._keys = Keys(host.path("/tmp/host_key").read_text(), host.path("/root/.ssh/id_ed25519.pub").read_text())
         self._hooks = Requests(host, hook)
 
-    def switch_on(self, node: Server) -> None:
-        """Boots the system that `node` has now, and lets its enabled units start."""
+    def system(self, node: Node) -> System:
+        """The old system or the new one."""
+        return system(self.installation, self.layout, node.upgraded)
+
+    def boot(self, node: Node) -> None:
+        """A hook or a repair that outlives the run boots nothing."""
         with self.power:
-            if not self.workstation.is_on:
-                return
-            node.start(
-                system(self.installation, self.layout, node.upgraded),
-                self.layout.message,
-                self._keys,
-                lambda w: self._answer(node, w),
-            )
-            node.write("/etc/hosts", self._names)
-            if self.layout.pacemaker1 and not node.upgraded:
-                node.drop_in("corosync", "corosync2.conf", COROSYNC2_SERVICE)
-            if not node.services.start("sshd"):
-                raise LaboratoryError(f"sshd does not start on {node.host.name}")
-            if units := node.systemctl.enabled():
-                threading.Thread(target=self._start, args=(node, units), daemon=True).start()
+            if self.workstation.is_on:
+                super().boot(node)
+
+    def configure(self, node: Node) -> None:
+        """Starts sshd and the enabled units."""
+        server = self.servers[node.number]
+        server.start_witness(self.layout.message)
+        server.open_to_driver(self._keys, lambda words: self._answer(server, words))
+        if self.layout.pacemaker1 and not node.upgraded:
+            node.drop_in("corosync", "corosync2.conf", COROSYNC2_SERVICE)
+        if not node.services.start("sshd"):
+            raise LaboratoryError(f"sshd does not start on {node.host.name}")
+        if units := server.systemctl.enabled():
+            threading.Thread(target=self._start, args=(server, units), daemon=True).start()
 
     def _answer(self, node: Server, words: list[str]) -> Answer:
         program, verb, *units = words
@@ -203,5 +183,5 @@ class Site(Cluster):
         guest = self.servers[self.layout.nodes + 2]
         self.journal.record("guest", node=guest.number, value=is_start)
         with self.power:
-            self.switch_on(guest) if is_start else guest.power_off()
+            self.boot(guest) if is_start else guest.power_off()
         return 0, ""

@@ -4,8 +4,8 @@ import threading
 from collections import defaultdict
 from pathlib import Path
 
-from lab.campaign.cluster import wait_until
-from lab.campaign.services import TIMEOUT, Services
+from lab.cluster.services import TIMEOUT, Services
+from lab.cluster.waiting import wait_until
 from lab.driver.requests import Answer
 from lab.harness import Host
 

@@ -3,28 +3,35 @@
 import re
 from pathlib import Path
 
-from lab.judge import answers, availability, claims, fencing, leftovers, messages, outcomes, upgrade, wire
+from lab.judge import answers, availability, claims, database, fencing, leftovers, messages, outcomes, upgrade, wire
 from lab.judge.evidence import Evidence, Finding, Kind, Verdict, read
 
 __all__ = ["Finding", "Kind", "Verdict", "judge"]
 
 
 def judge(directory: Path) -> Verdict:
-    """The findings in the order in which they happened. Of those that differ only in numbers, each step keeps its first."""
+    """The findings in the order in which they happened.
+
+    Of those that differ only in numbers, each step keeps its first, with the nodes and the duration of them all.
+    """
     evidence = read(directory)
-    findings = [finding for checks in (messages, fencing, availability, claims) for finding in checks.check(evidence)]
+    findings = [
+        finding for checks in (messages, fencing, availability, database, claims) for finding in checks.check(evidence)
+    ]
     if is_driven := bool(evidence.events("command")):
         findings += [finding for checks in (upgrade, outcomes, leftovers) for finding in checks.check(evidence)]
         findings += wire.check(evidence, directory)
-    first = {
-        (re.sub(r"\d", "", str(f)), f.history): f
-        for f in sorted(findings, key=lambda finding: finding.time, reverse=True)
-    }
+    first: dict[tuple[str, tuple[str, ...], int], Finding] = {}
+    for finding in sorted(findings, key=lambda finding: finding.time):
+        # The driver's runs have no steps. There, what follows a repair must not hide behind what the fault explains.
+        repairs = sum(event["time"] < finding.time for event in evidence.events("repaired"))
+        key = (re.sub(r"\d", "", str(finding)), finding.history, repairs)
+        first[key] = first.get(key, finding).merged(finding)
     given = [answer for series in answers.series(evidence) for answer in series if answer.status]
     unknown = sum("unknown" in answer.kinds for answer in given)
     # No fault of the driver's runs depends on a timer, so overload only casts doubt on their findings.
     spoiled = _spoiled(evidence, minds_load=bool(findings) or not is_driven)
-    return Verdict(tuple(sorted(first.values(), key=lambda finding: finding.time)), spoiled, len(given), unknown)
+    return Verdict(tuple(first.values()), spoiled, len(given), unknown)
 
 
 def _spoiled(evidence: Evidence, minds_load: bool) -> str | None:

@@ -1,10 +1,10 @@
 """Checks that healthy nodes stay in one ring, that the ring delivers messages, and that Pacemaker keeps the service running."""
 
 import itertools
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 from dataclasses import replace
 
-from lab.judge.evidence import Event, Evidence, Finding, Kind
+from lab.judge.evidence import Event, Evidence, Finding, Kind, Life
 from lab.judge.tools import parse_pacemaker, parse_quorum
 
 
@@ -33,19 +33,31 @@ def _departures(evidence: Evidence) -> Iterator[Finding]:
     end = min((event["time"] for event in evidence.events("end")), default=float("inf"))
     for life in evidence.lives:
         if life.disconnected and life.disconnected < end and evidence.is_healthy(life.node, life.disconnected):
-            yield evidence.finding(
-                "healthy-node-lost", Kind.HARM, life.disconnected, f"corosync ended on node{life.node}"
-            )
+            text = f"corosync ended on node{life.node}"
+            yield evidence.finding("healthy-node-lost", Kind.HARM, life.disconnected, text, [life.node])
         for before, after in itertools.pairwise(life.rings):
-            for node in before.members - after.members:
-                if (
-                    after.time < end
-                    and evidence.is_healthy(node, after.time)
-                    and evidence.is_healthy(life.node, after.time)
-                ):
-                    yield evidence.finding(
-                        "healthy-node-lost", Kind.HARM, after.time, f"node{life.node} lost node{node}"
-                    )
+            healthy = {node for node in before.members if evidence.is_healthy(node, after.time)}
+            if after.time >= end or not evidence.is_healthy(life.node, after.time):
+                continue
+            for node in sorted(healthy - after.members):
+                text = f"node{life.node} lost node{node}"
+                cut_off = _smaller_side(healthy, after.members)
+                seconds = _absence(evidence, life, node, after.time)
+                yield evidence.finding("healthy-node-lost", Kind.HARM, after.time, text, cut_off, seconds)
+
+
+def _smaller_side(healthy: Set[int], ring: Set[int]) -> list[int]:
+    """The nodes that a partition has cut off. Each side misses the other, but both name the same nodes here."""
+    return min(sorted(healthy & ring), sorted(healthy - ring), key=lambda side: (len(side), side))
+
+
+def _absence(evidence: Evidence, life: Life, node: int, since: float) -> float:
+    """For how long a witness missed a node: until it was back, either of them was fenced, or the step was observed."""
+    ends = [ring.time for ring in life.rings if node in ring.members]
+    ends += [event["time"] for event in evidence.events("fence") if event["node"] in (node, life.node)]
+    ends += [event["time"] for event in evidence.events("step")]
+    ends += [seen["asked"] for event in evidence.events("checkpoint") for seen in event["nodes"].values()]
+    return min((end for end in ends if end > since), default=since) - since
 
 
 def silence(evidence: Evidence, node: int, time: float, limit: float | None = None) -> float | None:
@@ -66,17 +78,24 @@ def _membership(evidence: Evidence, time: float, healthy: dict[int, Event]) -> I
         quorum = parse_quorum(seen["quorum"])
         if seconds := silence(evidence, node, seen["asked"]):
             yield evidence.finding(
-                "ring-stalled", Kind.HARM, time, f"node{node} has received no message for {seconds:.0f} s"
+                "ring-stalled",
+                Kind.HARM,
+                time,
+                f"node{node} has received no message for {seconds:.0f} s",
+                [node],
+                seconds,
             )
         elif not quorum:
-            yield evidence.finding("healthy-node-lost", Kind.HARM, time, f"corosync does not answer on node{node}")
-        elif missing := sorted(healthy.keys() - quorum.members):
             yield evidence.finding(
-                "healthy-node-lost", Kind.HARM, time, f"the ring of node{node} lacks node{missing[0]}"
+                "healthy-node-lost", Kind.HARM, time, f"corosync does not answer on node{node}", [node]
             )
+        elif missing := sorted(healthy.keys() - quorum.members):
+            text = f"the ring of node{node} lacks node{missing[0]}"
+            cut_off = _smaller_side(healthy.keys(), quorum.members)
+            yield evidence.finding("healthy-node-lost", Kind.HARM, time, text, cut_off)
         elif not quorum.is_quorate and _has_majority(evidence.latest("votes", time), quorum.members):
             yield evidence.finding(
-                "quorum-lost", Kind.HARM, time, f"node{node} has no quorum with {sorted(quorum.members)}"
+                "quorum-lost", Kind.HARM, time, f"node{node} has no quorum with {sorted(quorum.members)}", [node]
             )
 
 
@@ -95,7 +114,7 @@ def _service(evidence: Evidence, time: float, healthy: dict[int, Event]) -> Iter
         pacemaker = parse_pacemaker(seen.get("crm_mon", ""))
         if not pacemaker or not pacemaker.has_dc or "offline" in pacemaker.nodes.get(f"node{node}", ["offline"]):
             yield evidence.finding(
-                "pacemaker-down", Kind.DOUBT, time, f"Pacemaker is not online on node{node}, or has no DC"
+                "pacemaker-down", Kind.DOUBT, time, f"Pacemaker is not online on node{node}, or has no DC", [node]
             )
         elif pacemaker.has_quorum and not any(
             seen["asked"] - 2 < written <= time for written, _, _ in evidence.records

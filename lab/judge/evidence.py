@@ -1,8 +1,9 @@
-"""Reads the files of a run: the laboratory's journal, the witnesses' logs, the fence log and the service's records."""
+"""Reads the files of a run: the laboratory's journal, the witnesses' logs, the fence log and the services' records."""
 
 import json
 import re
-from dataclasses import dataclass, field
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import Enum
 from pathlib import Path
@@ -41,9 +42,17 @@ class Finding:
     text: str
     history: tuple[str, ...] = ()
     """The cluster's shape, then the steps before the finding, each with the state that it met."""
+    nodes: frozenset[int] = frozenset()
+    """The nodes that suffered."""
+    seconds: float = 0
+    """How long they were seen to suffer, if the check measures that."""
 
     def __str__(self) -> str:
         return f"{self.check}: {self.text}"
+
+    def merged(self, other: "Finding") -> "Finding":
+        """This finding, with the extent of both."""
+        return replace(self, nodes=self.nodes | other.nodes, seconds=max(self.seconds, other.seconds))
 
 
 @dataclass(frozen=True)
@@ -111,6 +120,12 @@ class Evidence:
     """When the service wrote, on which node, and when that instance had started."""
     standbys: list[float] = field(default_factory=list)
     """When Pacemaker was asked to put a node into standby."""
+    writes: list[tuple[float, int, int]] = field(default_factory=list)
+    """When PostgreSQL acknowledged a row, its id, and the node that committed it."""
+    pauses: list[float] = field(default_factory=list)
+    """For how many seconds the database's client had to wait, each time that it did."""
+    copies: list[tuple[float, list[int]]] = field(default_factory=list)
+    """From when on which nodes had a working copy of the database: the primary, then the standbys that streamed."""
 
     def events(self, name: str) -> list[Event]:
         """The journal's events of one kind."""
@@ -132,6 +147,13 @@ class Evidence:
             self.latest("wanted", time, node).get("value") and not self.latest("impaired", time, node).get("value")
         )
 
+    def impaired(self, start: float, end: float) -> set[int]:
+        """The nodes that a fault had hit at some time between `start` and `end`."""
+        hits = [event for event in self.events("impaired") if event["value"] and event["time"] <= end]
+        return {
+            hit["node"] for hit in hits if hit["time"] >= start or self.latest("impaired", start, hit["node"])["value"]
+        }
+
     def is_in_doubt(self, time: float) -> bool:
         """Whether a fault was at work under which the stock stack can lose any node."""
         return bool(self.latest("doubt", time - 0.001).get("value"))
@@ -140,13 +162,17 @@ class Evidence:
         """The steps that had begun by `time`."""
         return [event for event in self.events("step") if event["time"] < time]
 
-    def finding(self, check: str, kind: Kind, time: float, text: str) -> Finding:
+    def finding(
+        self, check: str, kind: Kind, time: float, text: str, nodes: Iterable[int] = (), seconds: float = 0
+    ) -> Finding:
         """A finding with its history. A loss of availability is doubtful while the laboratory says so."""
         skipped = [self.latest("step", event["time"]) for event in self.events("skipped")]
         history = ["skipped" if step in skipped else _with_state(step) for step in self.steps(time)]
         shape = " ".join(["cluster", *(word for event in self.events("begin") for word in event["shape"])])
         is_doubtful = kind is Kind.HARM and self.is_in_doubt(time)
-        return Finding(check, Kind.DOUBT if is_doubtful else kind, time, text, (shape, *history))
+        return Finding(
+            check, Kind.DOUBT if is_doubtful else kind, time, text, (shape, *history), frozenset(nodes), seconds
+        )
 
 
 def _with_state(step: Event) -> str:
@@ -165,7 +191,22 @@ def read(directory: Path) -> Evidence:
         evidence.records.append((float(time), _number(host), float(started)))
     for log in directory.glob("node*/var/log/pacemaker/pacemaker.log"):
         evidence.standbys += parse_standbys(log.read_text(errors="replace"), evidence.journal[0]["time"])
+    _read_client(evidence, _lines(directory / "client/var/log/client.log"))
     return evidence
+
+
+def _read_client(evidence: Evidence, lines: list[str]) -> None:
+    """Reads the format that lab/cluster/guest/database-client describes."""
+    for time, kind, *rest in map(str.split, lines):
+        if kind == "acknowledged":
+            evidence.writes.append((float(time), int(rest[0]), _number(rest[1])))
+        elif kind == "paused":
+            evidence.pauses.append(float(rest[0]))
+        elif kind == "streaming":
+            # pg_basebackup streams too, but is no standby.
+            evidence.copies.append((float(time), [_number(name) for name in rest if name.startswith("node")]))
+        else:
+            raise ValueError(f"the database's client logged {kind!r}")
 
 
 def parse_standbys(log: str, start: float) -> list[float]:
@@ -180,7 +221,7 @@ def parse_standbys(log: str, start: float) -> list[float]:
 
 
 def parse_witness(lines: list[str]) -> list[Life]:
-    """Reads the format that lab/campaign/guest/witness.c describes."""
+    """Reads the format that lab/cluster/guest/witness.c describes."""
     lives: list[Life] = []
     for time, kind, *rest in map(str.split, lines):
         if kind == "connected":

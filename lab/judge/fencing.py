@@ -12,7 +12,7 @@ def check(evidence: Evidence) -> Iterator[Finding]:
         node, before = event["node"], event["time"] - 0.001
         if evidence.is_healthy(node, before) and evidence.latest("managed", before, node).get("value"):
             yield evidence.finding(
-                "healthy-node-fenced", Kind.HARM, event["time"], f"node{event['by']} fenced node{node}"
+                "healthy-node-fenced", Kind.HARM, event["time"], f"node{event['by']} fenced node{node}", [node]
             )
     for event in evidence.events("relay-lost"):
         yield from _outlived(evidence, event["node"], event["time"])
@@ -46,4 +46,4 @@ def _outlived(evidence: Evidence, node: int, since: float) -> Iterator[Finding]:
         ]
         if parted and (life.disconnected or float("inf")) > min(parted):
             text = f"corosync still ran on node{node}, which has no relay, when the ring parted"
-            yield evidence.finding("cut-off-node-runs", Kind.HARM, min(parted), text)
+            yield evidence.finding("cut-off-node-runs", Kind.HARM, min(parted), text, [node])

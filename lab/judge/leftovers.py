@@ -7,6 +7,10 @@ from lab.judge.evidence import Event, Evidence, Finding, Kind
 
 CONFIGURATION, KEY = "etc/corosync/corosync.conf", "etc/corosync/authkey"
 PACEMAKERS_OWN = ("dc-version", "cluster-infrastructure", "cluster-name", "have-watchdog", "last-lrm-refresh")
+PROMOTION_SCORE = "master-pgsqld"
+"""PAF keeps it as a permanent node attribute."""
+DATABASE_SOCKET = "tmp/.s.PGSQL."
+"""The socket and its lock file come and go with PostgreSQL."""
 SETS = ("instance_attributes", "meta_attributes", "cluster_property_set")
 
 
@@ -50,7 +54,11 @@ def _differences(before: Event, after: Event, rewritten: tuple[str, ...]) -> Ite
 
 def _files(node: Event) -> dict[str, str]:
     """Of the directories, only Ringbridge's own count: the two systems do not have the same."""
-    return {path: entry for path, entry in node["files"].items() if entry[0] != "d" or "ringbridge" in path}
+    return {
+        path: entry
+        for path, entry in node["files"].items()
+        if (entry[0] != "d" or "ringbridge" in path) and not path.startswith(DATABASE_SOCKET)
+    }
 
 
 def facts(cib: str) -> set[str]:
@@ -59,7 +67,7 @@ def facts(cib: str) -> set[str]:
     def walk(element: ElementTree.Element, path: str) -> Iterator[str]:
         values = element.attrib
         if element.tag == "nvpair":
-            if values["name"] not in PACEMAKERS_OWN:
+            if values["name"] not in (*PACEMAKERS_OWN, PROMOTION_SCORE):
                 yield f"{path} {values['name']}={values.get('value')}"
             return
         if element.tag == "node":

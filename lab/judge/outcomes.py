@@ -9,6 +9,20 @@ EXIT_STATUS = {"held": 0, "upgraded": 0, "finished": 0, "rolled-back": 0, "faile
 DRIVERS = ("apply", "rollback", "finish")
 LINGERING = 15
 """For how many seconds after a repair the daemons may still report the fault."""
+CONSEQUENCES = (
+    "no-quorum",
+    "no-margin",
+    "no-progress",
+    "quorum-device",
+    "pacemaker-busy",
+    "unknown",
+    "not-moved",
+    "not-joined",
+    "not-bypassed",
+    "no-old-node",
+    "step-failed",
+)
+"""The reasons that the loss of one node makes true on the others. Any other reason must name a node with a fault."""
 
 
 def check(evidence: Evidence) -> Iterator[Finding]:
@@ -128,7 +142,7 @@ def _number(item: Event) -> int:
 def _confirms(evidence: Evidence, command: Event, item: Event) -> bool | None:
     """Whether the laboratory confirms or contradicts a reason; None if it can do neither."""
     kind, node, start, end = item.get("kind"), _number(item), command["started"], command["time"]
-    impaired = _impaired(evidence, start - LINGERING, end)
+    impaired = evidence.impaired(start - LINGERING, end)
     ends = {event["call"]: event for event in evidence.events("hook-ended")}
     hooks = [
         ends.get(call["call"], {"time": end})
@@ -146,37 +160,34 @@ def _confirms(evidence: Evidence, command: Event, item: Event) -> bool | None:
             evidence.latest("boot", end, node).get("time", 0) < evidence.latest("taken-down", end, node).get("time", 0)
         )
     if kind == "unreachable":
-        return node in impaired or _is_cut_off(evidence, node, start, end)
+        return node in impaired or node in _suffering(evidence, "block-ssh", start, end)
     if kind == "point-of-no-return":
         has_stopped = any(
             stop["node"] in _old_nodes(evidence, end) and stop["time"] < end for stop in evidence.events("taken-down")
         )
         is_last = len(_old_nodes(evidence, end)) == 1 and has_stopped
-        return "pacemaker" in _shape(evidence) and (
-            not _old_nodes(evidence, end) or is_last or bool(_impaired(evidence, 0, end))
-        )
+        # An old Pacemaker that a fault has taken away may be unable to rejoin, even after the repair.
+        has_lost_one = not evidence.impaired(0, end).isdisjoint(_old_nodes(evidence, end))
+        return "pacemaker" in _shape(evidence) and (not _old_nodes(evidence, end) or is_last or has_lost_one)
     if kind in ("files-changed", "host-key", "locked"):
         return False
     if kind == "ring-changed":
         return any(start < ring.time < end for life in evidence.lives for ring in life.rings)
-    return True if impaired else None
+    faulty = impaired | _suffering(evidence, "stale-replica", start, end)
+    named = {node, *map(int, re.findall(r"\bnode ?(\d+)", item.get("text", "")))}
+    return True if named & faulty or (faulty and kind in CONSEQUENCES) else None
 
 
-def _impaired(evidence: Evidence, start: float, end: float) -> set[int]:
-    """The nodes that a fault had hit at some time between `start` and `end`."""
-    hits = [event for event in evidence.events("impaired") if event["value"] and event["time"] <= end]
+def _suffering(evidence: Evidence, mishap: str, start: float, end: float) -> set[int]:
+    """The nodes that had a lasting fault of this kind at some time between `start` and `end`."""
+    repairs = [event for event in evidence.events("repaired") if event["mishap"] == mishap]
     return {
-        hit["node"] for hit in hits if hit["time"] >= start or evidence.latest("impaired", start, hit["node"])["value"]
+        fault["node"]
+        for fault in evidence.events("fault")
+        if fault["mishap"] == mishap
+        and fault["time"] < end
+        and not any(repair["node"] == fault["node"] and fault["time"] <= repair["time"] <= start for repair in repairs)
     }
-
-
-def _is_cut_off(evidence: Evidence, node: int, start: float, end: float) -> bool:
-    blocks = [
-        f["time"]
-        for f in evidence.events("fault")
-        if f["mishap"] == "block-ssh" and f["node"] == node and f["time"] < end
-    ]
-    return any(evidence.latest("repaired", start, node).get("time", 0) < block for block in blocks)
 
 
 def _passed_without_consent(evidence: Evidence) -> Iterator[Finding]:

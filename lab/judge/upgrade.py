@@ -20,10 +20,6 @@ def check(evidence: Evidence) -> Iterator[Finding]:
     yield from _hooks(evidence)
 
 
-def _has_crashed(evidence: Evidence, time: float) -> bool:
-    return any(fault["mishap"] in POWER_CUTS and fault["time"] <= time for fault in evidence.events("fault"))
-
-
 def _ring(evidence: Evidence, node: int, time: float) -> frozenset[int]:
     rings = [ring for life in evidence.lives if life.node == node for ring in life.rings if ring.time <= time]
     return rings[-1].members if rings else frozenset()
@@ -85,22 +81,35 @@ def _standbys(evidence: Evidence) -> Iterator[Finding]:
 
 
 def _unmoved(evidence: Evidence, stop: Event) -> Iterator[Finding]:
+    """While a fault keeps another node down, the service may have nowhere to go."""
     node, time = stop["node"], stop["time"]
-    last = [writer for written, writer, _ in evidence.records if written < time][-1:]
-    if "pacemaker" in stop["units"] and last == [node] and not _has_crashed(evidence, time):
-        yield evidence.finding(
-            "service-not-moved", Kind.HARM, time, f"the driver stopped node{node} before the service ran elsewhere"
-        )
+    for written, writer, _ in [record for record in evidence.records if record[0] < time][-1:]:
+        if "pacemaker" in stop["units"] and writer == node and not evidence.impaired(written, time):
+            text = f"the driver stopped node{node} before the service ran elsewhere"
+            yield evidence.finding("service-not-moved", Kind.HARM, time, text)
 
 
 def _fenced(evidence: Evidence) -> Iterator[Finding]:
-    """A node that the driver has stopped must not be fenced either. A cluster that restarts after a crash fences all unseen nodes."""
+    """A node that the driver has stopped must not be fenced either, unless it has a fault of its own."""
     for event in evidence.events("fence"):
-        if not evidence.latest("managed", event["time"] - 0.001, event["node"]).get("value") and not _has_crashed(
-            evidence, event["time"]
-        ):
-            text = f"node{event['by']} fenced node{event['node']}, which the driver had stopped"
-            yield evidence.finding("healthy-node-fenced", Kind.HARM, event["time"], text)
+        # The laboratory marks the node as impaired when it cuts the power.
+        node, before = event["node"], event["time"] - 0.001
+        if evidence.latest("managed", before, node).get("value") or node in evidence.impaired(before, before):
+            continue
+        if not _is_restarting(evidence, before):
+            text = f"node{event['by']} fenced node{node}, which the driver had stopped"
+            yield evidence.finding("healthy-node-fenced", Kind.HARM, event["time"], text, [node])
+
+
+def _is_restarting(evidence: Evidence, time: float) -> bool:
+    """Whether a node is just returning from a power cut. A cluster that restarts then fences all unseen nodes."""
+    returning = evidence.impaired(time - NOTICE, time)
+    return any(
+        fault["mishap"] in POWER_CUTS
+        and fault["node"] in returning
+        and fault["time"] < evidence.latest("boot", time, fault["node"]).get("time", 0)
+        for fault in evidence.events("fault")
+    )
 
 
 def _hooks(evidence: Evidence) -> Iterator[Finding]:

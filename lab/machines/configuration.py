@@ -2,6 +2,7 @@
 
 from xml.etree.ElementTree import Element, SubElement, tostring
 
+from lab.cluster.corosync_conf import CorosyncConf, Member, Transport
 from lab.machines.plan import Method, Plan, Sbd
 
 CLUSTER_NAME = "lab"
@@ -15,24 +16,21 @@ def address(node: int, ring: int) -> str:
 
 def corosync_conf(plan: Plan, is_corosync2: bool) -> str:
     is_knet = plan.method is Method.ROLLING
-    totem = ["version: 2", f"cluster_name: {CLUSTER_NAME}", f"transport: {'knet' if is_knet else 'udpu'}"]
-    totem += [f"token: {plan.token * 1000}", "token_coefficient: 0"]
+    totem: dict[str, object] = {
+        "cluster_name": CLUSTER_NAME,
+        "transport": Transport.KNET if is_knet else Transport.UDPU,
+        "token": plan.token * 1000,
+        "token_coefficient": 0,
+        "rrp_mode": "passive" if plan.rings > 1 and not is_knet else None,
+    }
     # corosync 3 cannot encrypt udpu.
-    totem += ["crypto_cipher: aes256", "crypto_hash: sha1"] if is_corosync2 or is_knet else ["secauth: off"]
-    totem += ["rrp_mode: passive"] if plan.rings > 1 and not is_knet else []
-    quorum = ["provider: corosync_votequorum", *(["two_node: 1"] if plan.nodes == 2 else [])]
-    nodes = []
-    for node in range(1, plan.nodes + 1):
-        addresses = [f"ring{ring}_addr: {address(node, ring)}" for ring in range(plan.rings)]
-        nodes += _section("node", [f"name: node{node}", *([] if plan.no_ids else [f"nodeid: {node}"]), *addresses])
-    logging = ["to_syslog: yes", "to_stderr: no"]
-    lines = [
-        *_section("totem", totem),
-        *_section("logging", logging),
-        *_section("quorum", quorum),
-        *_section("nodelist", nodes),
+    totem |= {"crypto_cipher": "aes256", "crypto_hash": "sha1"} if is_corosync2 or is_knet else {"secauth": "off"}
+    members = [
+        Member([address(node, ring) for ring in range(plan.rings)], f"node{node}", None if plan.no_ids else node)
+        for node in range(1, plan.nodes + 1)
     ]
-    return "\n".join(lines) + "\n"
+    quorum = {"two_node": 1 if plan.nodes == 2 else None}
+    return CorosyncConf(totem, members, quorum, logging={"to_syslog": "yes", "to_stderr": "no"}).text()
 
 
 def sbd_settings(plan: Plan) -> str:
@@ -84,10 +82,6 @@ def cib(plan: Plan) -> str:
     _pairs(SubElement(configuration, "op_defaults"), "meta_attributes", "operation-defaults", {"timeout": 400})
     SubElement(root, "status")
     return tostring(root, encoding="unicode")
-
-
-def _section(name: str, lines: list[str]) -> list[str]:
-    return [f"{name} {{", *(f"    {line}" for line in lines), "}"]
 
 
 def _pairs(parent: Element, tag: str, identifier: str, values: dict[str, object]) -> None:

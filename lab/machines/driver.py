@@ -5,9 +5,9 @@ import json
 from pathlib import Path
 from typing import Any
 
-from lab.machines.cluster import RING_ID, Cluster
 from lab.machines.errors import StepError
 from lab.machines.evidence import CLUSTER, Kind
+from lab.machines.guests import RING_ID, Guests
 from lab.machines.images import NEW_RELEASE, Image
 from lab.machines.machine import Machine
 from lab.machines.plan import Method
@@ -21,7 +21,10 @@ _SAVE_STATE = (
     "cd /; tar --create --file /lab/$(uname -n).tar --exclude corosync2.conf --ignore-failed-read"
     " etc/corosync etc/default/sbd etc/systemd/system opt var/lib/corosync var/lib/pacemaker var/lib/ringbridge*"
 )
-_RESTORE_STATE = "cd /; rm -rf etc/corosync etc/systemd/system/*/sbd.service; tar --extract --file /lab/$(uname -n).tar; rm /lab/$(uname -n).tar"
+_RESTORE_STATE = (
+    "cd /; rm -rf etc/corosync etc/systemd/system/*/sbd.service; "
+    "tar --extract --file /lab/$(uname -n).tar; rm /lab/$(uname -n).tar"
+)
 
 _UNIT_STATES = "systemctl show --property=Id,ActiveState,UnitFileState corosync pacemaker sbd dlm"
 _LEFTOVERS = (
@@ -31,7 +34,7 @@ _LEFTOVERS = (
 
 
 class Driver:
-    def __init__(self, cluster: Cluster, workstation: Workstation, program: Path, new: Image) -> None:
+    def __init__(self, cluster: Guests, workstation: Workstation, program: Path, new: Image) -> None:
         self._cluster = cluster
         self._workstation = workstation
         self._program = program.resolve()

@@ -4,9 +4,9 @@ import asyncio
 import contextlib
 import math
 
-from lab.machines.cluster import Cluster
 from lab.machines.errors import StepError
 from lab.machines.evidence import Kind
+from lab.machines.guests import Guests
 from lab.machines.judge import fencing_completions, fencing_requests
 from lab.machines.machine import STEP_TIMEOUT, Machine
 from lab.machines.plan import FOLLOW_UPS, TOKEN, Cue, Fault, Moment
@@ -31,7 +31,7 @@ _HOLD_RELAY = (
 )
 
 
-async def inject(cluster: Cluster, victim: Machine) -> None:
+async def inject(cluster: Guests, victim: Machine) -> None:
     plan, recorder = cluster.plan, cluster.recorder
     corosync = await _main_pid(victim, "corosync")
     corosync_ends = f"tail --pid={corosync} --sleep-interval=0.05 --follow /dev/null"
@@ -90,7 +90,7 @@ async def _prepare(fault: Fault | None, victim: Machine, corosync: int) -> tuple
     return hang if fault is Fault.RELAY_HANGS else f"{hang}; kill -KILL {relay}", release
 
 
-async def _is_being_fenced(cluster: Cluster, victim: Machine, crash: asyncio.Task[None]) -> bool:
+async def _is_being_fenced(cluster: Guests, victim: Machine, crash: asyncio.Task[None]) -> bool:
     """Waits for as long as the other nodes can take to miss the victim: after the fault, and again after the end of its corosync."""
 
     def is_requested() -> bool:
@@ -102,7 +102,7 @@ async def _is_being_fenced(cluster: Cluster, victim: Machine, crash: asyncio.Tas
     )
 
 
-async def _see_fencing_through(cluster: Cluster, victim: Machine) -> None:
+async def _see_fencing_through(cluster: Guests, victim: Machine) -> None:
     plan = cluster.plan
     if not await cluster.wait(
         lambda: fencing_completions(cluster.recorder.evidence.log, victim.name), plan.fencing_limit
@@ -117,7 +117,7 @@ async def _see_fencing_through(cluster: Cluster, victim: Machine) -> None:
         await victim.power_off()
 
 
-async def _see_follow_up_through(cluster: Cluster, victim: Machine, typed: asyncio.Task[None]) -> None:
+async def _see_follow_up_through(cluster: Guests, victim: Machine, typed: asyncio.Task[None]) -> None:
     """The victim is still a member, or has left cleanly, so the operator's command must have its usual effect."""
     follow_up = cluster.plan.follow_up
     if not await cluster.wait(typed.done, STEP_TIMEOUT):

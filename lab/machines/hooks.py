@@ -13,9 +13,9 @@ from pathlib import Path
 
 from lab.harness import REPOSITORY, Laboratory, LaboratoryError
 from lab.machines import images
-from lab.machines.cluster import Cluster
 from lab.machines.errors import SetupError, StepError
 from lab.machines.evidence import CLUSTER, Kind, Recorder
+from lab.machines.guests import Guests
 from lab.machines.machine import STEP_TIMEOUT
 from lab.machines.plan import Plan
 from lab.machines.workstation import Workstation
@@ -46,11 +46,14 @@ _PREPARE = (
     "mkdir /boot/grub; dpkg --install /lab/repository/1.deb; echo changed > /etc/site.conf;"
     "echo 'deb [trusted=yes] file:/lab/repository bookworm main' > /etc/apt/sources.list"
 )
-_STATE = ". /etc/os-release; echo $VERSION_CODENAME $(dpkg-query -Wf '${Version}' site) $(cat /etc/site.conf /boot/grub/grub.cfg) /boot/vml*"
+_STATE = (
+    ". /etc/os-release; echo $VERSION_CODENAME $(dpkg-query -Wf '${Version}' site) "
+    "$(cat /etc/site.conf /boot/grub/grub.cfg) /boot/vml*"
+)
 
 
 class Trial:
-    def __init__(self, cluster: Cluster, image: images.Image) -> None:
+    def __init__(self, cluster: Guests, image: images.Image) -> None:
         self._cluster = cluster
         self._image = image
         self._node = cluster.nodes[0]
@@ -160,7 +163,7 @@ def _publish(repository: Path, version: int, suite: str) -> None:
     )
 
 
-async def _run(cluster: Cluster, image: images.Image) -> None:
+async def _run(cluster: Guests, image: images.Image) -> None:
     try:
         await Trial(cluster, image).run()
     finally:
@@ -175,7 +178,7 @@ def main() -> int:
         directory = Path(tempfile.mkdtemp(prefix="hooks-", dir=images.CACHE / "runs"))
         print(f"hooks: logs in {directory}", flush=True)
         with Laboratory(directory / "switch") as laboratory:
-            cluster = Cluster(
+            cluster = Guests(
                 Plan(nodes=1, upgrade="none"), directory, Recorder(directory, is_quiet=False), laboratory.switch
             )
             asyncio.run(_run(cluster, image))

@@ -6,8 +6,8 @@ crm_attribute and cibadmin stand in for crmsh, which is slow to start in a guest
 import shutil
 from pathlib import Path
 
-from lab.machines.cluster import RING_ID, Cluster
 from lab.machines.evidence import CLUSTER, Kind
+from lab.machines.guests import RING_ID, Guests
 from lab.machines.images import Image
 from lab.machines.machine import Machine
 
@@ -18,10 +18,13 @@ _INSTALL_DROP_INS = (
     "cd /usr/share/ringbridge || cd /usr/share/doc/ringbridge;"
     "for unit in corosync pacemaker; do install -D -m 644 -t /etc/systemd/system/$unit.service.d $unit-ringbridge.conf; done"
 )
-_NO_RESET = "sed '/^ExecStart=/s/$/ --no-reset/' /lib/systemd/system/ringbridge-guard.service > /etc/systemd/system/ringbridge-guard.service"
+_NO_RESET = (
+    "sed '/^ExecStart=/s/$/ --no-reset/' /lib/systemd/system/ringbridge-guard.service "
+    "> /etc/systemd/system/ringbridge-guard.service"
+)
 
 
-async def prepare(cluster: Cluster, node: Machine, package: Path) -> None:
+async def prepare(cluster: Guests, node: Machine, package: Path) -> None:
     """Installs the package and converts corosync.conf. /lab/upgrade stands for the directory that the operator copies to every node."""
     cluster.recorder.event(CLUSTER, Kind.NOTE, f"converting corosync.conf with {package}")
     shutil.copyfile(package, cluster.share / "ringbridge.deb")
@@ -31,14 +34,14 @@ async def prepare(cluster: Cluster, node: Machine, package: Path) -> None:
     )
 
 
-async def preflight(cluster: Cluster) -> None:
+async def preflight(cluster: Guests) -> None:
     cluster.recorder.event(CLUSTER, Kind.NOTE, "preflight checks")
     await cluster.on_all(lambda node: node.run(_INSTALL), cluster.nodes[1:])
     await cluster.on_all(lambda node: node.run(f"ringbridge check {_FILES} --network"))
     await cluster.nodes[0].run(f"nice ringbridge rehearse {_FILES} --seeds 1")
 
 
-async def upgrade(cluster: Cluster, node: Machine, image: Image) -> None:
+async def upgrade(cluster: Guests, node: Machine, image: Image) -> None:
     await _leave(cluster, node)
     await node.shut_down()
     await cluster.install_system(node, image)
@@ -49,7 +52,7 @@ async def upgrade(cluster: Cluster, node: Machine, image: Image) -> None:
     await node.retry("ringbridge status")
 
 
-async def configure(cluster: Cluster, node: Machine) -> None:
+async def configure(cluster: Guests, node: Machine) -> None:
     """Gives a new system that has the package its configuration and the drop-ins."""
     await node.run(
         "cd /lab/upgrade; install -m 644 corosync-old.conf corosync.conf /etc/corosync/; install -m 400 ../authkey /etc/corosync/;"
@@ -57,7 +60,7 @@ async def configure(cluster: Cluster, node: Machine) -> None:
     )
 
 
-async def confirm_bypass(cluster: Cluster) -> None:
+async def confirm_bypass(cluster: Guests) -> None:
     await cluster.on_all(lambda node: node.retry("ringbridge status --json | grep 'stop the guards, then the relays'"))
     await cluster.on_all(
         lambda node: node.retry("corosync-cfgtool -s > /run/links; cat /run/links; ! grep -q disconnected /run/links")
@@ -66,12 +69,12 @@ async def confirm_bypass(cluster: Cluster) -> None:
     cluster.recorder.event(CLUSTER, Kind.NOTE, "the relays are bypassed")
 
 
-async def reopen(cluster: Cluster) -> None:
+async def reopen(cluster: Guests) -> None:
     cluster.recorder.event(CLUSTER, Kind.NOTE, "reopening the upgrade")
     await cluster.nodes[0].run("ringbridge reopen")
 
 
-async def roll_back(cluster: Cluster, node: Machine, image: Image) -> None:
+async def roll_back(cluster: Guests, node: Machine, image: Image) -> None:
     """Takes an upgraded node back to a new installation of the old system."""
     cluster.recorder.event(node.name, Kind.NOTE, "rolling back")
     await _leave(cluster, node)
@@ -85,7 +88,7 @@ async def roll_back(cluster: Cluster, node: Machine, image: Image) -> None:
     await _start_pacemaker(cluster, node)
 
 
-async def finish(cluster: Cluster) -> None:
+async def finish(cluster: Guests) -> None:
     """Removes Ringbridge once the relays are bypassed, which must not change the membership."""
     cluster.recorder.event(CLUSTER, Kind.NOTE, "removing Ringbridge")
     ring = (await cluster.nodes[0].run(RING_ID)).strip()
@@ -104,20 +107,20 @@ async def finish(cluster: Cluster) -> None:
     await cluster.nodes[0].run(f"{RING_ID} | grep -Fx '{ring}'")
 
 
-async def _leave(cluster: Cluster, node: Machine) -> None:
+async def _leave(cluster: Guests, node: Machine) -> None:
     cluster.recorder.event(node.name, Kind.RELEASED)
     await node.run(_standby(node, "on"))
     await node.retry("! pidof dlm_controld")
     await node.run("systemctl stop pacemaker; systemctl stop corosync; systemctl --no-reload mask corosync pacemaker")
 
 
-async def _join_ring(cluster: Cluster, node: Machine) -> None:
+async def _join_ring(cluster: Guests, node: Machine) -> None:
     cluster.recorder.event(node.name, Kind.NOTE, "starting corosync")
     await node.run("systemctl start corosync")
     await cluster.wait_for_membership(node)
 
 
-async def _start_pacemaker(cluster: Cluster, node: Machine) -> None:
+async def _start_pacemaker(cluster: Guests, node: Machine) -> None:
     cluster.recorder.event(node.name, Kind.NOTE, "starting Pacemaker")
     await node.run("systemctl start pacemaker")
     await node.retry(f"""cibadmin --query --xpath "//node_state[@uname='{node.name}'][@join='member']" --no-children""")

@@ -7,10 +7,10 @@ from pathlib import Path
 
 from lab.harness import Laboratory, LaboratoryError
 from lab.machines import faults, procedure
-from lab.machines.cluster import Cluster
 from lab.machines.driver import Driver
 from lab.machines.errors import StepError
 from lab.machines.evidence import CLUSTER, Evidence, Kind, Recorder
+from lab.machines.guests import Guests
 from lab.machines.images import Image
 from lab.machines.plan import TOKEN, Method, Plan
 from lab.machines.workstation import Workstation
@@ -36,7 +36,7 @@ def run(plan: Plan, systems: Systems, directory: Path, is_quiet: bool) -> Eviden
     recorder.event(CLUSTER, Kind.FENCING_LIMIT, str(plan.fencing_limit))
     try:
         with Laboratory(directory / "switch", networks=plan.rings) as laboratory:
-            asyncio.run(_run(Cluster(plan, directory, recorder, laboratory.switch), systems))
+            asyncio.run(_run(Guests(plan, directory, recorder, laboratory.switch), systems))
     except LaboratoryError as error:
         recorder.event(CLUSTER, Kind.SPOILED, str(error))
     finally:
@@ -51,7 +51,7 @@ def run(plan: Plan, systems: Systems, directory: Path, is_quiet: bool) -> Eviden
     return recorder.evidence
 
 
-async def _run(cluster: Cluster, systems: Systems) -> None:
+async def _run(cluster: Guests, systems: Systems) -> None:
     watcher = asyncio.create_task(_watch_host(cluster.recorder))
     try:
         try:
@@ -67,7 +67,7 @@ async def _run(cluster: Cluster, systems: Systems) -> None:
         await cluster.power_off()
 
 
-async def _play(cluster: Cluster, systems: Systems) -> None:
+async def _play(cluster: Guests, systems: Systems) -> None:
     plan = cluster.plan
     if plan.method and systems.program:
         is_relay = plan.method is Method.RELAY
@@ -88,13 +88,13 @@ async def _play(cluster: Cluster, systems: Systems) -> None:
     await cluster.unmount()
 
 
-async def _start_old(cluster: Cluster, systems: Systems) -> None:
+async def _start_old(cluster: Guests, systems: Systems) -> None:
     await cluster.create(cluster.nodes, systems.old, systems.is_corosync2)
     await cluster.start_corosync()
     await cluster.start_pacemaker()
 
 
-async def _start_mixed(cluster: Cluster, systems: Systems, package: Path) -> None:
+async def _start_mixed(cluster: Guests, systems: Systems, package: Path) -> None:
     """Starts a cluster whose last node is already upgraded, which takes much less CPU time than to upgrade that node."""
     *old, upgraded = cluster.nodes
     await cluster.create(old, systems.old, systems.is_corosync2)
@@ -105,7 +105,7 @@ async def _start_mixed(cluster: Cluster, systems: Systems, package: Path) -> Non
     await cluster.start_pacemaker(late=upgraded)
 
 
-async def _upgrade(cluster: Cluster, systems: Systems) -> None:
+async def _upgrade(cluster: Guests, systems: Systems) -> None:
     plan = cluster.plan
     if plan.upgrade == "one":
         await procedure.upgrade(cluster, cluster.nodes[-1], systems.new)

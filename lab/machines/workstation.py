@@ -10,8 +10,8 @@ from collections.abc import AsyncIterator, Callable, Sequence
 
 from lab.harness import LaboratoryError
 from lab.machines import configuration
-from lab.machines.cluster import Cluster
 from lab.machines.errors import StepError
+from lab.machines.guests import Guests
 from lab.machines.machine import Machine, Reply
 
 _NAME = "workstation"
@@ -21,7 +21,7 @@ _HOOK = "#!/bin/sh\nprintf '%s\\n' \"$1\" > {}\n"
 
 
 class Workstation:
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Guests) -> None:
         self._cluster = cluster
         self._home = cluster.directory / _NAME
         self._calls = self._home / "hook-calls"

@@ -12,12 +12,12 @@ from functools import partial
 from pathlib import Path
 
 from lab.campaign.__main__ import _seeds
-from lab.campaign.installation import GUEST
-from lab.harness import LaboratoryError, harness_program, run
-from lab.outages.cluster import SpoiledError, system
+from lab.cluster.installation import Installation, install, named_corosync2
+from lab.harness import LaboratoryError
+from lab.outages.cluster import SpoiledError
 from lab.outages.configuration import mistaken
 from lab.outages.draw import draw
-from lab.outages.plan import Plan
+from lab.outages.plan import COROSYNC2, Plan
 from lab.outages.record import record
 
 ATTEMPTS = 3
@@ -34,7 +34,7 @@ def _options() -> argparse.Namespace:
     )
     what.add_argument("--list", action="store_true", help="print the plans, and record nothing")
     parser.add_argument(
-        "--lanes", type=int, default=2 * len(os.sched_getaffinity(0)), help="clusters at a time (default: 2 per core)"
+        "--lanes", type=int, default=len(os.sched_getaffinity(0)), help="clusters at a time (default: 1 per core)"
     )
     options = parser.parse_args()
     if options.lanes < 1:
@@ -42,41 +42,39 @@ def _options() -> argparse.Namespace:
     return options
 
 
-def _record(output: Path, layer: Path, plan: Plan) -> bool:
-    """A recording appears under its name only when it is complete."""
+def _record(output: Path, installation: Installation, plan: Plan) -> list[str]:
+    """Returns why attempts were discarded. A recording appears under its name only when it is complete."""
+    discarded: list[str] = []
     for attempt in range(1, ATTEMPTS + 1):
         began = time.monotonic()
         with tempfile.TemporaryDirectory(prefix="ringbridge-outage-", dir=MEMORY) as scratch:
             try:
-                copy = shutil.copytree(record(plan, Path(scratch), layer), output / f".{Path(scratch).name}")
+                recording = record(plan, Path(scratch), installation, discarded)
+                copy = shutil.copytree(recording, output / f".{Path(scratch).name}")
                 Path(copy).rename(output / f"seed-{plan.seed}")
             except (SpoiledError, LaboratoryError) as error:
+                discarded.append(str(error))
                 print(f"seed-{plan.seed}: spoiled, attempt {attempt} of {ATTEMPTS}: {error}", flush=True)
             else:
                 print(f"seed-{plan.seed}: recorded ({time.monotonic() - began:.0f} s)", flush=True)
-                return True
-    return False
+                break
+    return discarded
 
 
-def _record_all(plans: list[Plan], output: Path, lanes: int) -> list[int]:
-    """Returns the seeds that stayed spoiled."""
+def _record_all(plans: list[Plan], output: Path, lanes: int) -> dict[int, list[str]]:
+    """Returns, for each seed, why attempts were discarded."""
     if os.geteuid():
         raise LaboratoryError("recording creates namespaces: run it as root")
-    harness_program()
+    daemons = {each.daemon for plan in plans for each in (plan, mistaken(plan).plan)}
+    if COROSYNC2 in daemons and not named_corosync2():
+        raise LaboratoryError(f"these seeds need corosync {COROSYNC2}: set RINGBRIDGE_DAEMON to its prefix")
     output.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(prefix=".layer-", dir=output) as name:
-        layer = Path(name)
-        for daemon in {each.daemon for plan in plans for each in (plan, mistaken(plan).plan)}:
-            system(daemon, layer)
-        (layer / "usr/bin").mkdir(parents=True)
-        if (
-            compiled := run(["cc", "-O1", "-o", str(layer / "usr/bin/witness"), str(GUEST / "witness.c"), "-lcpg"])
-        ).code:
-            raise LaboratoryError(f"cc failed: {compiled.errors.strip()}")
+    with tempfile.TemporaryDirectory(prefix=".installation-", dir=output) as name:
+        installation = install(Path(name), package=None)
         pool = ThreadPoolExecutor(lanes)
         try:
-            results = pool.map(partial(_record, output, layer), plans)
-            return [plan.seed for plan, is_recorded in zip(plans, results, strict=True) if not is_recorded]
+            results = pool.map(partial(_record, output, installation), plans)
+            return {plan.seed: discarded for plan, discarded in zip(plans, results, strict=True)}
         finally:
             pool.shutdown(cancel_futures=True)
 
@@ -91,7 +89,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     output = options.output.resolve()
     try:
-        spoiled = _record_all(
+        discarded = _record_all(
             [plan for plan in plans if not (output / f"seed-{plan.seed}").exists()], output, options.lanes
         )
     except (LaboratoryError, OSError) as error:
@@ -100,7 +98,9 @@ def main() -> int:
     except KeyboardInterrupt:
         print("outages: interrupted; repeat the command to record the remaining seeds", file=sys.stderr)
         return 130
+    spoiled = [seed for seed, reasons in discarded.items() if len(reasons) == ATTEMPTS]
     print(f"{len(plans) - len(spoiled)} of {len(plans)} seeds are recorded in {output}")
+    print(f"spoiled attempts: {sum(map(len, discarded.values()))}")
     if spoiled:
         print(
             f"outages: these seeds stayed spoiled: {' '.join(map(str, spoiled))}; repeat the command with fewer --lanes",

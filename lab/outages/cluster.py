@@ -1,30 +1,29 @@
-"""The hosts, daemons and switch of one recording."""
+"""The reference cluster of one recording: each host's settings, the switch's faults, and the capture."""
 
-import contextlib
-import os
 import re
-import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from random import Random
-from subprocess import DEVNULL
-from typing import BinaryIO
+from subprocess import PIPE
 
-from lab.campaign.installation import named_corosync2
-from lab.harness import REPOSITORY, Host, Laboratory, LaboratoryError, System, run
-from lab.outages.configuration import CIB, QUORUM_SERVER, Settings, common
+from lab.cluster.cib import Cib
+from lab.cluster.cluster import START_TIME, Cluster
+from lab.cluster.installation import Installation
+from lab.cluster.journal import Journal
+from lab.cluster.node import Node
+from lab.cluster.waiting import wait_until
+from lab.harness import Laboratory, LaboratoryError, System, run
+from lab.outages.configuration import Settings, common
 from lab.outages.plan import COROSYNC2, DEBIAN13, Cause, Plan
-from lab.outages.syslog import Syslog
-from lab.quorum.bench import UNLOCKED
 
-Stream = int | BinaryIO
-
-TIMEOUT = 60
-"""After how many seconds a state that has not come is given up."""
+PATIENCE = 60
+"""How many seconds a state may take to come, beyond corosync's own timeouts."""
+QUIET = 8
+"""Pacemaker is at rest when it has logged nothing for this many seconds, which is longer than the fencing delay."""
 MEMBERS = re.compile(r"\[QUORUM\] Members\[\d+\]:([ \d]*)")
 
 
@@ -41,189 +40,164 @@ class Event:
     hosts: tuple[int, ...]
 
 
-def system(daemon: str, layer: Path) -> System:
-    """The Debian system that has this corosync."""
-    prefix = named_corosync2() if daemon == COROSYNC2 else None
-    if daemon == COROSYNC2 and not prefix:
-        raise LaboratoryError(f"these seeds need corosync {COROSYNC2}: set RINGBRIDGE_DAEMON to its prefix")
-    root = REPOSITORY / ".build/debian" / ("trixie" if daemon == DEBIAN13 else "bookworm")
-    if not root.is_dir():
-        raise LaboratoryError(f"missing {root}: run `scripts/setup test`")
-    return System(root, prefix, layers=(layer,))
-
-
-class Cluster:
+class RecordedCluster(Cluster):
     """Hosts are known by their number, which for the cluster's nodes is the node ID."""
 
-    def __init__(self, plan: Plan, laboratory: Laboratory, syslog: Syslog, layer: Path) -> None:
+    def __init__(self, plan: Plan, installation: Installation, laboratory: Laboratory, journal: Journal) -> None:
+        super().__init__(plan.shape, installation, laboratory, journal)
         self.plan = plan
-        self.syslog = syslog
-        self.hosts: dict[int, Host] = {}
-        self.settings: dict[int, Settings] = {}
+        self.settings = dict.fromkeys(plan.members, common(plan))
+        self.key_names = dict.fromkeys(plan.members, "common")
+        """Keys with the same name are equal."""
         self.events: list[Event] = []
-        self._laboratory = laboratory
-        self._layer = layer
-        self._boots = 0
-        self._daemons: dict[int, subprocess.Popen[bytes]] = {}
+        self.patience = PATIENCE + 2 * plan.detection
+        self._lateness_at_fencing: float | None = None
         self._started: dict[int, float] = {}
-        self._children: list[subprocess.Popen[bytes]] = []
+        self._tcpdump: subprocess.Popen[bytes] | None = None
         self._delay_line: subprocess.Popen[bytes] | None = None
+        self._delay = plan.distance
 
     def note(self, action: str, *hosts: int) -> None:
         """Adds an event."""
         self.events.append(Event(time.time(), action, hosts))
 
-    def spawn(
-        self, command: Sequence[str], stdin: Stream = DEVNULL, stdout: Stream = DEVNULL, stderr: Stream = DEVNULL
-    ) -> "subprocess.Popen[bytes]":
-        """Starts a program that ends with the laboratory."""
-        self._children.append(subprocess.Popen(command, stdin=stdin, stdout=stdout, stderr=stderr, bufsize=0))
-        return self._children[-1]
-
     def close(self) -> None:
-        """Ends all hosts, and waits for their programs."""
-        self._laboratory.close()
-        for child in self._children:
-            with child:
-                child.kill()
+        """Ends the programs that run on the switch."""
+        _kill(self._tcpdump)
+        _kill(self._delay_line)
 
-    def add(self, number: int, settings: Settings, is_addressed: bool = True) -> None:
-        """Boots a new host."""
+    def system(self, node: Node) -> System:
+        """The Debian system that has the host's corosync."""
+        daemon = self.settings[node.number].plan.daemon
+        return self.installation.system(upgraded=daemon == DEBIAN13, old_wire=daemon == COROSYNC2)
+
+    def configure(self, node: Node) -> None:
+        """Installs the host's files, and starts what runs beside the cluster stack."""
         plan = self.plan
-        interfaces = [
-            [f"{plan.address(number, link)}/{64 if plan.ipv6 else 24}"] * is_addressed for link in range(plan.links)
-        ]
-        self.hosts[number] = self._laboratory.add_host(plan.name(number), number, interfaces)
-        self.configure(number, settings)
-        self.install_key(number, "common")
-        if plan.pacemaker:
-            (self.hosts[number].disk / "var/lib/pacemaker/cib").mkdir()
-            (self.hosts[number].disk / "var/lib/pacemaker/cib/cib.xml").write_text(CIB)
-        self.boot(number)
+        self.write_files(node.number)
+        # Pacemaker's restart would start corosync again, and so undo a fault before the ring has noticed it.
+        node.drop_in("pacemaker", "outage.conf", "Restart=no\n")
+        if node.number in plan.senders:
+            node.start_witness(4000 if plan.cause is Cause.MTU else 600)
+        if node.number == plan.victim and (plan.distance or plan.cause is Cause.SLOW_LINK):
+            self._insert_delay_line()
 
-    def configure(self, number: int, settings: Settings) -> None:
-        """Writes a host's corosync.conf."""
+    def write_files(self, number: int) -> None:
+        """Installs a host's corosync.conf and authkey."""
+        size = 128 if self.plan.daemon == COROSYNC2 else 256
+        key = Random(f"{self.key_names[number]} key {self.plan.seed}").randbytes(size)
+        self.hosts[number].write_corosync_files(self.settings[number].text(), key)
+
+    def add_stranger(self, number: int, settings: Settings, key_name: str, is_addressed: bool = True) -> None:
+        """Boots a host that is no member."""
         self.settings[number] = settings
-        (self.hosts[number].disk / "etc/corosync/corosync.conf").write_text(settings.text())
-
-    def install_key(self, number: int, name: str) -> None:
-        """Writes a host's authkey. Keys with the same name are equal."""
-        path = self.hosts[number].disk / "etc/corosync/authkey"
-        path.write_bytes(
-            Random(f"{name} key {self.plan.seed}").randbytes(128 if self.plan.daemon == COROSYNC2 else 256)
-        )
-        path.chmod(0o400)
-
-    def boot(self, number: int) -> None:
-        """Boots a host, with no daemon running."""
-        self.hosts[number].boot(system(self.settings[number].plan.daemon, self._layer))
-        self._boots += 1
-        self.syslog.listen(self.hosts[number].path("/dev/log"), number, self._boots)
-
-    def start(self, number: int) -> None:
-        """Starts corosync. Version 2 has -p in place of `sched_rr: no`."""
-        self.note("start", number)
-        self._started[number] = time.time()
-        options = ["-p"] if self.settings[number].plan.daemon == COROSYNC2 else []
-        self._daemons[number] = self.spawn([*self.hosts[number].enter, *UNLOCKED.split(), *options])
-
-    def stop(self, number: int) -> None:
-        """Stops corosync cleanly, in one of the two ways that its units use."""
-        self.note("stop", number)
-        if self.plan.variant % 2 and self.plan.daemon != COROSYNC2:
-            self.hosts[number].run("corosync-cfgtool", "-H", "--force")
-        else:
-            self._daemons[number].terminate()
-        try:
-            self._daemons[number].wait(TIMEOUT)
-        except subprocess.TimeoutExpired as error:
-            raise SpoiledError(f"corosync does not stop on node {number}") from error
-
-    def is_running(self, number: int) -> bool:
-        """Whether the corosync that was last started on a host still runs."""
-        return self._daemons[number].poll() is None
-
-    def signaller(self, number: int, program: str = "corosync") -> Callable[[signal.Signals], None]:
-        """Returns what signals a program of a host. That is cheap enough to be called several times a second."""
-        processes = self._laboratory.ask("processes", host=self.hosts[number].name)["processes"]
-        pids = [process["pid"] for process in processes if process["arguments"][:1] == [program]]
-        if not pids:
-            raise SpoiledError(f"{program} does not run on host {number}")
-
-        def send(which: signal.Signals) -> None:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pids[0], which)
-
-        return send
-
-    def members(self, number: int) -> set[int]:
-        """The membership that a node has logged last, since corosync started."""
-        for entry in reversed(self.syslog.entries):
-            if entry.host == number and entry.time >= self._started[number] and (found := MEMBERS.search(entry.text)):
-                return set(map(int, found[1].split()))
-        return set()
-
-    def await_ring(self, nodes: Iterable[int]) -> None:
-        """Waits until these nodes have a ring of their own."""
-        ring = set(nodes)
-        if not self.syslog.wait(lambda: all(self.members(node) == ring for node in ring), TIMEOUT):
-            raise SpoiledError(
-                f"nodes {sorted(ring)} do not form a ring: {[sorted(self.members(node)) for node in sorted(ring)]}"
-            )
-
-    def await_text(self, text: str) -> None:
-        """Waits until some host has logged `text`."""
-        if not self.syslog.wait(lambda: any(text in entry.text for entry in self.syslog.entries), TIMEOUT):
-            raise SpoiledError(f"no host logs {text!r}")
+        self.key_names[number] = key_name
+        self.boot(self.add_host(number, None if is_addressed else [[]] * self.shape.rings))
 
     def bring_up(self, running: Sequence[int]) -> None:
         """Boots all nodes, and starts the cluster on those in `running`."""
-        plan = self.plan
-        for node in plan.members:
-            if node not in self.hosts:
-                self.add(node, common(plan))
-        if plan.distance or plan.cause is Cause.SLOW_LINK:
-            self._insert_delay_line()
-        if plan.qdevice:
-            self.add(QUORUM_SERVER, common(plan))
-            self.spawn([*self.hosts[QUORUM_SERVER].enter, "corosync-qnetd", "-f", "-s", "off"])
-        for node in running:
-            self.start(node)
-        self.await_ring(running)
-        for node in running:
-            if plan.qdevice:
-                self.spawn([*self.hosts[node].enter, "corosync-qdevice", "-f"])
-            if plan.pacemaker:
-                self.spawn(
-                    [*self.hosts[node].enter, "env", "PCMK_logfile=/var/log/pacemaker/pacemaker.log", "pacemakerd"]
-                )
-            if node in plan.senders:
-                self.spawn(
-                    [*self.hosts[node].enter, "witness", str(node), "4000" if plan.cause is Cause.MTU else "600"]
-                )
-        if plan.qdevice:
-            self._await_device(running)
-        if plan.pacemaker:
-            self.await_text("-> S_IDLE")
+        # The first node gets PostgreSQL's primary, so it must be one that runs.
+        self.nodes = {number: self.nodes[number] for number in running} | self.nodes
+        for node in self.nodes.values():
+            self.boot(node)
+        cib = Cib(self.shape)
+        cib.add_fence_devices(survivor=self.plan.recorder)
+        if len(running) < len(self.nodes):
+            # The others stand for nodes that were shut down cleanly, which Pacemaker does not fence.
+            cib.set_properties({"startup-fencing": "false"})
+        nodes = [self.nodes[number] for number in running]
+        self.start(nodes, str(cib), lambda: self._is_ring(set(running)))
+        if self.plan.qdevice and not wait_until(lambda: all(map(_has_device_vote, nodes)), START_TIME, period=1):
+            raise SpoiledError("the quorum device does not vote")
+        self.settle()
 
-    def _await_device(self, nodes: Sequence[int]) -> None:
-        deadline = time.monotonic() + TIMEOUT
-        for node in nodes:
-            time.sleep(1)
-            while (
-                ",V,"
-                not in self.hosts[node]
-                .run("corosync-quorumtool", "-s", "-i")
-                .text.partition("(local)")[0]
-                .rpartition("\n")[2]
-            ):
-                if time.monotonic() > deadline:
-                    raise SpoiledError(f"the quorum device does not vote for node {node}")
-                time.sleep(1)
+    def start_corosync(self, node: Node) -> bool:
+        """Also adds an event."""
+        self.note("start", node.number)
+        self._started[node.number] = time.time()
+        return super().start_corosync(node)
+
+    def start_stack(self, number: int) -> None:
+        """Starts corosync, and on a member Pacemaker too."""
+        node = self.hosts[number]
+        if self.start_corosync(node) and number in self.nodes:
+            node.services.start("pacemaker")
+
+    def stop_stack(self, number: int) -> None:
+        """Stops Pacemaker and corosync cleanly."""
+        node = self.nodes[number]
+        self.note("stop", number)
+        if not node.services.stop("corosync", self.patience) and not node.times_fenced:
+            raise SpoiledError(f"the cluster stack does not stop on node {number}")
+
+    def boot(self, node: Node) -> None:
+        """After a node's first boot, also starts its stack if the plan has that enabled."""
+        with self.power:
+            is_first = not node.boots
+            super().boot(node)
+            if not is_first:
+                self.note("boot", node.number)
+                if self.plan.starts_at_boot:
+                    self.start_stack(node.number)
+
+    def _fence(self, sender: str, target: str, reboots: bool) -> None:
+        if self._lateness_at_fencing is None:
+            self._lateness_at_fencing = self.syslog.lateness
+        # tcpdump runs outside the host, so the loss of power would not end it.
+        if self._tcpdump and target == self.shape.name(self.plan.recorder):
+            self._tcpdump.terminate()
+        super()._fence(sender, target, reboots)
+
+    @property
+    def lateness(self) -> float:
+        """The machine's longest stall before the first fencing, in seconds. A later one cannot be the cause."""
+        return self.syslog.lateness if self._lateness_at_fencing is None else self._lateness_at_fencing
+
+    def members(self, number: int) -> set[int]:
+        """The membership that a node has logged last, since corosync started."""
+        started = self._started.get(number, time.time())
+        for entry in reversed(self.syslog.entries):
+            if entry.host == number and entry.time >= started and (found := MEMBERS.search(entry.text)):
+                return set(map(int, found[1].split()))
+        return set()
+
+    def _is_ring(self, ring: set[int]) -> bool:
+        return all(self.members(node) == ring for node in ring)
+
+    def _count_fences(self) -> int:
+        return sum(node.times_fenced for node in self.nodes.values())
+
+    def await_ring(self, nodes: Iterable[int]) -> None:
+        """Waits until these nodes have a ring of their own, or until fencing has intervened."""
+        ring = set(nodes)
+        fences = self._count_fences()
+        if not wait_until(lambda: self._is_ring(ring) or self._count_fences() > fences, self.patience):
+            seen = [sorted(self.members(node)) for node in sorted(ring)]
+            raise SpoiledError(f"nodes {sorted(ring)} do not form a ring: {seen}")
+
+    def settle(self) -> None:
+        """Waits for fencing, the boot and Pacemaker's recovery. Under a lasting fault, Pacemaker may never rest."""
+
+        def is_at_rest() -> bool:
+            running = {number for number, node in self.nodes.items() if node.runs("corosync")}
+            # With a long token timeout, a fenced node stays in the ring for longer than Pacemaker is quiet.
+            if any((self.members(number) & self.nodes.keys()) - running for number in running):
+                return False
+            # Without corosync, Pacemaker logs a failed connection every second.
+            times = (
+                entry.time
+                for entry in reversed(self.syslog.entries)
+                if entry.program == "kernel" or (entry.program.startswith("pacemaker") and entry.host in running)
+            )
+            last = next(times, 0)
+            return time.time() - last > QUIET and not any(node.pending_boot for node in self.nodes.values())
+
+        wait_until(is_at_rest, self.patience, period=0.5)
+        self.await_boots()
 
     def on_switch(self, *command: str, given: str = "") -> None:
         """Runs `ip` or `nft` on the switch."""
-        if (output := run([*self._laboratory.switch, *command], given)).code:
+        if (output := run([*self.laboratory.switch, *command], given)).code:
             raise LaboratoryError(f"`{' '.join(command)}` failed on the switch: {output.errors.strip()}")
 
     def ports(self, hosts: Iterable[int], links: Iterable[int] | None = None) -> str:
@@ -237,48 +211,52 @@ class Cluster:
         return "{ " + ", ".join(f'"{name}"' for name in names) + " }"
 
     def drop(self, *matches: str) -> None:
-        """Has the switch drop the frames that match, and no others. No host sees that in its capture or its counters."""
+        """Has the switch drop the frames that match, and no others. No host sees that in its capture or counters."""
         rules = "".join(f"{match} drop\n" for match in matches)
         chain = f"chain forward {{\ntype filter hook forward priority 0\n{rules}}}"
         self.on_switch("nft", "-f", "-", given=f"flush ruleset\ntable bridge fault {{\n{chain}\n}}\n")
 
     def _insert_delay_line(self) -> None:
+        """Each boot of the victim needs this, because it connects the port to the bridge again."""
         port = f"p{self.plan.victim}-0"
-        commands = f"link add delayed type veth peer name line\nlink set {port} nomaster\nlink set delayed master br0 up\nlink set line up\n"
+        commands = f"link set {port} nomaster\n"
+        if not self._delay_line:
+            commands += "link add delayed type veth peer name line\nlink set delayed master br0 up\nlink set line up\n"
+        _kill(self._delay_line)
         self.on_switch("ip", "-batch", "-", given=commands)
         program = [sys.executable, "-IS", str(Path(__file__).with_name("delay.py")), port, "line"]
-        self._delay_line = self.spawn(
-            [*self._laboratory.switch, *program], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        self._delay_line = subprocess.Popen(
+            [*self.laboratory.switch, *program], stdin=PIPE, stdout=PIPE, stderr=subprocess.DEVNULL, bufsize=0
         )
         assert self._delay_line.stdout
         if not self._delay_line.stdout.readline():
             raise LaboratoryError("the delay line does not start")
-        self.delay(self.plan.distance)
+        self.delay(self._delay)
 
     def delay(self, seconds: float) -> None:
         """Sets the delay to and from the victim."""
         assert self._delay_line and self._delay_line.stdin
+        self._delay = seconds
         self._delay_line.stdin.write(f"{seconds}\n".encode())
 
     def capture(self, path: Path) -> "subprocess.Popen[bytes]":
-        """Starts `tcpdump -i any` on the recording node, and returns once it listens. It goes on while the node's daemons are stopped."""
-        network = self.hosts[self.plan.recorder].path("/proc/1/ns/net")
-        command = [
-            "nsenter",
-            f"--net={network}",
-            "tcpdump",
-            "-Z",
-            "root",
-            "-i",
-            "any",
-            "-y",
-            self.plan.link_type,
-            "-w",
-            "-",
-        ]
+        """Starts `tcpdump -i any` on the recorder, and returns once it listens. It ends if that node is fenced."""
+        enter = self.nodes[self.plan.recorder].host.enter_network
+        command = [*enter, "tcpdump", "-Z", "root", "-i", "any", "-y", self.plan.link_type, "-w", "-"]
         with path.open("wb") as file:
-            tcpdump = self.spawn([*self._laboratory.switch, *command], stdout=file, stderr=subprocess.PIPE)
-        assert tcpdump.stderr
-        if not any(b"listening on" in line for line in tcpdump.stderr):
+            self._tcpdump = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=PIPE, bufsize=0)
+        assert self._tcpdump.stderr
+        if not any(b"listening on" in line for line in self._tcpdump.stderr):
             raise LaboratoryError("tcpdump does not start")
-        return tcpdump
+        return self._tcpdump
+
+
+def _has_device_vote(node: Node) -> bool:
+    text = node.host.run("corosync-quorumtool", "-s", "-i").text
+    return ",V," in text.partition("(local)")[0].rpartition("\n")[2]
+
+
+def _kill(process: "subprocess.Popen[bytes] | None") -> None:
+    if process:
+        with process:
+            process.kill()

@@ -2,30 +2,15 @@
 
 from dataclasses import dataclass, replace
 
-from lab.campaign.configuration import NO_REAL_TIME, section
+from lab.cluster.corosync_conf import DEFAULT_PORT, NO_REAL_TIME, CorosyncConf, Member, Options, reference
+from lab.cluster.shape import TOKEN_COEFFICIENT
 from lab.outages.plan import COROSYNC2, DEBIAN12, Cause, Plan
 
-QUORUM_SERVER = 20
 STRANGERS = (21, 22, 23)
 """The numbers of hosts that are no nodes of the cluster."""
 LOG_FILE = "/var/log/cluster/corosync.log"
-DEVICE_TIMEOUT = 4000
-
-CIB = """<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" admin_epoch="0" epoch="1" num_updates="0">
-  <configuration>
-    <crm_config>
-      <cluster_property_set id="options">
-        <nvpair id="deadtime" name="dc-deadtime" value="3s"/>
-        <nvpair id="fencing" name="stonith-enabled" value="false"/>
-      </cluster_property_set>
-    </crm_config>
-    <nodes/>
-    <resources/>
-    <constraints/>
-  </configuration>
-  <status/>
-</cib>
-"""
+DEFAULT_TOKEN = 3000
+"""Of corosync 3, in milliseconds."""
 
 
 @dataclass(frozen=True)
@@ -41,71 +26,48 @@ class Settings:
     def text(self) -> str:
         """corosync.conf."""
         plan = self.plan
-        nodes = [
-            section(
-                "node",
-                *(f"ring{n}_addr: {plan.address(host, n)}" for n in range(plan.links)),
-                f"name: {plan.name(host)}",
-                f"nodeid: {node}",
-            )
+        members = [
+            Member([plan.address(host, link) for link in range(plan.links)], plan.name(host), node)
             for node, host in self.nodelist
         ]
-        timestamp = "hires" if plan.daemon != COROSYNC2 and plan.seed % 2 else "on"
-        logging = section(
-            "logging",
-            "to_logfile: yes",
-            f"logfile: {LOG_FILE}",
-            "to_syslog: yes",
-            f"timestamp: {timestamp}",
-            "blackbox: off",
-        )
-        return (
-            self._totem()
-            + section("nodelist", *nodes)
-            + self._quorum()
-            + logging
-            + NO_REAL_TIME * (plan.daemon != COROSYNC2)
-        )
+        logging = {
+            "to_logfile": "yes",
+            "logfile": LOG_FILE,
+            "to_syslog": "yes",
+            "timestamp": "hires" if plan.daemon != COROSYNC2 and plan.seed % 2 else "on",
+            "blackbox": "off",
+        }
+        has_interfaces = plan.transport == "udp" or plan.port != DEFAULT_PORT
+        interfaces = [self._interface(link) for link in range(plan.links) if has_interfaces]
+        quorum = reference(replace(plan.shape, nodes=len(members)), is_knet=plan.transport == "knet").quorum
+        text = CorosyncConf(self._totem(), members, quorum, logging, interfaces).text()
+        return text + NO_REAL_TIME * (plan.daemon != COROSYNC2)
 
-    def _totem(self) -> str:
+    def _totem(self) -> Options:
         plan = self.plan
-        return section(
-            "totem",
-            "version: 2",
-            f"cluster_name: {self.cluster_name}",
-            f"config_version: {self.config_version}",
-            f"transport: {plan.transport}",
-            f"ip_version: {'ipv6' if plan.ipv6 else 'ipv4'}",
-            f"crypto_cipher: {plan.cipher}",
-            f"crypto_hash: {plan.hash}",
-            f"token: {plan.token}" if plan.token != 3000 or plan.daemon == COROSYNC2 else "",
-            f"token_coefficient: {plan.coefficient}" if plan.coefficient != 650 else "",
+        return {
+            "cluster_name": self.cluster_name,
+            "config_version": self.config_version,
+            "transport": plan.transport,
+            "ip_version": "ipv6" if plan.ipv6 else "ipv4",
+            "crypto_cipher": plan.cipher,
+            "crypto_hash": plan.hash,
+            "token": plan.token if plan.token != DEFAULT_TOKEN or plan.daemon == COROSYNC2 else None,
+            "token_coefficient": plan.coefficient if plan.coefficient != TOKEN_COEFFICIENT else None,
             # The default of 30 rotations after each message would be most of the cost of a busy ring.
-            "seqno_unchanged_const: 3" if plan.senders or plan.pacemaker or plan.nodes > 5 else "",
-            "rrp_mode: passive" if plan.links == 2 and plan.daemon == COROSYNC2 else "",
-            *map(self._interface, range(plan.links)),
-        )
+            "seqno_unchanged_const": 3,
+            "rrp_mode": "passive" if plan.links == 2 and plan.daemon == COROSYNC2 else None,
+        }
 
-    def _interface(self, link: int) -> str:
+    def _interface(self, link: int) -> Options:
         plan = self.plan
-        if plan.transport != "udp" and plan.port == 5405:
-            return ""
-        return section(
-            "interface",
-            f"ringnumber: {link}" if plan.daemon == COROSYNC2 else f"linknumber: {link}",
-            f"bindnetaddr: 10.84.{link}.0" if plan.daemon == COROSYNC2 else "",
-            f"mcastaddr: 239.84.{link}.1" if plan.transport == "udp" else "",
-            f"mcastport: {plan.port + link * (plan.transport == 'knet')}",
-        )
-
-    def _quorum(self) -> str:
-        if not self.plan.qdevice:
-            return section("quorum", "provider: corosync_votequorum", "two_node: 1" if len(self.nodelist) == 2 else "")
-        net = section("net", f"host: {self.plan.address(QUORUM_SERVER)}", "algorithm: ffsplit", "tls: off")
-        device = section(
-            "device", "model: net", "votes: 1", f"timeout: {DEVICE_TIMEOUT}", f"sync_timeout: {2 * DEVICE_TIMEOUT}", net
-        )
-        return section("quorum", "provider: corosync_votequorum", device)
+        is_corosync2 = plan.daemon == COROSYNC2
+        return {
+            "ringnumber" if is_corosync2 else "linknumber": link,
+            "bindnetaddr": plan.shape.subnet(link).partition("/")[0] if is_corosync2 else None,
+            "mcastaddr": plan.shape.multicast_group(link) if plan.transport == "udp" else None,
+            "mcastport": plan.port + link * (plan.transport == "knet"),
+        }
 
 
 def _without(settings: Settings, node: int) -> Settings:

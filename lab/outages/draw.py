@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from random import Random
 from typing import TypeVar
 
+from lab.cluster.shape import TOKEN_COEFFICIENT, TOKENS
 from lab.outages.plan import COROSYNC2, DEBIAN12, DEBIAN13, HEALTHY, MISMATCHES, Cause, LogStyle, Plan
 
 Choice = TypeVar("Choice")
@@ -17,7 +18,7 @@ WIRES = {
     (COROSYNC2, "udpu"): 19,
     (COROSYNC2, "udp"): 9,
 }
-SIZES = {2: 54.0, 3: 84.0, 4: 24.0, 5: 20.0, 6: 4.0, 7: 3.0, 8: 3.0} | dict.fromkeys(range(9, 16), 0.6) | {16: 3.0}
+SIZES = {2: 45, 3: 45, 4: 6, 5: 4}
 FORMS = {
     "file": 30,
     "syslog": 20,
@@ -36,7 +37,7 @@ class Needs:
     """How often a cause is drawn, and what it needs of the cluster and of the capture."""
 
     weight: float
-    nodes: range = range(2, 17)
+    nodes: range = range(2, 6)
     transports: tuple[str, ...] = ("knet", "udpu", "udp")
     starts: tuple[str, ...] = ("before", "during", "after")
     encryption: bool | None = None
@@ -46,31 +47,29 @@ class Needs:
 
 EARLY = ("before",)
 PASSING = ("before", "during")
-SMALL = range(2, 6)
-"""For causes that keep the daemons busy."""
 NEEDS = {
     Cause.NOTHING: Needs(7, starts=EARLY),
     Cause.PLANNED_STOP: Needs(2, starts=EARLY),
     Cause.PLANNED_RESTART: Needs(6, starts=EARLY),
     Cause.ROLLING_RESTART: Needs(3, range(2, 5), starts=EARLY),
-    Cause.JOIN: Needs(2, range(3, 17), starts=EARLY),
+    Cause.JOIN: Needs(2, range(3, 6), starts=EARLY),
     Cause.RELOAD: Needs(1, starts=EARLY),
     Cause.POWER_LOSS: Needs(7),
-    Cause.REBOOT: Needs(2, SMALL, starts=PASSING),
+    Cause.REBOOT: Needs(2, starts=PASSING),
     Cause.CRASH: Needs(5),
     Cause.HANG: Needs(2),
     Cause.PAUSE: Needs(4, starts=PASSING),
     Cause.SHORT_PAUSE: Needs(2, starts=EARLY),
-    Cause.OVERLOAD: Needs(2, SMALL, starts=PASSING, traffic=True),
+    Cause.OVERLOAD: Needs(2, starts=PASSING, traffic=True),
     Cause.ISOLATION: Needs(6),
-    Cause.PARTITION: Needs(3, range(4, 17)),
-    Cause.DEAF: Needs(2, SMALL),
-    Cause.MUTE: Needs(2, SMALL),
+    Cause.PARTITION: Needs(3, range(4, 6)),
+    Cause.DEAF: Needs(2),
+    Cause.MUTE: Needs(2),
     Cause.PAIR: Needs(2, range(3, 6), ("knet", "udpu")),
-    Cause.FIREWALL_REJECT: Needs(2, SMALL),
-    Cause.FIREWALL_DROP: Needs(1, SMALL),
-    Cause.PACKET_LOSS: Needs(3, SMALL, starts=PASSING, links=1, traffic=True),
-    Cause.SLOW_LINK: Needs(3, SMALL, starts=PASSING, links=1),
+    Cause.FIREWALL_REJECT: Needs(2),
+    Cause.FIREWALL_DROP: Needs(1),
+    Cause.PACKET_LOSS: Needs(3, starts=PASSING, links=1, traffic=True),
+    Cause.SLOW_LINK: Needs(3, starts=PASSING, links=1),
     Cause.MTU: Needs(2, range(2, 4), starts=EARLY, links=1, traffic=True),
     Cause.MULTICAST: Needs(2, range(2, 4), ("udp",), EARLY, links=1, traffic=True),
     Cause.DEAD_LINK: Needs(4, links=2),
@@ -79,19 +78,18 @@ NEEDS = {
     Cause.CIPHER: Needs(1.5, encryption=True),
     Cause.HASH: Needs(1.5, encryption=True),
     Cause.TRANSPORT: Needs(1.5, transports=("knet", "udpu"), links=1),
-    Cause.VERSION: Needs(1.5, SMALL, ("udpu", "udp"), encryption=False, links=1),
+    Cause.VERSION: Needs(1.5, transports=("udpu", "udp"), encryption=False, links=1),
     Cause.PORT: Needs(1.5, links=1),
     Cause.CONFIG_VERSION: Needs(1.5, starts=EARLY),
-    Cause.UNLISTED_NODE: Needs(1, range(3, 17), ("knet", "udpu")),
+    Cause.UNLISTED_NODE: Needs(1, range(3, 6), ("knet", "udpu")),
     Cause.SHORT_NODELIST: Needs(1, range(3, 6), ("knet", "udpu")),
-    Cause.TIMEOUTS: Needs(1.5, SMALL, starts=EARLY, traffic=False),
-    Cause.SECOND_CLUSTER: Needs(1.5, SMALL, ("udp",), links=1),
-    Cause.DUPLICATE_ADDRESS: Needs(1.5, SMALL, links=1),
+    Cause.TIMEOUTS: Needs(1.5, starts=EARLY, traffic=False),
+    Cause.SECOND_CLUSTER: Needs(1.5, transports=("udp",), links=1),
+    Cause.DUPLICATE_ADDRESS: Needs(1.5, links=1),
     Cause.DUPLICATE_ID: Needs(1, range(2, 4), ("udp",), EARLY, links=1),
     Cause.QDEVICE: Needs(3, range(2, 3), starts=PASSING, links=1),
     Cause.TOO_MANY_STOPPED: Needs(1, range(3, 6), starts=EARLY),
 }
-WITH_PACEMAKER = {Cause.NOTHING, Cause.POWER_LOSS, Cause.ISOLATION, Cause.PAUSE, Cause.CRASH}
 WITH_QDEVICE = {Cause.NOTHING, Cause.POWER_LOSS, Cause.ISOLATION, Cause.CRASH, Cause.HANG}
 RETRANSMITTING = {Cause.MTU, Cause.MULTICAST}
 """A ring that misses messages never rests. Only a delay in its path keeps it from taking a whole core."""
@@ -134,6 +132,7 @@ def _logs(random: Random, nodes: int, recorder: int) -> tuple[LogStyle, ...]:
             round(random.choice((-1, 1)) * 0.3 * 400 ** random.random(), 3)
             if has_offsets and node != recorder
             else 0.0,
+            is_rotated=random.random() < 0.3,
         )
         for node in range(1, nodes + 1)
     )
@@ -148,21 +147,22 @@ def draw(seed: int) -> Plan:
     nodes = _pick(random, {size: weight for size, weight in SIZES.items() if size in needs.nodes})
     is_plain = daemon != COROSYNC2 and transport != "knet"
     is_encrypted = not is_plain and (random.random() < 0.75 if needs.encryption is None else needs.encryption)
-    links = needs.links or (2 if not is_plain and nodes <= 8 and random.random() < 0.25 else 1)
+    links = needs.links or (2 if not is_plain and random.random() < 0.25 else 1)
     victims = _victims(random, cause, nodes)
-    # A host that loses power takes its capture with it.
-    loses_power = cause in (Cause.POWER_LOSS, Cause.REBOOT)
-    recorder = random.choice([node for node in range(1, nodes + 1) if not (loses_power and node in victims)])
-    has_traffic = (nodes <= 8 and random.random() < 0.4) if needs.traffic is None else needs.traffic
+    has_traffic = random.random() < 0.4 if needs.traffic is None else needs.traffic
     sender = random.choice([node for node in range(1, nodes + 1) if node != victims[0]])
     qdevice = cause is Cause.QDEVICE or (
         cause in WITH_QDEVICE and nodes == 2 and daemon != COROSYNC2 and random.random() < 0.3
     )
-    is_remote = cause in HEALTHY and links == 1 and nodes <= 5 and random.random() < 0.2
+    is_remote = cause in HEALTHY and links == 1 and random.random() < 0.2
     start = _pick(
         random,
         {start: weight for start, weight in (("before", 6), ("during", 2), ("after", 2)) if start in needs.starts},
     )
+    # A host that loses power takes its capture with it, and a victim is fenced before a late capture begins.
+    loses_power = cause in (Cause.POWER_LOSS, Cause.REBOOT) or (start == "after" and cause not in MISMATCHES)
+    recorder = random.choice([node for node in range(1, nodes + 1) if not (loses_power and node in victims)])
+    ipv6 = transport == "knet" and cause is not Cause.DUPLICATE_ADDRESS and random.random() < 0.12
     return Plan(
         seed=seed,
         cause=cause,
@@ -173,7 +173,7 @@ def draw(seed: int) -> Plan:
         transport=transport,
         nodes=nodes,
         links=links,
-        ipv6=transport == "knet" and cause is not Cause.DUPLICATE_ADDRESS and random.random() < 0.12,
+        ipv6=ipv6,
         first_address=random.choice((1, 11, 37, 101)),
         name_pattern=random.choice(NAMES),
         port=5405 if random.random() < 0.9 else 5415,
@@ -181,14 +181,13 @@ def draw(seed: int) -> Plan:
         hash=("sha1" if daemon == COROSYNC2 else random.choice(("sha256", "sha256", "sha1")))
         if is_encrypted
         else "none",
-        token=3000 if cause is Cause.TIMEOUTS else _pick(random, {3000: 8, 4000: 1, 5000: 1}),
-        coefficient=650 if nodes <= 4 and cause is not Cause.TIMEOUTS and random.random() < 0.7 else 0,
+        token=3000 if cause is Cause.TIMEOUTS else _pick(random, TOKENS),
+        coefficient=TOKEN_COEFFICIENT if nodes <= 4 and cause is not Cause.TIMEOUTS and random.random() < 0.7 else 0,
         qdevice=qdevice,
-        pacemaker=cause in WITH_PACEMAKER
-        and nodes <= 3
-        and daemon == DEBIAN12
-        and not qdevice
-        and random.random() < 0.25,
+        pacemaker=True,
+        postgresql=not ipv6 and random.random() < 0.1,
+        noise=random.random() < 0.5,
+        starts_at_boot=random.random() < 0.4,
         senders=(sender,) if has_traffic else (),
         distance=0.012 if cause in RETRANSMITTING else round(random.uniform(0.001, 0.005), 4) if is_remote else 0.0,
         recorder=recorder,

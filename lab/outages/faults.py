@@ -4,11 +4,13 @@ import signal
 import time
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from functools import partial
 from random import Random
 
+from lab.cluster.shape import QUORUM_SERVER
 from lab.outages import configuration
-from lab.outages.cluster import Cluster, SpoiledError
-from lab.outages.configuration import QUORUM_SERVER, STRANGERS
+from lab.outages.cluster import RecordedCluster, SpoiledError
+from lab.outages.configuration import DEFAULT_TOKEN, STRANGERS
 from lab.outages.plan import MISMATCHES, Cause, Plan
 
 AFTERMATH = 6
@@ -24,7 +26,7 @@ def starts_late(plan: Plan) -> bool:
 class Fault:
     """The course of one plan's cause."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: RecordedCluster) -> None:
         self._cluster = cluster
         self._plan = plan = cluster.plan
         self._others = [node for node in plan.members if node not in plan.victims]
@@ -33,13 +35,13 @@ class Fault:
         """Starts the cluster, and boots every other host that the cause needs."""
         cluster, plan = self._cluster, self._plan
         if plan.cause is Cause.VERSION:
-            cluster.add(plan.victim, configuration.mistaken(plan))
+            cluster.settings[plan.victim] = configuration.mistaken(plan)
         if plan.cause is Cause.SECOND_CLUSTER:
             for _, host in configuration.second_cluster(plan).nodelist:
-                cluster.add(host, configuration.second_cluster(plan))
-                cluster.install_key(host, "second")
+                cluster.add_stranger(host, configuration.second_cluster(plan), "second")
         if plan.cause in (Cause.DUPLICATE_ID, Cause.DUPLICATE_ADDRESS):
-            cluster.add(STRANGERS[0], configuration.clone(plan), is_addressed=plan.cause is Cause.DUPLICATE_ID)
+            is_addressed = plan.cause is Cause.DUPLICATE_ID
+            cluster.add_stranger(STRANGERS[0], configuration.clone(plan), "common", is_addressed)
         cluster.bring_up([node for node in plan.members if node != plan.victim or not starts_late(plan)])
 
     def happen(self) -> None:
@@ -47,6 +49,7 @@ class Fault:
         cause = self._plan.cause
         course: Callable[[], None] = self._mismatch if cause in MISMATCHES else getattr(self, f"_{cause.name.lower()}")
         course()
+        self._cluster.settle()
 
     def _begin(self) -> None:
         self._cluster.note("fault", *self._plan.victims)
@@ -54,12 +57,16 @@ class Fault:
     def _linger(self) -> None:
         time.sleep(self._plan.detection + AFTERMATH + 2)
 
+    def _last(self, seconds: float) -> None:
+        """Lets a fault last for this long, and for at least as long as the ring needs to drop a node."""
+        time.sleep(max(seconds, self._plan.detection + 2))
+
     def _lose_victims(self) -> None:
         self._cluster.await_ring(self._others)
         time.sleep(AFTERMATH + 2)
 
     def _rejoin(self, node: int) -> None:
-        self._cluster.start(node)
+        self._cluster.start_stack(node)
         self._cluster.await_ring(self._plan.members)
 
     def _nothing(self) -> None:
@@ -68,18 +75,18 @@ class Fault:
 
     def _planned_stop(self) -> None:
         self._begin()
-        self._cluster.stop(self._plan.victim)
+        self._cluster.stop_stack(self._plan.victim)
         self._lose_victims()
 
     def _planned_restart(self) -> None:
         self._begin()
         for node in self._plan.victims:
-            self._cluster.stop(node)
+            self._cluster.stop_stack(node)
             self._cluster.await_ring(set(self._plan.members) - {node})
             time.sleep(self._plan.between(0.5, 8) / len(self._plan.victims))
             self._rejoin(node)
             time.sleep(1.5)
-        time.sleep(3)
+            self._cluster.settle()
 
     _rolling_restart = _planned_restart
 
@@ -91,33 +98,50 @@ class Fault:
     def _reload(self) -> None:
         self._begin()
         for node, settings in list(self._cluster.settings.items()):
-            self._cluster.configure(node, replace(settings, config_version=settings.config_version + 1))
-        if (output := self._cluster.hosts[self._plan.victim].run("corosync-cfgtool", "-R")).code:
+            self._cluster.settings[node] = replace(settings, config_version=settings.config_version + 1)
+            self._cluster.write_files(node)
+        if (output := self._cluster.hosts[self._plan.victim].host.run("corosync-cfgtool", "-R")).code:
             raise SpoiledError(f"the reload failed: {output.text}{output.errors}")
         time.sleep(AFTERMATH + 2)
 
     def _power_loss(self) -> None:
+        victim = self._cluster.nodes[self._plan.victim]
+        victim.is_broken = True
         self._begin()
-        self._cluster.hosts[self._plan.victim].power_off()
+        victim.power_off()
         self._lose_victims()
 
     def _reboot(self) -> None:
-        cluster, victim = self._cluster, self._plan.victim
+        """The host resets and boots by itself, unless fencing is faster. In the end it is a member again."""
+        cluster = self._cluster
+        victim = cluster.nodes[self._plan.victim]
         for _ in range(1 + self._plan.variant % 2):
-            self._begin()
-            cluster.hosts[victim].power_off()
-            cluster.await_ring(self._others)
-            time.sleep(self._plan.between(1, 3))
-            cluster.boot(victim)
-            time.sleep(1)
-            self._rejoin(victim)
-            time.sleep(2.5)
+            with cluster.power:
+                self._begin()
+                victim.power_off()
+            time.sleep(self._plan.between(0.4, 1) * cluster.boot_time)
+            with cluster.power:
+                if not (victim.host.is_on or victim.pending_boot):
+                    cluster.boot(victim)
+            self._linger()
+            cluster.settle()
+            if not victim.runs("corosync"):
+                self._rejoin(victim.number)
+                time.sleep(AFTERMATH)
+                cluster.settle()
 
     def _signal_victim(self, which: signal.Signals) -> Callable[[signal.Signals], None]:
-        send = self._cluster.signaller(self._plan.victim)
+        """Returns what signals the same corosync again. That does nothing once the node is fenced."""
+        send = partial(self._cluster.nodes[self._plan.victim].services.signal, "corosync")
         self._begin()
         send(which)
         return send
+
+    def _resume(self, send: Callable[[signal.Signals], None]) -> None:
+        if not self._cluster.nodes[self._plan.victim].times_fenced:
+            send(signal.SIGCONT)
+            self._cluster.note("resume", self._plan.victim)
+        time.sleep(AFTERMATH + 2)
 
     def _crash(self) -> None:
         self._signal_victim(signal.SIGKILL)
@@ -131,23 +155,21 @@ class Fault:
         send = self._signal_victim(signal.SIGSTOP)
         self._cluster.await_ring(self._others)
         time.sleep(self._plan.between(0.5, 4))
-        send(signal.SIGCONT)
-        self._cluster.note("resume", self._plan.victim)
-        time.sleep(AFTERMATH + 2)
+        self._resume(send)
 
     def _short_pause(self) -> None:
         send = self._signal_victim(signal.SIGSTOP)
         time.sleep(self._plan.between(0.55, 0.85) * self._plan.timeout)
-        send(signal.SIGCONT)
-        self._cluster.note("resume", self._plan.victim)
-        time.sleep(AFTERMATH + 2)
+        self._resume(send)
 
     def _overload(self) -> None:
         send = self._signal_victim(signal.SIGSTOP)
-        random, end = Random(self._plan.seed), time.monotonic() + 14
+        random = Random(self._plan.seed)
+        scale = self._plan.token / DEFAULT_TOKEN
+        end = time.monotonic() + 14 * max(scale, 1)
         while time.monotonic() < end:
             send(signal.SIGSTOP)
-            time.sleep(random.uniform(0.3, 1) * self._plan.between(0.6, 1.4))
+            time.sleep(random.uniform(0.3, 1) * self._plan.between(0.6, 1.4) * scale)
             send(signal.SIGCONT)
             time.sleep(0.05)
 
@@ -167,7 +189,7 @@ class Fault:
         self._drop(*self._between(plan.victims, set(self._cluster.hosts) - set(plan.victims)))
         for link in range(plan.links if plan.variant < 2 and plan.cause is Cause.ISOLATION else 0):
             self._cluster.note("unplug", plan.victim)
-            self._cluster.hosts[plan.victim].cable(link, plugged=False)
+            self._cluster.hosts[plan.victim].plug(link, is_plugged=False)
         self._lose_victims()
 
     _partition = _isolation
@@ -189,7 +211,7 @@ class Fault:
         port = self._plan.port
         chain = f'chain input {{ type filter hook input priority 0; iifname != "lo" udp dport {port}-{port + 1} {verdict}; }}'
         self._begin()
-        self._cluster.hosts[self._plan.victim].configure_network(
+        self._cluster.hosts[self._plan.victim].host.configure_network(
             "nft", "-f", "-", given=f"table inet firewall {{\n{chain}\n}}\n"
         )
         self._linger()
@@ -205,23 +227,23 @@ class Fault:
         self._drop(
             *(f"{match} numgen random mod 100 < {share}" for match in self._between(self._plan.victims, self._others))
         )
-        time.sleep(16)
+        self._last(16)
 
     def _slow_link(self) -> None:
         self._begin()
         self._cluster.delay(self._plan.between(0.15, 0.5))
-        time.sleep(16)
+        self._last(16)
 
     def _mtu(self) -> None:
         limit = round(self._plan.between(1000, 1380))
         self._drop(*(f"{match} meta length > {limit}" for match in self._between(self._plan.victims, self._others)))
-        time.sleep(AFTERMATH + 2)
+        self._last(AFTERMATH + 2)
 
     def _multicast(self) -> None:
         """As a switch does that snoops on IGMP without a querier: it forgets one port, or all."""
         ports = self._cluster.ports(self._plan.victims if self._plan.variant % 2 else self._plan.members)
         self._drop(f"oifname {ports} ip daddr 239.0.0.0/8")
-        time.sleep(AFTERMATH + 1)
+        self._last(AFTERMATH + 1)
 
     def _one_link(self) -> tuple[str, str]:
         return self._between(self._plan.victims, self._others, [self._plan.variant % 2])
@@ -240,35 +262,37 @@ class Fault:
     def _mismatch(self) -> None:
         cluster, plan = self._cluster, self._plan
         if not starts_late(plan):
-            cluster.stop(plan.victim)
+            cluster.stop_stack(plan.victim)
             cluster.await_ring(set(plan.members) - {plan.victim})
             time.sleep(1.5)
-        cluster.configure(plan.victim, configuration.mistaken(plan))
+        cluster.settings[plan.victim] = configuration.mistaken(plan)
         if plan.cause is Cause.KEY:
-            cluster.install_key(plan.victim, "wrong")
+            cluster.key_names[plan.victim] = "wrong"
+        cluster.write_files(plan.victim)
         self._begin()
-        cluster.start(plan.victim)
+        cluster.start_stack(plan.victim)
         time.sleep(26 if plan.cause is Cause.TIMEOUTS else plan.detection + AFTERMATH + 1)
+        victim = cluster.nodes[plan.victim]
         # corosync 2 and 3 can abort on each other's packets.
-        if plan.cause is not Cause.VERSION and cluster.is_running(plan.victim) == (plan.cause is Cause.CONFIG_VERSION):
-            raise SpoiledError(
-                f"corosync {'still runs' if cluster.is_running(plan.victim) else 'has ended'} on node {plan.victim}"
-            )
+        if plan.cause is Cause.VERSION or victim.times_fenced:
+            return
+        if (is_running := victim.runs("corosync")) == (plan.cause is Cause.CONFIG_VERSION):
+            raise SpoiledError(f"corosync {'still runs' if is_running else 'has ended'} on node {plan.victim}")
 
     def _second_cluster(self) -> None:
         self._begin()
         for _, host in configuration.second_cluster(self._plan).nodelist:
-            self._cluster.start(host)
+            self._cluster.start_stack(host)
         self._linger()
 
     def _duplicate_id(self) -> None:
         self._begin()
-        self._cluster.start(STRANGERS[0])
-        time.sleep(AFTERMATH + 2)
+        self._cluster.start_stack(STRANGERS[0])
+        self._last(AFTERMATH + 2)
 
     def _duplicate_address(self) -> None:
         """The stranger sends each node a datagram now and then. Its ARP requests divert what the nodes send to the victim."""
-        plan, stranger = self._plan, self._cluster.hosts[STRANGERS[0]]
+        plan, stranger = self._plan, self._cluster.hosts[STRANGERS[0]].host
         self._begin()
         stranger.configure_network("ip", "address", "add", f"{plan.address(plan.victim)}/24", "dev", "eth0")
         end = time.monotonic() + plan.detection + AFTERMATH + 2
@@ -286,15 +310,17 @@ class Fault:
             self._drop(*self._between([QUORUM_SERVER], plan.members))
         else:
             self._begin()
-            cluster.signaller(QUORUM_SERVER, "corosync-qnetd")(signal.SIGKILL)
-        time.sleep(14)
+            server = cluster.hosts[QUORUM_SERVER]
+            server.drop_in("corosync-qnetd", "outage.conf", "Restart=no\n")
+            server.services.signal("corosync-qnetd", signal.SIGKILL)
+        time.sleep(AFTERMATH + 3 * cluster.shape.device_timeout / 1000)
         if plan.variant >= 3:
-            cluster.stop(plan.victim)
+            cluster.stop_stack(plan.victim)
             self._lose_victims()
 
     def _too_many_stopped(self) -> None:
         self._begin()
         for node in self._plan.victims:
-            self._cluster.stop(node)
+            self._cluster.stop_stack(node)
             time.sleep(self._plan.between(1, 3))
         self._lose_victims()

@@ -1,4 +1,4 @@
-"""Writes the nodes' logs in the forms that administrators have. Every line is one that a daemon logged."""
+"""Writes the nodes' logs in the forms that administrators have."""
 
 import hashlib
 import io
@@ -12,8 +12,8 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
+from lab.cluster.syslog import Entry
 from lab.outages.plan import LogStyle
-from lab.outages.syslog import Entry
 
 STAMP = re.compile(r"^([A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d)(\.\d{3})?", re.MULTILINE)
 FILE_NAMES = {"syslog": "messages", "syslog-iso": "syslog", "journal-json": "journal.json"}
@@ -68,7 +68,7 @@ def _json_line(entry: Entry, name: str, style: LogStyle) -> str:
         "_BOOT_ID": _identifier(name, entry.boot),
         "_MACHINE_ID": _identifier(name),
         "_HOSTNAME": name,
-        "_TRANSPORT": "syslog",
+        "_TRANSPORT": "kernel" if entry.program == "kernel" else "syslog",
         "PRIORITY": entry.priority % 8,
         "SYSLOG_FACILITY": entry.priority // 8,
         "SYSLOG_IDENTIFIER": entry.program,

@@ -3,6 +3,8 @@
 from dataclasses import dataclass
 from enum import StrEnum
 
+from lab.cluster.shape import CLIENT, Shape
+
 COROSYNC2 = "2.4.6"
 DEBIAN12 = "3.1.7"
 DEBIAN13 = "3.1.9"
@@ -76,6 +78,24 @@ class LogStyle:
     zone: str
     offset: float
     """By how many seconds the node's clock is ahead."""
+    is_rotated: bool = False
+    """Whether the log begins on the running cluster, shortly before the fault."""
+
+
+@dataclass(frozen=True)
+class Site(Shape):
+    """A reference cluster with host names and addresses of its own."""
+
+    first_address: int = 1
+    name_pattern: str = "node{}"
+
+    def name(self, host: int) -> str:
+        """A host's name."""
+        return super().name(host) if host == CLIENT else self.name_pattern.format(host)
+
+    def address(self, host: int, network: int = 0) -> str:
+        """A host's address on one network."""
+        return super().address(self.first_address + host - 1, network)
 
 
 @dataclass(frozen=True)
@@ -105,6 +125,10 @@ class Plan:
     coefficient: int
     qdevice: bool
     pacemaker: bool
+    postgresql: bool
+    noise: bool
+    starts_at_boot: bool
+    """Whether the cluster stack is enabled, so that a fenced node starts it again."""
     senders: tuple[int, ...]
     """The nodes with a CPG client that sends four messages a second."""
     distance: float
@@ -121,6 +145,23 @@ class Plan:
     logs: tuple[LogStyle, ...]
     archive: str
     """`sosreport`, `crm_report`, or empty for loose files."""
+
+    @property
+    def shape(self) -> Site:
+        """The reference cluster in which it happens."""
+        return Site(
+            nodes=self.nodes,
+            token=self.token,
+            pacemaker=self.pacemaker,
+            postgresql=self.postgresql,
+            qdevice=self.qdevice,
+            rings=self.links,
+            ipv6=self.ipv6,
+            coefficient=bool(self.coefficient),
+            noise=self.noise,
+            first_address=self.first_address,
+            name_pattern=self.name_pattern,
+        )
 
     @property
     def members(self) -> range:
@@ -148,12 +189,11 @@ class Plan:
 
     def name(self, host: int) -> str:
         """A host's name."""
-        return self.name_pattern.format(host)
+        return self.shape.name(host)
 
     def address(self, host: int, link: int = 0) -> str:
         """A host's address on one network."""
-        number = self.first_address + host - 1
-        return f"fd84:{link + 1}::{number}" if self.ipv6 else f"10.84.{link}.{number}"
+        return self.shape.address(host, link)
 
     def __str__(self) -> str:
         features = {
@@ -163,11 +203,13 @@ class Plan:
             "qdevice": self.qdevice,
         }
         features |= {
-            "pacemaker": self.pacemaker,
+            "postgresql": self.postgresql,
+            "noise": self.noise,
+            "starts-at-boot": self.starts_at_boot,
             "traffic": bool(self.senders),
             "key": self.has_key,
             "config": self.has_config,
         }
         words = " ".join(word for word, is_set in features.items() if is_set)
-        cluster = f"{self.daemon} {self.transport} nodes={self.nodes} {words}".strip()
+        cluster = f"{self.daemon} {self.transport} nodes={self.nodes} token={self.token} {words}".strip()
         return f"{self.cause} {','.join(map(str, self.victims))}; {cluster}; recorded on {self.recorder}, from {self.start}"

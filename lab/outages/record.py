@@ -1,23 +1,31 @@
 """Records one plan, and decides whether the recording is what the plan says."""
 
+import contextlib
 import dataclasses
 import gzip
 import json
+import math
 import re
 import shutil
 import struct
 import time
 from collections.abc import Sequence
 from pathlib import Path
+from typing import Any
 
+from lab.cluster.installation import Installation
+from lab.cluster.journal import Journal
+from lab.cluster.shape import CLIENT, QUORUM_SERVER
+from lab.cluster.syslog import Entry
 from lab.harness import Laboratory
 from lab.outages import logs
-from lab.outages.cluster import TIMEOUT, Cluster, SpoiledError
-from lab.outages.configuration import LOG_FILE, QUORUM_SERVER
+from lab.outages.cluster import PATIENCE, RecordedCluster, SpoiledError
+from lab.outages.configuration import LOG_FILE
 from lab.outages.faults import Fault
 from lab.outages.plan import HEALTHY, Cause, Plan
-from lab.outages.syslog import Entry, Syslog
 
+LOG_FILES = (LOG_FILE, "/var/log/pacemaker/pacemaker.log")
+ROLES = {QUORUM_SERVER: "qnetd", CLIENT: "client"}
 LATENESS_LIMIT = 0.4
 """A machine that keeps a thread waiting for more seconds than this makes stalls of its own."""
 FILE_HEADER, PACKET_HEADER = 24, struct.Struct("=IIII")
@@ -40,9 +48,9 @@ STARVED = re.compile("was not scheduled|Process pause detected")
 FAILED = re.compile(r"Failed to receive the leave message\. failed:([ \d]+)")
 
 
-def unplanned(plan: Plan, entries: Sequence[Entry], fault: float) -> Entry | None:
-    """The first message of a node that the plan does not explain."""
-    for entry in entries:
+def unplanned(plan: Plan, entries: Sequence[Entry], fault: float, fenced: float = math.inf) -> Entry | None:
+    """The first message of a node that the plan does not explain. What follows the time `fenced` is a consequence."""
+    for entry in (entry for entry in entries if entry.time < fenced):
         is_victim, is_calm = entry.host in plan.victims, entry.time < fault or plan.cause in NO_NODE_FAILS
         failed = {int(node) for found in FAILED.findall(entry.text) for node in found.split()}
         is_starved = bool(STARVED.search(entry.text)) and not (is_victim and plan.cause in VICTIM_LOGS_PAUSES)
@@ -64,47 +72,77 @@ def trim(capture: bytes, start: float) -> bytes:
     return capture[:FILE_HEADER] + capture[offset:]
 
 
-def _run(cluster: Cluster, capture: Path) -> float:
+def _log_files(cluster: RecordedCluster, node: int) -> list[Path]:
+    paths = (cluster.nodes[node].host.disk / name[1:] for name in LOG_FILES)
+    return [path for path in paths if path.exists()]
+
+
+def _rotate(cluster: RecordedCluster) -> None:
+    """Rotates the daemons' own files as logrotate's `copytruncate` does."""
+    nodes = [node for node in cluster.plan.members if cluster.plan.logs[node - 1].is_rotated]
+    cluster.note("rotate", *nodes)
+    for node in nodes:
+        for path in _log_files(cluster, node):
+            path.write_bytes(b"")
+
+
+def _run(cluster: RecordedCluster, capture: Path) -> float:
     """Returns when the capture began."""
     fault = Fault(cluster)
     fault.prepare()
-    time.sleep(1)
+    _rotate(cluster)
     tcpdump = cluster.capture(capture)
-    began, cluster.syslog.lateness = time.time(), 0.0
+    began = time.time()
+    cluster.syslog.lateness = 0.0
     time.sleep(cluster.plan.lead)
     fault.happen()
     tcpdump.terminate()
-    summary = tcpdump.communicate(timeout=TIMEOUT)[1]
+    summary = tcpdump.communicate(timeout=PATIENCE)[1]
     if b"\n0 packets dropped by kernel" not in summary:
         raise SpoiledError(f"tcpdump has lost packets: {summary.decode().split()}")
-    if cluster.syslog.lateness > LATENESS_LIMIT:
-        raise SpoiledError(f"the machine stalled for {cluster.syslog.lateness:.1f} s")
+    if cluster.lateness > LATENESS_LIMIT:
+        raise SpoiledError(f"the machine stalled for {cluster.lateness:.1f} s")
     return began
 
 
-def _node_logs(cluster: Cluster, entries: Sequence[Entry], host: int) -> logs.NodeLogs:
-    plan, disk = cluster.plan, cluster.hosts[host].disk
-    paths = (disk / LOG_FILE[1:], disk / "var/log/pacemaker/pacemaker.log")
-    files = {path.name: path.read_text(errors="replace") for path in paths if path.exists()}
-    own = [entry for entry in entries if entry.host == host]
-    return logs.NodeLogs(plan.name(host), plan.logs[host - 1], own, files, cluster.settings[host].text())
+def _first(cluster: RecordedCluster, action: str) -> float:
+    return next(event.time for event in cluster.events if event.action == action)
 
 
-def record(plan: Plan, scratch: Path, layer: Path) -> Path:
-    """Runs the plan in the empty directory `scratch`, and returns the directory in it that holds the recording."""
-    laboratory, syslog = Laboratory(scratch / "hosts", plan.links), Syslog()
-    cluster = Cluster(plan, laboratory, syslog, layer)
-    try:
-        began = _run(cluster, scratch / "capture.pcap")
-        # The logs are taken while all daemons run, so that they show nothing of the laboratory's end.
-        end, entries, lateness = time.time(), sorted(syslog.entries, key=lambda entry: entry.time), syslog.lateness
-        nodes = [_node_logs(cluster, entries, node) for node in plan.members]
-    finally:
-        cluster.close()
-        syslog.close()
-    fault = next(event.time for event in cluster.events if event.action == "fault")
-    if entry := unplanned(plan, entries, fault):
+def _node_logs(cluster: RecordedCluster, entries: Sequence[Entry], host: int) -> logs.NodeLogs:
+    style = cluster.plan.logs[host - 1]
+    files = {path.name: path.read_text(errors="replace") for path in _log_files(cluster, host)}
+    since = _first(cluster, "rotate") if style.is_rotated else 0
+    own = [entry for entry in entries if entry.host == host and entry.time >= since]
+    return logs.NodeLogs(cluster.plan.name(host), style, own, files, cluster.settings[host].text())
+
+
+def _fences(journal: Path) -> list[dict[str, Any]]:
+    events = map(json.loads, journal.read_text().splitlines())
+    return [{key: event[key] for key in ("time", "node", "by")} for event in events if event["event"] == "fence"]
+
+
+def record(plan: Plan, scratch: Path, installation: Installation, discarded: Sequence[str]) -> Path:
+    """Runs the plan in the empty directory `scratch`, and returns the directory in it that holds the recording.
+
+    `discarded` has the reasons why earlier attempts were spoiled.
+    """
+    with Journal(scratch) as journal, Laboratory(scratch / "hosts", plan.links) as laboratory:
+        cluster = RecordedCluster(plan, installation, laboratory, journal)
+        with contextlib.closing(cluster), cluster.running(scratch, networks=0):
+            began = _run(cluster, scratch / "capture.pcap")
+            # The logs are taken while all daemons run, so that they show nothing of the laboratory's end.
+            end = time.time()
+            entries = sorted(cluster.syslog.entries, key=lambda entry: entry.time)
+            lateness = cluster.lateness
+            nodes = [_node_logs(cluster, entries, node) for node in plan.members]
+    fault = _first(cluster, "fault")
+    fences = [fence for fence in _fences(scratch / "journal.ndjson") if fence["time"] <= end]
+    fenced = fences[0]["time"] if fences else math.inf
+    if entry := unplanned(plan, entries, fault, fenced):
         raise SpoiledError(f"node {entry.host} logged {entry.text.strip()!r}")
+    if fences and (fenced < fault or plan.cause in HEALTHY):
+        raise SpoiledError(f"node {fences[0]['node']} was fenced without a fault")
     start = {
         "before": began,
         "during": fault + plan.between(0.15, 0.8) * plan.detection,
@@ -118,13 +156,13 @@ def record(plan: Plan, scratch: Path, layer: Path) -> Path:
     )
     for name, is_given in (("authkey", plan.has_key), ("corosync.conf", plan.has_config)):
         if is_given:
-            shutil.copy(cluster.hosts[plan.recorder].disk / "etc/corosync" / name, result)
+            shutil.copy(cluster.hosts[plan.recorder].host.disk / "etc/corosync" / name, result)
     logs.write(result / "logs", nodes, plan.archive, end)
     hosts = {
         host: {
             "name": plan.name(host),
             "addresses": [plan.address(host, link) for link in range(plan.links)],
-            "role": "node" if host in plan.members else "qnetd" if host == QUORUM_SERVER else "stranger",
+            "role": "node" if host in plan.members else ROLES.get(host, "stranger"),
         }
         for host in sorted(cluster.hosts)
     }
@@ -135,6 +173,8 @@ def record(plan: Plan, scratch: Path, layer: Path) -> Path:
         "fault": fault,
         "end": end,
         "lateness": lateness,
+        "fences": fences,
+        "discarded": list(discarded),
     }
     truth |= {"events": list(map(dataclasses.asdict, cluster.events)), "log": list(map(dataclasses.asdict, entries))}
     (result / "truth.json").write_text(json.dumps(truth) + "\n")

@@ -4,10 +4,11 @@ import re
 import signal
 from pathlib import Path
 
-from lab.campaign.cluster import wait_until
-from lab.campaign.configuration import QUORUM_SERVER, address, interface_address
-from lab.campaign.installation import named_corosync2
-from lab.campaign.services import Services
+from lab.cluster.installation import named_corosync2
+from lab.cluster.node import UNLOCKED
+from lab.cluster.services import Services
+from lab.cluster.shape import QUORUM_SERVER
+from lab.cluster.waiting import wait_until
 from lab.harness import REPOSITORY, Laboratory, LaboratoryError, System
 from lab.quorum.answers import Answer, History, parse_answer, parse_history
 from lab.quorum.draw import COROSYNC2, NETWORK
@@ -17,9 +18,6 @@ QDEVICE = "corosync-qdevice"
 QNETD = "corosync-qnetd"
 PATIENCE = 40
 """After how many seconds a state that has not come is given up."""
-
-# Without these capabilities corosync cannot lock its memory, which would be most of the cost of a start.
-UNLOCKED = "prlimit --memlock=0 setpriv --bounding-set=-ipc_lock,-sys_resource corosync -f"
 
 
 def system(daemon: str) -> System:
@@ -34,8 +32,8 @@ class Station:
     """A host and its services. None of them restarts."""
 
     def __init__(self, laboratory: Laboratory, number: int, daemon: str) -> None:
-        self.address = address(NETWORK, number, 0)
-        self.host = laboratory.add_host(f"node{number}", number, [[interface_address(NETWORK, number, 0)]])
+        self.address = NETWORK.address(number)
+        self.host = laboratory.add_host(f"node{number}", number, [[NETWORK.interface_address(number, 0)]])
         self.host.boot(system(daemon))
         self.services = Services(self.host, system(daemon).prefix, self._report)
         self.exits: dict[str, int] = {}

@@ -3,8 +3,7 @@
 from dataclasses import dataclass
 from random import Random
 
-from lab.campaign.configuration import QUORUM_SERVER, address
-from lab.campaign.plan import Shape
+from lab.cluster.shape import QUORUM_SERVER, Shape
 
 COROSYNC2 = "2.4.6"
 COROSYNC3 = "3.1.7"
@@ -37,7 +36,7 @@ class Experiment:
 
 
 def _device(algorithm: str | None, votes: int | None) -> Options:
-    options = {"device.model": "net", "device.net.host": address(NETWORK, QUORUM_SERVER, 0), "device.net.tls": "off"}
+    options = {"device.model": "net", "device.net.host": NETWORK.address(QUORUM_SERVER), "device.net.tls": "off"}
     return (
         options
         | ({"device.net.algorithm": algorithm} if algorithm else {})

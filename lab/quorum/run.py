@@ -3,7 +3,7 @@
 import time
 from collections.abc import Callable, Sequence
 
-from lab.campaign.cluster import wait_until
+from lab.cluster.waiting import wait_until
 from lab.quorum.answers import Answer
 from lab.quorum.bench import COROSYNC, PATIENCE, QDEVICE, Bench
 from lab.quorum.configuration import corosync_conf

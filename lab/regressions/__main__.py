@@ -11,8 +11,8 @@ from concurrent.futures import BrokenExecutor, as_completed
 from pathlib import Path
 
 from lab.campaign import campaign
-from lab.campaign.installation import Installation, install
-from lab.campaign.trial import Outcome, Result
+from lab.campaign.trial import Outcome, Result, discard, repeat_while_spoiled
+from lab.cluster.installation import Installation, install
 from lab.harness import REPOSITORY, LaboratoryError
 from lab.regressions.case import PROMTOOL, Case
 from lab.regressions.suite import cases
@@ -67,9 +67,7 @@ def _attempt(
 ) -> tuple[Result, float]:
     time.sleep(delay)
     started = time.monotonic()
-    for _ in range(ATTEMPTS):
-        if (result := case.conduct(installation, directory, keeps)).outcome is not Outcome.SPOILED:
-            break
+    result = repeat_while_spoiled(lambda: case.conduct(installation, directory, keeps), directory, ATTEMPTS)
     return result, time.monotonic() - started
 
 
@@ -100,7 +98,12 @@ def _conduct(options: argparse.Namespace) -> dict[str, Result]:
             report(running[future], *future.result())
         for case in running.values():
             if results[case.name].outcome is Outcome.SPOILED:
-                report(case, *pool.submit(_attempt, case, installation, output / case.name, options.keep, 0).result())
+                repeats = discard(results[case.name], output / case.name)
+                result, seconds = pool.submit(
+                    _attempt, case, installation, output / case.name, options.keep, 0
+                ).result()
+                result.repeats[:0] = repeats
+                report(case, result, seconds)
     return results
 
 

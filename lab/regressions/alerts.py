@@ -7,7 +7,7 @@ import tempfile
 from collections.abc import Mapping
 from pathlib import Path
 
-from lab.campaign.node import Excuse, Node
+from lab.cluster.node import Excuse, Node
 from lab.harness import REPOSITORY, LaboratoryError, run
 from lab.regressions.case import PROMTOOL, Case, Stage, UnmetError
 from lab.regressions.status import WITH_DEVICE, WITHOUT_MARGIN

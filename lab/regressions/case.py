@@ -5,18 +5,18 @@ import json
 import re
 import shutil
 import time
-import traceback
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from lab.campaign.cluster import Stack, wait_until
-from lab.campaign.installation import Installation
-from lab.campaign.node import Node
+from lab.campaign.cluster import Stack
 from lab.campaign.plan import Plan, parse
 from lab.campaign.procedure import STOP_RELAYS
 from lab.campaign.run import Performance, run
-from lab.campaign.trial import Outcome, Result
+from lab.campaign.trial import Outcome, Result, result_of
+from lab.cluster.installation import Installation
+from lab.cluster.node import Node
+from lab.cluster.waiting import wait_until
 from lab.harness import REPOSITORY
 
 PROMTOOL = REPOSITORY / ".build/promtool"
@@ -97,8 +97,7 @@ class Stage:
     def start_by_hand(self, number: int, command: str) -> Callable[[], bool]:
         """Starts a command that no unit or drop-in applies to. Returns whether it still runs."""
         node, name = self[number], f"by-hand-{time.monotonic_ns()}"
-        node.write(f"/usr/lib/systemd/system/{name}.service", f"ExecStart={command}\n")
-        node.services.start(name)
+        node.start_program(name, command)
         return lambda: node.services.is_active(name)
 
 
@@ -129,8 +128,8 @@ class Case:
 
         try:
             verdict = run(self.plan, Stack.RINGBRIDGE, installation, directory, sequel=sequel).verdict
-        except Exception:  # One broken case must not end the suite.
-            return Result(Outcome.SPOILED, traceback.format_exc().splitlines())
+        except Exception as error:  # One broken case must not end the suite.
+            return result_of(error)
         lines = [*unmet, *dict.fromkeys(map(str, verdict.findings))]
         if verdict.spoiled and not verdict.is_damaged:
             return Result(Outcome.SPOILED, [verdict.spoiled, *lines])

@@ -2,8 +2,8 @@
 
 import re
 
-from lab.campaign import configuration
 from lab.campaign.procedure import STOP_RELAYS
+from lab.cluster.corosync_conf import DEFAULT_PORT
 from lab.regressions.case import Case, Stage
 
 ALL_UPGRADED = "upgrade 3; upgrade 2; upgrade 1"
@@ -61,7 +61,7 @@ def _strangers_after_the_bypass(stage: Stage) -> None:
     sockets = [node.host.path("/proc/1/net/udp") for node in stage.cluster.nodes.values()]
     stage.expect(
         "the old port is closed",
-        lambda: all(f":{configuration.OLD_PORT:04X} " not in path.read_text() for path in sockets),
+        lambda: all(f":{DEFAULT_PORT:04X} " not in path.read_text() for path in sockets),
     )
     stage.play_steadily("disturb 1 junk; disturb 3 replay")
     stage.expect_bypass()

@@ -6,8 +6,7 @@ import signal
 import threading
 from collections.abc import Iterator
 
-from lab.campaign import configuration
-from lab.campaign.node import SERVICES
+from lab.cluster.node import SERVICES
 from lab.regressions.case import Case, Stage, Steadily
 
 ONE_UPGRADED = "cluster nodes=3 token=2000; upgrade 3"
@@ -37,7 +36,7 @@ def _stand_in(stage: Stage) -> None:
 
 
 def _fenced_and_back(stage: Stage) -> None:
-    stage.expect("node2 is fenced", lambda: not stage[2].host.is_on)
+    stage.expect("node2 is fenced", lambda: stage[2].times_fenced)
     stage.play("repair")
     stage.expect_status(2, 0)
 
@@ -97,7 +96,7 @@ def _corosync_was_alone(stage: Stage) -> None:
 def _late_address(stage: Stage) -> None:
     """At boot the services may start before the network is up."""
     node = stage[3]
-    address = (configuration.interface_address(stage.cluster.shape, 3, 0), "dev", "eth0")
+    address = (stage.cluster.shape.interface_address(3, 0), "dev", "eth0")
     node.host.configure_network("ip", "address", "delete", *address)
     threading.Timer(3, node.host.configure_network, ("ip", "address", "add", *address)).start()
     stage.play("start-corosync 3")
@@ -126,7 +125,9 @@ CASES = (
     Case("lost-relay-is-a-crash", "cluster nodes=2 token=2000 pacemaker; upgrade 2; break-relay 2", _fenced_and_back),
     Case("latch", ONE_UPGRADED, _latch),
     Case("stand-in", ONE_UPGRADED, _stand_in),
-    Case("paused-node", ONE_UPGRADED, Steadily("pause 3 0.7; pause 3 0.7; pause 3 0.7")),
+    # Each pause outlasts the guard's limit for a hung relay, 0.3 of the token timeout. An idle ring may have held the
+    # token for 0.19 before it, and a run is spoiled only if it ends 0.25 late: the sum must stay below the timeout.
+    Case("paused-node", "cluster nodes=3 token=4000; upgrade 3", Steadily("pause 3 0.55; pause 3 0.55; pause 3 0.55")),
     Case("hung-relay", ONE_UPGRADED, Steadily("hang 3 relay 2.0")),
     Case("slow-exit", ONE_UPGRADED, Steadily("slow-exit 3 killed 2.0; slow-exit 3 hung 2.0")),
     Case("rollback-without-reboot", f"{ONE_UPGRADED}; stop-stack 3", _rollback_without_reboot),

@@ -5,7 +5,7 @@ import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from lab.campaign.node import Excuse, Node
+from lab.cluster.node import Excuse, Node
 from lab.regressions.case import Case, Each, Stage
 
 BOOTED = "stop-stack 3; boot-new 3"

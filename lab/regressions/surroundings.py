@@ -3,15 +3,14 @@
 import ipaddress
 import sys
 
-from lab.campaign import configuration
-from lab.campaign.node import Node
+from lab.cluster.node import Node
 from lab.regressions.case import Case, Stage, Steadily
 
 ONE_UPGRADED = "cluster nodes=3 token=2000; upgrade 3"
 
 
 def _rejoins_its_group(stage: Stage) -> None:
-    group = ipaddress.ip_address(configuration.multicast_group(stage.cluster.shape, 0))
+    group = ipaddress.ip_address(stage.cluster.shape.multicast_group(0))
     groups = stage[3].host.path("/proc/1/net/igmp")
     stage.expect(
         "the relay is in the multicast group",

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from lab.cluster.corosync_conf import CorosyncConf, Member, Transport
 from lab.schedulers.tools import Pacemaker
 
 ROUNDS = 5
@@ -91,13 +92,11 @@ def truth(cib: ET.Element, old: Pacemaker, new: Pacemaker) -> str:
 
 def check(program: Path, cib: ET.Element, old: Pacemaker, new: Pacemaker) -> list[dict[str, Any]] | str:
     """The failed checks, or the error if `check` gave no report."""
-    nodes = "".join(
-        f"node {{\nring0_addr: 192.0.2.{node.get('id')}\nnodeid: {node.get('id')}\nname: {node.get('uname')}\n}}\n"
+    members = [
+        Member([f"192.0.2.{node.attrib['id']}"], node.get("uname"), int(node.attrib["id"]))
         for node in cluster_nodes(cib)
-    )
-    (old.work / "old.conf").write_text(
-        f"totem {{\nversion: 2\nsecauth: off\ntransport: udpu\n}}\nnodelist {{\n{nodes}}}\n"
-    )
+    ]
+    (old.work / "old.conf").write_text(CorosyncConf({"secauth": "off", "transport": Transport.UDPU}, members).text())
     ET.ElementTree(cib).write(old.work / "cib.xml")
     roots = ["--old-root", str(old.root), "--new-root", str(new.root)]
     for arguments in (

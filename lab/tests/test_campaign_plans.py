@@ -7,11 +7,12 @@ from dataclasses import fields
 from lab.campaign.draw import draw
 from lab.campaign.faults import Faults
 from lab.campaign.operator import Operator
-from lab.campaign.plan import LONGEST_SCRIPT, REMEDIES, VERBS, Plan, ScriptError, Shape, parse, step
+from lab.campaign.plan import LONGEST_SCRIPT, REMEDIES, VERBS, Plan, ScriptError, parse, step
 from lab.campaign.procedure import Procedure
 from lab.campaign.relay_faults import RelayFaults
 from lab.campaign.reloads import Reloads
 from lab.campaign.shrink import shrink
+from lab.cluster.shape import Shape
 
 PLANS = [draw(seed, has_corosync2=True, has_release=True) for seed in range(1000)]
 
@@ -24,7 +25,9 @@ class DrawingTests(unittest.TestCase):
     def test_every_step_and_shape_is_drawn(self):
         self.assertEqual({step.verb for plan in PLANS for step in plan.steps}, VERBS.keys() - REMEDIES.keys())
         for field in fields(Shape):
-            self.assertGreater(len({getattr(plan.shape, field.name) for plan in PLANS}), 1, field.name)
+            if field.name != "pacemaker":
+                self.assertGreater(len({getattr(plan.shape, field.name) for plan in PLANS}), 1, field.name)
+        self.assertTrue(all(plan.shape.pacemaker for plan in PLANS))
         self.assertEqual({plan.shape.nodes for plan in PLANS}, {2, 3, 4, 5})
         self.assertLessEqual({1000, 30_000}, {plan.shape.token for plan in PLANS})
 

@@ -13,8 +13,8 @@ from lab.campaign.cluster import Stack
 from lab.campaign.expected import ExpectedFailure
 from lab.campaign.plan import parse
 from lab.campaign.run import Run
-from lab.campaign.services import Unit
 from lab.campaign.trial import Outcome, Result, Trial
+from lab.cluster.services import Unit
 from lab.judge import Finding, Kind, Verdict
 
 PLAN = parse("cluster; upgrade 3; pause 3 0.7")
@@ -31,21 +31,29 @@ class TrialTests(unittest.TestCase):
         """`verdicts` has findings, or a reason for being spoiled, for each stack that must run; or a list of them, one for each run."""
         pending = set(verdicts)
 
-        def run(plan, stack, _, directory, is_control=False):
+        def run(plan, stack, _, directory, control_of=None):
             directory.mkdir(parents=True, exist_ok=True)
             verdict = verdicts[stack].pop(0) if isinstance(verdicts[stack], list) else verdicts[stack]
             pending.discard(stack)
+            if isinstance(verdict, Exception):
+                raise verdict
             if not isinstance(verdict, Verdict):
                 verdict = Verdict((), verdict) if isinstance(verdict, str) else Verdict(verdict, None)
             return Run(verdict, plan, Stack.OLD)
 
-        with tempfile.TemporaryDirectory() as directory, mock.patch("lab.campaign.trial.run", run):
+        with (
+            tempfile.TemporaryDirectory() as directory,
+            mock.patch("lab.campaign.trial.run", run),
+            mock.patch("builtins.print"),
+        ):
             result = Trial(None, list(known), shrink_budget=0, keeps_everything=False).conduct(
                 PLAN, stack, Path(directory, "seed")
             )
-            self.assertEqual(
-                Path(directory, "seed").exists(), result.outcome in (Outcome.FAIL, Outcome.DOUBTFUL, Outcome.SPOILED)
-            )
+            is_repeated = any(repeat.startswith("doubtful") for repeat in result.repeats)
+            self.assertEqual(Path(directory, "seed").exists(), result.needs_a_look or is_repeated)
+            for repeat in result.repeats:
+                self.assertTrue(Path(repeat.partition(", see ")[2]).is_dir(), repeat)
+        self.result = result
         self.assertEqual(pending, set())
         self.assertEqual([runs for runs in verdicts.values() if isinstance(runs, list) and runs], [])
         return result.outcome
@@ -93,8 +101,38 @@ class TrialTests(unittest.TestCase):
         self.assertIs(self.conduct({Stack.RINGBRIDGE: (damage,)}), Outcome.FAIL)
         self.assertIs(self.conduct({Stack.RINGBRIDGE: Verdict((damage,), "overloaded")}), Outcome.FAIL)
 
-    def test_an_exception_spoils_only_its_run(self):
-        self.assertIs(self.conduct({}), Outcome.SPOILED)
+    def test_an_exception_fails_at_once_unless_the_machine_is_to_blame(self):
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: [KeyError("time")]}), Outcome.FAIL)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: [(LOST,)], Stack.OLD: [KeyError("time")]}), Outcome.FAIL)
+        self.assertIs(self.conduct({Stack.RINGBRIDGE: [OSError("disk full"), ()]}), Outcome.PASS)
+
+    def test_discarded_and_repeated_runs_are_counted(self):
+        self.conduct({Stack.RINGBRIDGE: ["overloaded", "overloaded", ()]})
+        self.assertIn("2 runs were discarded or repeated:", summary({"seed": self.result}))
+        self.conduct({Stack.RINGBRIDGE: (DOUBTFUL,), Stack.OLD: [(), (), (LOST,)], Stack.KNET: ()})
+        self.assertEqual((self.result.outcome, len(self.result.repeats)), (Outcome.STOCK, 1))
+
+    def test_a_control_excuses_only_harm_that_is_no_greater(self):
+        def harm(check, *nodes, seconds=0, steps=()):
+            return Finding(check, Kind.HARM, 1, str(nodes), (*HISTORY, *steps), frozenset(nodes), seconds)
+
+        fenced, lost, stalled = "healthy-node-fenced", "healthy-node-lost", "ring-stalled"
+        for ours, theirs, is_excused in (
+            ([harm(fenced, 1)], [harm(fenced, 2)], True),
+            ([harm(lost, 1, seconds=20)], [harm(fenced, 1)], True),
+            ([harm(stalled, 1, seconds=12)], [harm(stalled, 1, seconds=9)], True),
+            ([harm(fenced, 1)], [harm(stalled, 1, 2, 3, seconds=60)], False),
+            ([harm(fenced, 1)], [harm(lost, 1)], False),
+            ([harm(stalled, 1, seconds=9)], [harm(lost, 1, seconds=9)], False),
+            ([harm(stalled, 1, seconds=60)], [harm(stalled, 1, seconds=9)], False),
+            ([harm(lost, 1, seconds=30)], [harm(lost, 1, seconds=1)], False),
+            ([harm(fenced, 1), harm(fenced, 2)], [harm(fenced, 1)], False),
+            ([harm(lost, 1)], [harm(lost, 1, steps=["repair", "crash 2"])], False),
+            ([harm(lost, 1), harm(lost, 1, steps=["repair"])], [harm(lost, 1)], False),
+        ):
+            with self.subTest(ours=ours, theirs=theirs):
+                outcome = self.conduct({Stack.RINGBRIDGE: tuple(ours), Stack.OLD: tuple(theirs)})
+                self.assertIs(outcome, Outcome.STOCK if is_excused else Outcome.FAIL)
 
     def test_a_spoiled_run_or_control_is_never_a_pass(self):
         self.assertIs(self.conduct({Stack.RINGBRIDGE: "overloaded"}), Outcome.SPOILED)

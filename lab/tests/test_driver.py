@@ -17,7 +17,10 @@ from lab.judge.evidence import Evidence
 from lab.judge.leftovers import facts
 from lab.tests.test_judge import NODES, JudgeCase
 
-CIB = '<configuration><nodes><node id="{}" uname="node1"><instance_attributes id="a">{}</instance_attributes></node></nodes></configuration>'
+CIB = (
+    '<configuration><nodes><node id="{}" uname="node1">'
+    '<instance_attributes id="a">{}</instance_attributes></node></nodes></configuration>'
+)
 RACK = '<nvpair id="r" name="rack" value="r1"/>'
 
 
@@ -94,6 +97,33 @@ class ProcedureTests(DriverCase):
         self.event(20, "fence", node=3, by=1)
         self.assert_finds("healthy-node-fenced")
 
+    def test_a_power_cut_excuses_no_fenced_bystander(self):
+        self.event(11, "fault", mishap="crash", node=1)
+        self.event(11, "impaired", node=1, value=True)
+        self.event(12, "fence", node=1, by=2)
+        self.assert_finds()
+        self.event(14, "fence", node=3, by=2)
+        self.assert_finds("healthy-node-fenced")
+
+    def test_startup_fencing_is_excused_only_while_the_crashed_node_returns(self):
+        self.event(11, "fault", mishap="bounce", node=1)
+        self.event(11, "impaired", node=1, value=True)
+        self.event(12, "boot", node=1, upgraded=False)
+        self.event(13, "fence", node=3, by=1)
+        self.event(14, "impaired", node=1, value=False)
+        self.assert_finds()
+        self.event(28, "fence", node=3, by=1)
+        self.assert_finds("healthy-node-fenced")
+
+    def test_a_power_cut_that_is_over_excuses_no_unmoved_service(self):
+        self.event(11, "fault", mishap="bounce", node=1)
+        self.event(11, "impaired", node=1, value=True)
+        self.stop(20, 3, "pacemaker")
+        self.files["shared/records"] = ["19 node3 1"]
+        self.assert_finds()
+        self.event(14, "impaired", node=1, value=False)
+        self.assert_finds("service-not-moved")
+
     def test_the_last_old_node_needs_consent(self):
         self.event(11, "boot", node=2, upgraded=True)
         self.stop(20, 1, "pacemaker")
@@ -136,7 +166,7 @@ class OutcomeTests(DriverCase):
 
     def test_a_failure_needs_a_cause(self):
         causes = {
-            "node-missing": lambda: self.event(26, "impaired", node=1, value=True),
+            "no-quorum": lambda: self.event(26, "impaired", node=1, value=True),
             "unreachable": lambda: self.event(26, "fault", mishap="block-ssh", node=3),
             "hook-failed": lambda: self.hook(25, 26, "after-node", 0, failed=True),
             "hook-running": lambda: self.hook(25, 40, "after-node", 0),
@@ -157,6 +187,13 @@ class OutcomeTests(DriverCase):
         self.event(12, "repaired", mishap="block-ssh", node=3)
         self.event(26, "fault", mishap="block-ssh", node=2)
         self.assert_finds("false-hold")
+
+    def test_a_failure_must_blame_the_right_node(self):
+        self.event(26, "impaired", node=1, value=True)
+        self.fails_with("node-missing", 3)
+        self.assert_finds("false-hold")
+        self.journal[-1]["result"]["seen"][0]["text"] = "node 1 is not a member"
+        self.assert_finds()
 
     def test_a_planned_hold_is_true_but_no_end(self):
         self.command(20, "apply", 0, outcome="held", reason="first-node")
@@ -206,10 +243,12 @@ class LeftoverTests(DriverCase):
         standby = '<nvpair id="s" name="standby" value="off"/>'
         for changes, checks in (
             ({"text": CIB.format(7, RACK)}, []),
+            ({"text": CIB.format(1, RACK + '<nvpair id="m" name="master-pgsqld" value="1001"/>')}, []),
             ({"text": CIB.format(1, "")}, ["not-restored"]),
             ({"text": CIB.format(1, RACK + standby)}, ["not-restored"]),
             ({"files": {"opt/ringbridge-upgrade": "drwx"}}, ["not-restored"]),
             ({"active": ["ringbridge-relay", "corosync"]}, ["not-restored"]),
+            ({"files": {"tmp/.s.PGSQL.5432.lock": "-rw"}}, []),
             ({"upgraded": True}, ["false-outcome"]),
             ({"totem": {"transport": "knet"}}, ["false-outcome"]),
         ):

@@ -16,7 +16,7 @@ from lab.outages.judge.answers import AnalysisError, Finding, parse
 from lab.outages.judge.figures import Figures
 from lab.outages.judge.traffic import Packet, packets
 from lab.outages.judge.twins import LOGS, PACKETS, twins
-from lab.outages.judge.verdict import NAMES, Outcome, Verdict, judge
+from lab.outages.judge.verdict import NAMES, RIGHT, Outcome, Verdict, judge
 
 FAULT = 100.0
 PRIMARY = "[QUORUM] This node is within the primary component and will provide service."
@@ -25,7 +25,7 @@ PING = Packet(FAULT + 2, "udp", "10.0.0.1", "10.0.0.3")
 REFUSAL = Packet(FAULT + 2, "unreachable", "10.0.0.3", "10.0.0.1")
 
 
-def truth(cause, traffic=(PING,), log=(), stopped=(), **changes):
+def truth(cause, traffic=(PING,), log=(), stopped=(), fenced=(), **changes):
     """Three nodes over knet, recorded on node 1 from before node 3 is hit."""
     plan = dataclasses.asdict(draw(1)) | {
         "cause": cause,
@@ -50,6 +50,7 @@ def truth(cause, traffic=(PING,), log=(), stopped=(), **changes):
             for host in (1, 2, 3, 4, 21)
         },
         "fault": FAULT,
+        "fences": [{"time": FAULT + 10, "node": node, "by": 1} for node in fenced],
         "events": [{"time": FAULT, "action": "stop", "hosts": stopped}],
         "log": [{"time": FAULT + 1, "host": host, "program": "corosync", "text": text} for host, text in log],
     }
@@ -94,16 +95,41 @@ class Tables(unittest.TestCase):
 
 
 class FirstFinding(unittest.TestCase):
-    def test_both_sources_must_do_as_well_as_either(self):
-        case, vague, wrong = (
-            truth("crash", [PING, REFUSAL]),
-            finding("daemon-died node-paused"),
-            finding("node-isolated"),
-        )
-        self.assertEqual(
-            [outcome(case, vague, source=name) for name in ("packets", "both")], [Outcome.VAGUE, Outcome.UNDECIDABLE]
-        )
-        self.assertEqual(judge([wrong], case, "both"), Verdict(Outcome.WRONG, (wrong,)))
+    def test_with_both_sources_either_one_rules_causes_out(self):
+        case = truth("isolation", log=[(1, "A processor failed")])
+        silent, deaf = finding("host-down node-isolated"), finding("node-isolated one-way")
+        self.assertIs(outcome(case, silent), Outcome.UNDECIDABLE)
+        self.assertIs(outcome(case, silent, source="both"), Outcome.VAGUE)
+        self.assertIs(outcome(case, deaf, source="both"), Outcome.UNDECIDABLE)
+
+    def test_wrong_answers_are_right_for_no_fault(self):
+        answers = {"every cause": [finding(" ".join(NAMES))], "nothing is wrong": []}
+        for name, causes in NAMES.items():
+            for cause in causes.split():
+                case = truth(cause, log=[(1, "[KNET  ] link: host: 3 link: 0 is down")])
+                # No node is at fault for the quorum device, and the ids of another cluster may be any.
+                bystander = {} if cause in ("qdevice", "second-cluster") else {"a bystander": [finding(name, [2])]}
+                for label, answer in (answers | bystander).items():
+                    for source in ("packets", "logs", "both"):
+                        self.assertNotIn(outcome(case, *answer, source=source), RIGHT, (cause, label, source))
+
+    def test_a_fence_is_not_the_cause(self):
+        booted = Packet(FAULT + 20, "udp", "10.0.0.3", "10.0.0.1")
+        case = truth("isolation", [PING, booted], fenced=[3])
+        self.assertIs(outcome(case, finding("host-down")), Outcome.FENCE_AS_CAUSE)
+        self.assertIs(outcome(case, finding("host-down node-isolated")), Outcome.UNDECIDABLE)
+        self.assertIs(outcome(truth("isolation"), finding("host-down")), Outcome.WRONG)
+
+    def test_other_traffic_shows_that_a_host_is_up(self):
+        tunnel = Packet(FAULT + 2, "unrelated", "10.0.0.3", "10.0.0.1")
+        undecided = finding("host-down node-paused")
+        self.assertIs(outcome(truth("hang"), undecided), Outcome.UNDECIDABLE)
+        self.assertIs(outcome(truth("hang", [PING, tunnel]), undecided), Outcome.VAGUE)
+
+    def test_systemd_tells_a_crash_from_a_power_loss(self):
+        undecided, files = finding("host-down daemon-died"), [{"form": "file"}] * 3
+        self.assertIs(outcome(truth("crash"), undecided, source="logs"), Outcome.VAGUE)
+        self.assertIs(outcome(truth("crash", logs=files), undecided, source="logs"), Outcome.UNDECIDABLE)
 
     def test_cause_and_node_must_be_right(self):
         case = truth("crash", [PING, REFUSAL])
@@ -114,12 +140,11 @@ class FirstFinding(unittest.TestCase):
         self.assertIs(outcome(case, finding("host-down"), finding("daemon-died")), Outcome.WRONG)
         self.assertIs(outcome(case), Outcome.MISSED)
 
-    def test_cannot_tell_needs_a_twin(self):
+    def test_cannot_tell_may_list_only_twins(self):
         undecided = finding("host-down daemon-died node-isolated")
         self.assertIs(outcome(truth("crash", [PING, REFUSAL]), undecided), Outcome.VAGUE)
-        self.assertEqual(
-            judge([undecided], truth("power-loss"), "packets"), Verdict(Outcome.UNDECIDABLE, (), {"daemon-died"})
-        )
+        self.assertIs(outcome(truth("power-loss"), undecided), Outcome.VAGUE)
+        self.assertIs(outcome(truth("power-loss"), finding("host-down node-isolated")), Outcome.UNDECIDABLE)
         self.assertIs(outcome(truth("hang"), undecided), Outcome.WRONG)
 
     def test_a_confident_twin_is_wrong(self):
@@ -192,6 +217,11 @@ class CriticalFindings(unittest.TestCase):
                     kind == false,
                 )
 
+    def test_a_fence_must_have_happened(self):
+        claim = finding("host-down", consequences=["node-fenced"])
+        self.assertTrue(self.is_false(truth("power-loss"), claim))
+        self.assertFalse(self.is_false(truth("power-loss", fenced=[3]), claim))
+
     def test_a_stop_is_critical_only_if_it_cost_quorum(self):
         self.assertFalse(
             self.is_false(truth("power-loss", log=[(1, NOT_PRIMARY)], stopped=[2]), finding("planned-leave", [2]))
@@ -210,7 +240,7 @@ class Sums(unittest.TestCase):
 
     def test_each_target(self):
         self.assertTrue(self.figures().meets_targets)
-        self.assertIn("true cause first: 9 of 10 (90.0 %)", str(self.figures()))
+        self.assertIn("right: 9 of 10 (90.0 %)", str(self.figures()))
         for worse in ({"wrong": 2}, {"alarms": 2}, {"false": (finding("mtu"),)}):
             self.assertFalse(self.figures(**worse).meets_targets)
 

@@ -9,15 +9,18 @@ import unittest
 from collections import Counter
 from dataclasses import replace
 from datetime import UTC, datetime
+from ipaddress import ip_address, ip_network
 from pathlib import Path
 from random import Random
 
-from lab.outages import configuration, logs, syslog
+from lab.cluster import syslog
+from lab.cluster.shape import CLIENT, QUORUM_SERVER, SERVICE, TOKENS
+from lab.cluster.syslog import Entry
+from lab.outages import configuration, logs
 from lab.outages.draw import FORMS, NEEDS, draw
 from lab.outages.faults import Fault
 from lab.outages.plan import COROSYNC2, HEALTHY, MISMATCHES, Cause, LogStyle
 from lab.outages.record import trim, unplanned
-from lab.outages.syslog import Entry
 
 PLANS = [draw(seed) for seed in range(1, 2001)]
 NOON = datetime(2026, 7, 5, 12, tzinfo=UTC).timestamp()
@@ -37,9 +40,24 @@ class Drawing(unittest.TestCase):
 
     def test_every_cause_size_and_form_is_drawn(self):
         self.assertEqual({plan.cause for plan in PLANS}, set(Cause))
-        self.assertEqual({plan.nodes for plan in PLANS}, set(range(2, 17)))
+        self.assertEqual({plan.nodes for plan in PLANS}, set(range(2, 6)))
         self.assertEqual({style.form for plan in PLANS for style in plan.logs}, set(FORMS))
         self.assertEqual(len({(plan.start, plan.has_key, plan.has_config) for plan in PLANS}), 12)
+
+    def test_clusters_are_reference_clusters(self):
+        self.assertTrue(all(plan.shape.pacemaker for plan in PLANS))
+        self.assertEqual({plan.token for plan in PLANS}, set(TOKENS))
+        self.assertEqual({plan.starts_at_boot for plan in PLANS}, {False, True})
+        self.assertEqual({style.is_rotated for plan in PLANS for style in plan.logs}, {False, True})
+        self.assertAlmostEqual(sum(plan.shape.postgresql for plan in PLANS) / len(PLANS), 0.1, delta=0.03)
+        self.assertAlmostEqual(sum(plan.shape.noise for plan in PLANS) / len(PLANS), 0.5, delta=0.05)
+
+    def test_every_host_has_its_own_address_in_the_subnet(self):
+        for plan in PLANS:
+            hosts = [*plan.members, *configuration.STRANGERS, QUORUM_SERVER, CLIENT, SERVICE]
+            addresses = {ip_address(plan.address(host)) for host in hosts}
+            self.assertEqual(len(addresses), len(hosts))
+            self.assertTrue(all(address in ip_network(plan.shape.subnet(0)) for address in addresses))
 
     def test_about_a_fifth_is_healthy(self):
         self.assertAlmostEqual(Counter(plan.cause in HEALTHY for plan in PLANS)[True] / len(PLANS), 0.2, delta=0.03)
@@ -164,6 +182,12 @@ class Recording(unittest.TestCase):
         )
         for start, kept in ((0, packets), (2.5, packets[1:]), (2.6, packets[2:]), (9, [])):
             self.assertEqual(trim(header + b"".join(packets), start), header + b"".join(kept))
+
+    def test_what_follows_fencing_spoils_nothing(self):
+        plan = replace(PLANS[0], cause=Cause.ISOLATION, nodes=3, victims=(3,))
+        lost = entry("Failed to receive the leave message. failed: 2", NOON + 9)
+        self.assertIsNone(unplanned(plan, [lost], NOON, fenced=NOON + 8))
+        self.assertEqual(unplanned(plan, [lost], NOON, fenced=NOON + 10), lost)
 
     def test_what_spoils_a_recording(self):
         def is_spoiled(cause, text, host, moment=NOON + 1):

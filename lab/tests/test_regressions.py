@@ -1,5 +1,7 @@
 """The cases of the regression suite, and how a run becomes their result."""
 
+import contextlib
+import io
 import tempfile
 import unittest
 from pathlib import Path
@@ -9,9 +11,10 @@ from unittest import mock
 from lab.campaign.cluster import Stack
 from lab.campaign.plan import parse
 from lab.campaign.run import Run
-from lab.campaign.trial import Outcome
+from lab.campaign.trial import Outcome, Result
 from lab.judge import Finding, Kind, Verdict
 from lab.regressions import alerts, guard
+from lab.regressions.__main__ import _attempt
 from lab.regressions.case import Case, Each, Stage, Steadily, UnmetError
 from lab.regressions.suite import cases
 
@@ -60,6 +63,21 @@ class ResultTests(unittest.TestCase):
         self.assertIs(self.conduct(spoiled="overloaded"), Outcome.SPOILED)
         self.assertIs(self.conduct([Kind.HARM], "overloaded"), Outcome.SPOILED)
         self.assertIs(self.conduct([Kind.DAMAGE], "overloaded"), Outcome.FAIL)
+
+    def test_an_exception_in_the_judge_fails(self):
+        with mock.patch("lab.regressions.case.run", side_effect=KeyError("time")):
+            result = Case("case", "cluster").conduct(mock.Mock(), Path("unused"), keeps=False)
+        self.assertIs(result.outcome, Outcome.FAIL)
+        self.assertIn("KeyError: 'time'", result.lines)
+
+    def test_only_a_spoiled_run_is_retried_and_the_retry_is_printed(self):
+        for first, last in ((Outcome.SPOILED, Outcome.PASS), (Outcome.FAIL, Outcome.FAIL)):
+            case = mock.Mock()
+            case.conduct.side_effect = [Result(first, ["overloaded"]), Result(Outcome.PASS, [])]
+            with contextlib.redirect_stdout(io.StringIO()) as output:
+                result, _ = _attempt(case, mock.Mock(), Path("unused"), False, 0)
+            self.assertIs(result.outcome, last)
+            self.assertEqual("RETRY" in output.getvalue(), first is Outcome.SPOILED)
 
     def test_a_new_ring_with_the_same_members_is_a_change(self):
         node = mock.Mock()

@@ -63,8 +63,8 @@ def _judge(analyser: Analyser, directory: Path, truth: Truth, source: str, optio
         print(f"{head}: {verdict.outcome} ({truth})")
         for finding in dict.fromkeys([*findings[:1], *verdict.false_criticals]):
             print(f"    {'FALSE ' * (finding in verdict.false_criticals)}{_describe(finding)}")
-        if source != "both" and (others := twins(truth, source)):
-            print(f"    the same {source}: {', '.join(sorted(others))}")
+        if others := twins(truth, source):
+            print(f"    the same evidence: {', '.join(sorted(others))}")
     return verdict
 
 

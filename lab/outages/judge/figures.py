@@ -20,13 +20,11 @@ class Figures:
     outages: Counter[Outcome] = field(default_factory=Counter)
     healthy: Counter[Outcome] = field(default_factory=Counter)
     false_criticals: int = 0
-    padded: int = 0
 
     def add(self, verdict: Verdict, is_healthy: bool) -> None:
         """Counts one recording."""
         (self.healthy if is_healthy else self.outages)[verdict.outcome] += 1
         self.false_criticals += len(verdict.false_criticals)
-        self.padded += bool(verdict.excluded)
 
     @property
     def _right(self) -> int:
@@ -38,16 +36,17 @@ class Figures:
 
     @property
     def meets_targets(self) -> bool:
-        """Whether enough causes come first, no critical finding is false, and few enough healthy recordings warn."""
+        """Whether enough answers are right, no critical finding is false, and few enough healthy recordings warn."""
         is_right = 100 * self._right >= RIGHT_PERCENT * self.outages.total()
         return is_right and not self.false_criticals and 100 * self._alarms <= ALARM_PERCENT * self.healthy.total()
 
     def __str__(self) -> str:
         outcomes = ", ".join(f"{self.outages[outcome]} {outcome}" for outcome in Outcome if self.outages[outcome])
         return (
-            f"    true cause first: {_share(self._right, self.outages.total())}; the target is {RIGHT_PERCENT} %\n"
+            f"    right: {_share(self._right, self.outages.total())}; the target is {RIGHT_PERCENT} %\n"
             f"        {outcomes or 'no outages'}\n"
-            f"        {self.padded} of the rightly undecided also list a cause that the evidence rules out\n"
+            f"    one cause only: {_share(self.outages[Outcome.NAMED], self.outages.total())}\n"
+            f"    expected failure, {Outcome.FENCE_AS_CAUSE}: {self.outages[Outcome.FENCE_AS_CAUSE]}\n"
             f"    false critical findings: {self.false_criticals}; the target is 0\n"
             f"    healthy recordings that warn: {_share(self._alarms, self.healthy.total())}; the limit is {ALARM_PERCENT} %"
         )

@@ -48,6 +48,13 @@ def quorum(log: Sequence[dict[str, Any]], since: float) -> Quorum:
     return Quorum(was_lost or not all(quorate.values()), was_split)
 
 
+def _is_handed_over(program: str, form: str) -> bool:
+    """Whether a program's lines are among the evidence. Only corosync and Pacemaker have log files of their own."""
+    if program == "corosync" or program.startswith("pacemaker"):
+        return True
+    return form != "file" and program in ("corosync-qdevice", "kernel", "systemd")
+
+
 class Truth:
     """`document` is a recording's truth.json."""
 
@@ -67,7 +74,9 @@ class Truth:
         self.has_key: bool = plan["has_key"]
         self.has_config: bool = plan["has_config"]
         self.has_archive = bool(plan["archive"])
-        self.logs_show_boots: bool = plan["logs"][self.victim - 1]["form"].startswith("journal")
+        self.logs_show_host: bool = plan["logs"][self.victim - 1]["form"] != "file"
+        """Whether the victim's log has the lines of systemd and the kernel."""
+        self.fenced: set[int] = {fence["node"] for fence in document["fences"]}
         self.hosts: dict[str, int] = {
             address: int(number) for number, host in document["hosts"].items() for address in host["addresses"]
         }
@@ -82,12 +91,7 @@ class Truth:
         self.quorum = quorum(
             log, min([fault, *(event["time"] for event in document["events"] if event["action"] == "stop")])
         )
-        # corosync-qdevice has no log file of its own.
-        given = [
-            entry
-            for entry in log
-            if "qdevice" not in entry["program"] or plan["logs"][entry["host"] - 1]["form"] != "file"
-        ]
+        given = [entry for entry in log if _is_handed_over(entry["program"], plan["logs"][entry["host"] - 1]["form"])]
         self.lines: list[str] = [
             entry["text"] for entry in given if entry["time"] >= fault and not ROUTINE.search(entry["text"])
         ]
@@ -98,7 +102,9 @@ class Truth:
         self.far = self.nodes - self.victims if self.recorder in self.victims else self.victims
         """The nodes on the other side of the fault, as seen from the recorder."""
         self.has_traffic = any(packet.kind == "udp" for packet in traffic)
-        later = [packet for packet in traffic if packet.time > fault + IN_FLIGHT]
+        # What a node sends after its fencing and boot says nothing about the fault.
+        fences = [fence["time"] for fence in document["fences"] if fence["node"] in self.far and fence["time"] > fault]
+        later = [packet for packet in traffic if fault + IN_FLIGHT < packet.time < min(fences, default=float("inf"))]
         self.from_far = {packet.kind for packet in later if self.hosts.get(packet.source) in self.far}
         self.to_far = {packet.kind for packet in later if self.hosts.get(packet.destination) in self.far}
 

@@ -149,11 +149,16 @@ def _hides_settings(truth: Truth) -> bool:
 
 LOGS = (
     Twins(
-        "power-loss crash hang",
-        "host-down daemon-died node-paused",
-        "The node's log ends without a word. The logs have no lines of the kernel or of systemd.",
+        "power-loss reboot hang",
+        "host-down node-paused",
+        "The node's log breaks off without a word, and goes on with a boot if the node is fenced.",
     ),
-    Twins("reboot", "daemon-died", "Only the journal marks a boot.", lambda truth: not truth.logs_show_boots),
+    Twins(
+        "power-loss reboot crash hang",
+        "host-down daemon-died node-paused",
+        "The daemons' own files lack systemd's line about a process that has died, and the kernel's about a boot.",
+        lambda truth: not truth.logs_show_host,
+    ),
     Twins(
         "isolation deaf mute firewall-drop firewall-reject duplicate-address",
         "node-isolated one-way firewall-reject duplicate-address",
@@ -211,19 +216,28 @@ LOGS = (
 )
 
 
+UNREACHABLE_HOST = {"host-down", "node-isolated", "partition"}
+
+
 def twins(truth: Truth, source: str) -> set[str]:
-    """The causes that would have left the same `packets` or `logs`."""
+    """The causes that would have left the same `packets`, `logs` or `both`."""
+    if source == "both":
+        # A source without a trace of the fault rules nothing out.
+        tables = [twins(truth, each) for each in ("packets", "logs") if not is_traceless(truth, each)]
+        return set.intersection(*tables) if tables else set()
     table = PACKETS if source == "packets" else LOGS
-    return {
-        other
-        for row in table
-        if truth.cause in row.causes.split() and row.condition(truth)
-        for other in row.others.split()
-    }
+    rows = [row for row in table if truth.cause in row.causes.split() and row.condition(truth)]
+    others = {other for row in rows for other in row.others.split()}
+    if source == "packets" and truth.cause in ("crash", "hang") and "unrelated" in truth.from_far:
+        # The host's other traffic goes on.
+        return others - UNREACHABLE_HOST
+    return others
 
 
 def is_traceless(truth: Truth, source: str) -> bool:
     """Whether a healthy cluster would have left the same evidence."""
+    if source == "both":
+        return is_traceless(truth, "packets") and is_traceless(truth, "logs")
     if source == "logs":
         return not truth.lines
     # Without knet's pings or a nodelist, a ring that has formed anew is like one that was always that small.

@@ -1,7 +1,7 @@
 """Compares the findings about one recording with its truth."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from enum import StrEnum
 
 from lab.outages.judge.answers import Finding
@@ -67,6 +67,8 @@ class Outcome(StrEnum):
     VAGUE = "needlessly undecided"
     WRONG_NODE = "wrong node"
     WRONG = "wrong cause"
+    FENCE_AS_CAUSE = "fence taken for the cause"
+    """A host is said to have gone down, although it did so only when it was fenced."""
     MISSED = "missed"
     FAILED = "no report"
     QUIET = "quiet"
@@ -82,8 +84,6 @@ class Verdict:
 
     outcome: Outcome
     false_criticals: tuple[Finding, ...] = ()
-    excluded: frozenset[str] = frozenset()
-    """The candidates of a rightly undecided finding that the evidence rules out."""
 
 
 def true_names(truth: Truth) -> set[str]:
@@ -133,8 +133,8 @@ def is_true(finding: Finding, truth: Truth, source: str) -> bool:
     happened = {
         "quorum-lost": truth.quorum.was_lost,
         "split-brain": truth.quorum.was_split,
-        "node-fenced": False,
-        "fencing-failed": False,
+        "node-fenced": bool(truth.fenced),
+        "fencing-failed": truth.logged("was not terminated"),
     }
     if truth.is_healthy or not all(happened.get(kind, True) for kind in finding.consequences):
         return False
@@ -152,7 +152,11 @@ def is_true(finding: Finding, truth: Truth, source: str) -> bool:
     )
     is_abort = "daemon-died" in finding.causes and bool(blamed) and blamed <= truth.aborted
     return (
-        is_cause or (is_between and source == "logs") or is_costly_stop or is_abort or finding.causes == {"recording"}
+        is_cause
+        or (is_between and source != "packets")
+        or is_costly_stop
+        or is_abort
+        or finding.causes == {"recording"}
     )
 
 
@@ -164,26 +168,19 @@ def _outcome(findings: Sequence[Finding], truth: Truth, source: str) -> Outcome:
     if not findings or not findings[0].causes & names:
         if all(finding.severity == "notice" or finding.causes == {"recording"} for finding in findings):
             return Outcome.TRACELESS if is_traceless(truth, source) else Outcome.MISSED
-        return Outcome.WRONG
+        is_fence = "host-down" in findings[0].causes and bool(_blamed(findings[0], truth) & truth.fenced)
+        return Outcome.FENCE_AS_CAUSE if is_fence else Outcome.WRONG
     if not has_right_nodes(findings[0], truth, source):
         return Outcome.WRONG_NODE
     others = findings[0].causes - names
-    return Outcome.NAMED if not others else Outcome.UNDECIDABLE if others & twins(truth, source) else Outcome.VAGUE
+    if not others:
+        return Outcome.NAMED
+    return Outcome.UNDECIDABLE if others <= twins(truth, source) else Outcome.VAGUE
 
 
 def judge(findings: Sequence[Finding], truth: Truth, source: str) -> Verdict:
-    """`source` is `packets`, `logs` or `both`. Both together must do as well as either one would have to."""
-    if source == "both":
-        packets, logs = judge(findings, truth, "packets"), judge(findings, truth, "logs")
-        shared = tuple(finding for finding in packets.false_criticals if finding in logs.false_criticals)
-        return replace(
-            logs if logs.outcome in RIGHT and packets.outcome not in RIGHT else packets, false_criticals=shared
-        )
-    outcome = _outcome(findings, truth, source)
+    """`source` is `packets`, `logs` or `both`. With both, whatever either one rules out is ruled out."""
     false = tuple(
         finding for finding in findings if finding.severity == "critical" and not is_true(finding, truth, source)
     )
-    excluded = (
-        findings[0].causes - true_names(truth) - twins(truth, source) if outcome is Outcome.UNDECIDABLE else frozenset()
-    )
-    return Verdict(outcome, false, excluded)
+    return Verdict(_outcome(findings, truth, source), false)

@@ -1,4 +1,4 @@
-"""What the hosts of a campaign have installed: the two Debian systems, the product under test, and the laboratory's own programs."""
+"""What the hosts have installed: the two Debian systems, the product under test, and the laboratory's own programs."""
 
 import hashlib
 import os
@@ -15,6 +15,7 @@ UNITS = "usr/lib/systemd/system"
 DROP_INS = "usr/share/ringbridge"
 SHIM = "/usr/lib/corosync2.so"
 """Preloaded into a Pacemaker that runs on corosync 2."""
+PAF_AGENT = "usr/lib/ocf/resource.d/heartbeat/pgsqlms"
 RELEASES = ("bookworm", "trixie")
 
 
@@ -73,7 +74,8 @@ def install(directory: Path, package: Path | None) -> Installation:
         _install_product(directory / "release", release)
     shutil.copy("/usr/bin/mount", layer / "usr/bin")
     shutil.copy(GUEST / "fence_lab", layer / "usr/sbin")
-    shutil.copy(GUEST / "send-datagrams", layer / "usr/bin")
+    for program in ("send-datagrams", "database-client", "noise"):
+        shutil.copy(GUEST / program, layer / "usr/bin")
     shutil.copy(GUEST / "writer", layer / "usr/lib/ocf/resource.d/lab")
     must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/witness", GUEST / "witness.c", "-lcpg")
     must("cc", "-O1", "-Wall", "-Werror", "-o", layer / "usr/bin/delay-exit", GUEST / "delay-exit.c")
@@ -104,7 +106,7 @@ def _install_product(directory: Path, package: Path | None) -> None:
 
 
 def _fingerprint(directory: Path, corosync2: Path | None) -> str:
-    sources = [path for part in ("campaign", "judge") for path in (REPOSITORY / "lab" / part).glob("*.*")]
+    sources = [path for part in ("cluster", "campaign", "judge") for path in (REPOSITORY / "lab" / part).glob("*.*")]
     sources += [REPOSITORY / "lab" / "harness.py", harness_program()]
     patterns = ("layer/**/*", "*/layer/**/*", "*/program/ringbridge")
     installed = [
@@ -119,9 +121,9 @@ def _fingerprint(directory: Path, corosync2: Path | None) -> str:
 
 def _check_host() -> None:
     if os.geteuid():
-        raise LaboratoryError("campaigns create namespaces: run them as root")
+        raise LaboratoryError("the laboratory creates namespaces: run it as root")
     missing = [tool for tool in ("cc", "ip", "nft", "tcpdump") if not shutil.which(tool)]
-    missing += [str(_root(release)) for release in RELEASES if not _root(release).is_dir()]
+    missing += [str(_root(release) / PAF_AGENT) for release in RELEASES if not (_root(release) / PAF_AGENT).exists()]
     if missing:
         raise LaboratoryError(f"missing {', '.join(missing)}: run `scripts/setup test`")
     harness_program()

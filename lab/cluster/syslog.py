@@ -1,4 +1,4 @@
-"""Receives what the daemons of all hosts send to /dev/log."""
+"""Receives what the daemons of all hosts send to /dev/log, and keeps it with the lines of the kernel and systemd."""
 
 import re
 import selectors
@@ -8,6 +8,7 @@ import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from pathlib import Path
 
 SO_TIMESTAMP = 29
@@ -58,6 +59,20 @@ class Syslog:
         receiver.bind(str(path))
         path.chmod(0o666)
         self._selector.register(receiver, selectors.EVENT_READ, (receiver, host, boot))
+
+    def add(self, entry: Entry) -> None:
+        """Adds a message that no daemon has sent."""
+        with self._changed:
+            self.entries.append(entry)
+            self._changed.notify_all()
+
+    def save(self, host: int, name: str, path: Path) -> None:
+        """Writes one host's messages as rsyslog would."""
+        with path.open("w") as file:
+            for entry in sorted((entry for entry in self.entries if entry.host == host), key=lambda entry: entry.time):
+                stamp = datetime.fromtimestamp(entry.time, UTC).isoformat(timespec="microseconds")
+                tag = f"{entry.program}[{entry.pid}]" if entry.pid else entry.program
+                print(stamp, name, f"{tag}:", entry.text.replace("\n", "#012"), file=file)
 
     def wait(self, condition: Callable[[], bool], seconds: float) -> bool:
         """Whether a condition on `entries` came true in time."""

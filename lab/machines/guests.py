@@ -19,7 +19,7 @@ RING_ID = "corosync-quorumtool | grep '^Ring ID:'"
 _DISK_SIZES = {"data.disk": 256 << 20, "sbd.disk": 2 << 20}
 
 
-class Cluster:
+class Guests:
     def __init__(self, plan: Plan, directory: Path, recorder: Recorder, switch: Sequence[str]) -> None:
         self.plan = plan
         self.recorder = recorder

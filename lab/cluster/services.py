@@ -18,6 +18,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from pathlib import Path
 
+from lab.cluster.host_log import HostLog
 from lab.harness import Host
 
 CLEAN_SIGNALS = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM, signal.SIGPIPE)
@@ -63,12 +64,15 @@ class Unit:
         """What the service's other processes get when its main process has ended."""
         return {"control-group": signal.SIGTERM, "mixed": signal.SIGKILL}.get(self.last("KillMode", "control-group"))
 
+    def is_clean_exit(self, code: int) -> bool:
+        """Whether systemd counts an end with `code` (128 + N for signal N) as a success."""
+        return code == 0 or code - 128 in CLEAN_SIGNALS or str(code) in self.words("SuccessExitStatus")
+
     def restart_delay(self, code: int) -> float | None:
         """After how many seconds systemd restarts a service that ended with `code` (128 + N for signal N); None for never."""
-        is_clean = code == 0 or code - 128 in CLEAN_SIGNALS or str(code) in self.words("SuccessExitStatus")
         policy = self.last("Restart", "no")
         if str(code) in self.words("RestartPreventExitStatus") or not (
-            policy == "always" or (policy == "on-failure" and not is_clean)
+            policy == "always" or (policy == "on-failure" and not self.is_clean_exit(code))
         ):
             return None
         delay = self.last("RestartSec", "100ms")
@@ -89,7 +93,10 @@ class _Process:
 class Services:
     """The services of one boot of a host."""
 
-    def __init__(self, host: Host, prefix: Path | None, report: Callable[[str, str], None]) -> None:
+    def __init__(
+        self, host: Host, prefix: Path | None, report: Callable[[str, str], None], log: HostLog | None = None
+    ) -> None:
+        self._log = log or HostLog(lambda *_: None)
         self._host = host
         self._prefix = prefix
         self._report = report
@@ -122,6 +129,10 @@ class Services:
                 ]
                 return Unit(*(path.read_text() for path in [file, *sorted(drop_ins, key=lambda path: path.name)]))
         return Unit()
+
+    def _title(self, name: str) -> str:
+        description = self.unit(name).last("Description", "")
+        return f"{name}.service - {description}" if description else f"{name}.service"
 
     def _related(self, name: str, key: str) -> list[str]:
         names = [word.removesuffix(".service") for word in self.unit(name).words(key)]
@@ -212,6 +223,7 @@ class Services:
         process = self._processes[name] = _Process(*map(int, identifiers))
         process.is_ready = unit.last("Type", "simple") != "notify"
         self._report(name, "started")
+        self._log.systemd(f"Started {self._title(name)}.")
         threading.Thread(target=self._supervise, args=(name, process, supervisor), daemon=True).start()
         listener = threading.Thread(target=self._await_notice, args=(process, notices), daemon=True)
         listener.start()
@@ -244,7 +256,10 @@ class Services:
         process.is_ready = False
         if code and not self._is_over:
             self._report(name, f"ended with status {code}")
+            self._log.ended(name, int(code), self.unit(name).is_clean_exit(int(code)))
             self._end_the_rest(name, process)
+            if process.is_stopping:
+                self._log.systemd(f"Stopped {self._title(name)}.")
         process.has_ended.set()
         if self._is_over or not code:
             return
@@ -284,6 +299,7 @@ class Services:
         if not (process and was_active):
             return self.start(name) if then_start else True
         unit = self.unit(name)
+        self._log.systemd(f"Stopping {self._title(name)}...")
         for line in unit.lines("ExecStop"):
             self._execute(name, unit, line)
         self._host.signal(

@@ -1,16 +1,19 @@
-"""One node of a campaign's cluster: its host, its services, and what its client last saw."""
+"""One host of a reference cluster: its boots, its services, and what its witness last saw."""
 
 import json
 import signal
+import threading
 import time
 from collections.abc import Callable
 from enum import IntEnum
 from pathlib import Path
 from typing import Any
 
-from lab.campaign.installation import DROP_INS, SHIM
-from lab.campaign.journal import Journal
-from lab.campaign.services import Services
+from lab.cluster.host_log import HostLog
+from lab.cluster.installation import DROP_INS, SHIM
+from lab.cluster.journal import Journal
+from lab.cluster.services import Services
+from lab.cluster.syslog import Entry, Syslog
 from lab.harness import Host, Output, System
 
 SERVICES = {
@@ -20,6 +23,8 @@ SERVICES = {
     "pacemaker": "pacemaker",
     "qdevice": "corosync-qdevice",
 }
+UNLOCKED = "prlimit --memlock=0 setpriv --bounding-set=-ipc_lock,-sys_resource corosync -f"
+"""Without these capabilities corosync cannot lock its memory, which would be most of the cost of a start."""
 COROSYNC2_SERVICE = "Type=simple\nEnvironment=COROSYNC_OPTIONS=-p\nExecStop=\n"
 """corosync 2 has no `sched_rr` setting, and notifies systemd only if it was built to."""
 STATUS_TIMEOUT = 20
@@ -86,7 +91,7 @@ class WitnessView:
 class Node:
     """A node, and what the operator has done to it."""
 
-    def __init__(self, number: int, host: Host, journal: Journal) -> None:
+    def __init__(self, number: int, host: Host, journal: Journal, syslog: Syslog) -> None:
         self.number = number
         self.host = host
         self.upgraded = False
@@ -103,12 +108,26 @@ class Node:
         """Whether a port is closed that the relays need for their bypass."""
         self.repairs: list[Callable[[], None]] = []
         """Undo the faults that last until the next boot."""
+        self.is_broken = False
+        """Whether the host stays off when fencing restores its power."""
+        self.pending_boot: threading.Timer | None = None
+        """The boot that follows its fencing."""
+        self.times_fenced = 0
+        self.boots = 0
+        self.volume = host.disk / "volume"
+        """Holds the database."""
+        self.log = HostLog(self._add_to_syslog)
         self.services = Services(host, None, self._report)
+        self._syslog = syslog
         self._journal = journal
         self._view = WitnessView(host.disk / "var/log/witness.log")
 
     def _report(self, unit: str, text: str) -> None:
         self._journal.record("service", node=self.number, unit=unit, text=text)
+
+    def _add_to_syslog(self, priority: int, program: str, pid: int, text: str) -> None:
+        if self.host.is_on:
+            self._syslog.add(Entry(time.time(), self.number, self.boots, priority, program, pid, text))
 
     @property
     def view(self) -> WitnessView:
@@ -161,25 +180,44 @@ class Node:
         self.host.path(path).parent.mkdir(parents=True, exist_ok=True)
         self.host.path(path).write_text(text)
 
-    def boot(self, system: System, message_size: int) -> None:
-        """Boots with the cluster stack stopped, and the witness waiting for it."""
+    def plug(self, network: int, is_plugged: bool) -> None:
+        """Plugs in or pulls a cable."""
+        self.host.cable(network, is_plugged)
+        self.log.carrier(network, is_plugged)
+
+    def write_corosync_files(self, configuration: str, key: bytes) -> None:
+        """Installs corosync.conf and authkey, whether the host is on or off."""
+        directory = self.host.disk / "etc/corosync"
+        (directory / "corosync.conf").write_text(configuration)
+        (directory / "authkey").write_bytes(key)
+        (directory / "authkey").chmod(0o400)
+
+    def boot(self, system: System, networks: int) -> None:
+        """Boots with no service running."""
         self.power_off()
         self.host.boot(system)
-        self.services = Services(self.host, system.prefix, self._report)
+        self.boots += 1
+        self._syslog.listen(self.host.path("/dev/log"), self.number, self.boots)
+        self.log.booted(networks)
+        self.services = Services(self.host, system.prefix, self._report, self.log)
+        self.drop_in("corosync", "lab.conf", f"ExecStart=\nExecStart={UNLOCKED} $COROSYNC_OPTIONS\n")
         self._journal.record("boot", node=self.number, upgraded=self.upgraded)
         if system.prefix:
             self.drop_in("corosync", "corosync2.conf", COROSYNC2_SERVICE)
             self.drop_in("pacemaker", "corosync2.conf", f"Environment=LD_PRELOAD={SHIM}\n")
-        self.drop_in(
-            "pacemaker", "lab.conf", "Environment=PCMK_logfacility=none PCMK_logfile=/var/log/pacemaker/pacemaker.log\n"
-        )
+        self.drop_in("pacemaker", "lab.conf", "Environment=PCMK_logfile=/var/log/pacemaker/pacemaker.log\n")
         for unit in ("corosync", "pacemaker") if self.has_ringbridge else ():
             text = self.host.path(f"/{DROP_INS}/{unit}-ringbridge.conf").read_text()
             self.write(f"/etc/systemd/system/{unit}.service.d/ringbridge.conf", text)
-        self.write(
-            "/usr/lib/systemd/system/witness.service", f"ExecStart=/usr/bin/witness {self.number} {message_size}\n"
-        )
-        self.services.start("witness")
+
+    def start_program(self, name: str, command: str) -> None:
+        """Runs a command as a service until the next boot. Its output is in /var/log/NAME.log."""
+        self.write(f"/usr/lib/systemd/system/{name}.service", f"ExecStart={command}\n")
+        self.services.start(name)
+
+    def start_witness(self, message_size: int) -> None:
+        """Starts the CPG client, which waits for corosync."""
+        self.start_program("witness", f"/usr/bin/witness {self.number} {message_size}")
 
     def drop_in(self, unit: str, name: str, text: str) -> None:
         """Installs a drop-in until the next boot."""
@@ -187,6 +225,7 @@ class Node:
 
     def power_off(self) -> None:
         """Cuts the power."""
+        self.pending_boot = None
         self.services.end()
         self.host.power_off()
         self._view.forget()
