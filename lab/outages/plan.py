@@ -212,4 +212,5 @@ class Plan:
         }
         words = " ".join(word for word, is_set in features.items() if is_set)
         cluster = f"{self.daemon} {self.transport} nodes={self.nodes} token={self.token} {words}".strip()
-        return f"{self.cause} {','.join(map(str, self.victims))}; {cluster}; recorded on {self.recorder}, from {self.start}"
+        victims = ",".join(map(str, self.victims))
+        return f"{self.cause} {victims}; {cluster}; recorded on {self.recorder}, from {self.start}"
