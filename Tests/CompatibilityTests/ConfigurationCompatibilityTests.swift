@@ -20,8 +20,17 @@ import Testing
         let read = names.filter { $0.hasSuffix(".values") }.map { String($0.dropLast(".values".count)) }
         try #require(!read.isEmpty)
         for name in read {
-            let values = Set(try values(of: "\(folder)/\(name)").map { $0.replacing("\(folder)/", with: "") })
-            for line in try release.lines(of: "configuration/\(name).values") {
+            let values = try values(of: "\(folder)/\(name)").map { $0.replacing("\(folder)/", with: "") }
+            let released = try release.lines(of: "configuration/\(name).values")
+            if released.isEmpty {
+                // Neither wording nor the parser's tree is pinned.
+                let pinned = values.filter { !$0.contains("warnings") && !$0.contains("corosyncConf.") }
+                let text = pinned.joined(separator: "\n") + "\n"
+                let path = "\(release.folder)/configuration/\(name).values"
+                try text.write(toFile: path, atomically: true, encoding: .utf8)
+                Issue.record("\(path) was empty, and now has the values of this build")
+            }
+            for line in released {
                 #expect(values.contains(line), "\(name), which said: \(line)")
             }
         }

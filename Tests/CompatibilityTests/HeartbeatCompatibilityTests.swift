@@ -30,7 +30,8 @@ import WireFormat
         }
     }
 
-    @Test(arguments: Release.having("relay")) func aReleasedFileIsUnderstood(_ release: Release) throws {
+    @Test(arguments: Release.having("relay/heartbeats.txt"))
+    func aReleasedFileIsUnderstood(_ release: Release) throws {
         for sample in try Sample.all(of: release) {
             let folder = try TemporaryFolder()
             let file = URL(fileURLWithPath: "\(folder.path)/relay.beat")
@@ -43,7 +44,8 @@ import WireFormat
         }
     }
 
-    @Test(arguments: Release.having("relay")) func theSameBytesAreWritten(_ release: Release) throws {
+    @Test(arguments: Release.having("relay/heartbeats.txt"))
+    func theSameBytesAreWritten(_ release: Release) throws {
         for sample in try Sample.all(of: release) {
             let folder = try TemporaryFolder()
             let file = URL(fileURLWithPath: "\(folder.path)/relay.beat")

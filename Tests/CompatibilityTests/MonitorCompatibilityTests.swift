@@ -6,8 +6,12 @@ import Testing
 
 /// Given the same status, the monitor offers the routes, metrics, labels and event keys that a released monitor offered.
 @Suite(Lanes(2), .enabled(if: access(Monitor.curl, X_OK) == 0, "needs curl")) struct MonitorCompatibilityTests {
-    /// `program` answers the monitor: `bridge`, `relay` or `none`.
-    @Test(arguments: Release.having("monitor"), ["bridge", "relay", "none"])
+    private static let cases: [(Release, String)] =
+        Release.having("monitor").flatMap { release in ["bridge", "relay", "none"].map { (release, $0) } }
+        + Release.having("outputs/gateway-status.json").map { ($0, "gateway") }
+
+    /// `program` answers the monitor: `bridge`, `relay`, `gateway` or `none`.
+    @Test(arguments: cases)
     func everyRouteAnswers(_ release: Release, _ program: String) throws {
         let monitor = try Monitor(release, program)
         let routes = try release.rows(of: "monitor/routes.txt").filter { $0[0] == program }
@@ -70,7 +74,8 @@ private final class Monitor {
         let folder = try TemporaryFolder()
         self.folder = folder
         try Program.installCorosyncTools(in: folder)
-        let status = ["bridge": "outputs/status.json", "relay": "outputs/relay-status.json"][program]
+        let names = ["bridge": "status", "relay": "relay-status", "gateway": "gateway-status"]
+        let status = names[program].map { "outputs/\($0).json" }
         endpoint = try status.map { try release.serveStatus($0, at: "\(folder.path)/program.sock") }
         process = try Program.start(["monitor", "--socket", "program.sock", "--listen", "\(folder.path)/http"], in: folder.path)
         try Program.wait(for: "the monitor", in: folder.path) {

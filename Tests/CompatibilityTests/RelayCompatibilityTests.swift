@@ -18,7 +18,8 @@ import WireFormat
         let folder: TemporaryFolder
         let site: LoopbackSite
         let settings: RelaySettings
-        private let datagrams: [[String]]
+        private let release: Release
+        private let protection: String
         private let envelope: KnetEnvelope?
 
         /// `protection` is `plain` or `sealed`.
@@ -31,13 +32,16 @@ import WireFormat
             let new = try release.text(of: "relay/\(protection).conf").replacing("5406", with: "\(site.legacyPort * 2 - 30_000)")
                 .replacing("keyfile: ", with: "keyfile: \(folder.path)/")
             settings = try RelaySettings(old: try folder.write("old.conf", old), new: try folder.write("new.conf", new))
-            datagrams = try release.rows(of: "relay/datagrams.txt").filter { $0[0] == protection }
+            self.release = release
+            self.protection = protection
             envelope = try settings.newSecurity.map { try KnetEnvelope($0.scheme, key: $0.key) }
         }
 
         /// What the released relay of `node` sent.
         func released(_ name: String, from node: Int) throws -> [UInt8] {
-            try bytes(hexadecimal: try #require(datagrams.first { $0[1] == "\(node)" && $0[2] == name })[3])
+            let datagrams = try release.rows(of: "relay/datagrams.txt").filter { $0[0] == protection }
+            let row = try #require(datagrams.first { $0[1] == "\(node)" && $0[2] == name })
+            return try bytes(hexadecimal: row[3])
         }
 
         /// The plain text of a datagram between relays.
@@ -63,8 +67,10 @@ import WireFormat
     }
 
     private static let protections = ["plain", "sealed"]
+    private static let recorded = Release.having("relay/datagrams.txt")
 
-    @Test(arguments: Release.having("relay"), protections) func greetingsKeepTheirBytes(_ release: Release, _ protection: String) throws {
+    @Test(arguments: recorded, protections)
+    func greetingsKeepTheirBytes(_ release: Release, _ protection: String) throws {
         let cluster = try Cluster(release, protection)
         let meanings: [(name: String, progress: RelayProgress, oldForm: RingForm?)] = [
             ("mixed", .mixed, nil), ("complete", .complete, nil), ("aside", .aside, nil), ("old-form", .mixed, .addressed),
@@ -80,7 +86,7 @@ import WireFormat
         }
     }
 
-    @Test(arguments: Release.having("relay"), protections)
+    @Test(arguments: recorded, protections)
     func aRelayAndAReleasedOneRecogniseEachOther(_ release: Release, _ protection: String) throws {
         let cluster = try Cluster(release, protection)
         let peer = try DatagramSocket(bindingTo: cluster.relayEndpoint(of: 2), role: .node)
@@ -97,7 +103,7 @@ import WireFormat
     }
 
     /// Between relays a packet of the ring is what corosync 3 sent, in the same envelope as a greeting.
-    @Test(arguments: Release.having("relay")) func packetsOfTheRingAreForwardedUnchanged(_ release: Release) throws {
+    @Test(arguments: recorded) func packetsOfTheRingAreForwardedUnchanged(_ release: Release) throws {
         let cluster = try Cluster(release, "plain")
         let packet = try cluster.released("forwarded", from: 2)
         let sealed = try Cluster(release, "sealed")

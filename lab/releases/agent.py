@@ -1,0 +1,197 @@
+"""Answers for a model's node as `ringbridge upgrade step` would.
+
+That protocol is not stable, and only this file knows it: change it together with the driver's requests and replies.
+"""
+
+import json
+from typing import Any
+
+from lab.releases.model import COROSYNC, PACEMAKER, RELAY, SERVICE, Model
+
+Fields = dict[str, Any]
+MARKER = "ringbridge-reply "
+ABSENT = {"state": "absent"}
+CHECKS = ("pacemaker", "schema", "agents", "resources", "scheduler")
+KNET_LINKS = range(8)
+
+
+class Agent:
+    """`driver` is how the plan's driver must call itself to get the nodes' locks."""
+
+    def __init__(self, model: Model, name: str, driver: str, cib: str) -> None:
+        self._model = model
+        self._name = name
+        self._node = model.nodes[name]
+        self._driver = driver
+        self._cib = cib
+
+    def answer(self, line: str) -> str:
+        """The reply to one request."""
+        envelope = json.loads(line)
+        ((request, fields),) = envelope["request"].items()
+        reply = self._read(request, fields)
+        if reply is None:
+            reply = self._lock(envelope["owner"], takes_over=fields.get("takesOver", False))
+        if reply is None:
+            self._change(request, fields)
+            self._model.settle()
+        return f"{MARKER}{json.dumps(reply or {})}\n"
+
+    def _lock(self, owner: dict[str, str], takes_over: bool) -> Fields | None:
+        holder = self._node.owner
+        if holder and owner not in (holder, holder | {"driver": self._driver}) and not takes_over:
+            return {"failure": {"kind": "locked", "text": f"{holder} is not {owner}"}}
+        self._node.owner = owner
+        return None
+
+    def _read(self, request: str, fields: Fields) -> Fields | None:
+        model = self._model
+        match request:
+            case "observe":
+                return {"report": self._report()}
+            case "readFile":
+                content = model.content(self._name, fields["path"])
+                return {} if content is None else {"bytes": list(content)}
+            case "readCIB":
+                return {"text": self._cib}
+            case "readSetting":
+                return {"text": model.state.settings.get(_key(fields["_0"]))}
+            case "readDefinition":
+                return {"text": f'<node id="{model.nodes[fields["node"]].id}" uname="{fields["node"]}"/>'}
+            case "examine":
+                passed = {"severity": "passed", "summary": "", "details": []}
+                return {"checks": [passed | {"subject": subject} for subject in CHECKS]}
+            case "simulateStandby":
+                return {"instances": _instances(model.placement(without=fields["node"]))}
+            case "listen":
+                sources = fields["addresses"] or [name for name in model.nodes if name != self._name]
+                return {"heard": dict.fromkeys(sources, "current-key" if model.is_encrypted(self._name) else "plain")}
+        return None
+
+    def _change(self, request: str, fields: Fields) -> None:
+        model = self._model
+        node = self._node
+        match request:
+            case "change" if fields["_0"].get("value") is None:
+                model.state.settings.pop(_key(fields["_0"]["setting"]), None)
+            case "change":
+                model.state.settings[_key(fields["_0"]["setting"])] = fields["_0"]["value"]
+            case "stop":
+                model.stop(self._name)
+            case "write" | "install":
+                node.files |= {file["path"]: file["digest"] for file in fields["_0"]}
+                if request == "install":
+                    node.masked = []
+                    node.has_drop_ins |= "relayPorts" in fields
+            case "delete":
+                node.files = {path: digest for path, digest in node.files.items() if path not in fields["paths"]}
+            case "start":
+                for unit in fields["_0"]:
+                    model.start(self._name, unit)
+            case "enable":
+                node.enabled = sorted({*node.enabled, *fields["_0"]})
+            case "renumber":
+                model.nodes[fields["node"]].id = fields["id"]
+            case "reopen":
+                node.is_committed = False
+            case "removeDropIns":
+                node.has_drop_ins = False
+            case "removeRelay":
+                model.remove_relay(self._name)
+            case "release":
+                node.owner = None
+            case "claim" | "reload" | "setCIBAside" | "suspendCopying" | "deleteRecordings":
+                pass
+            case _:
+                raise NotImplementedError(f"{__name__} does not know the request `{request}`")
+
+    def _report(self) -> Fields:
+        model = self._model
+        node = self._node
+        system = model.system(self._name)
+        is_managed = PACEMAKER in node.active
+        peers = [model.nodes[name].id for name in model.running(COROSYNC) if name != self._name]
+        return {
+            "system": {
+                "host": self._name,
+                "bootID": node.boot_id,
+                "release": system.release,
+                "corosync": system.corosync,
+                "corosyncFeatures": system.corosync_features,
+                "pacemaker": system.pacemaker,
+                "featureSet": system.feature_set,
+            },
+            "addresses": node.addresses,
+            "digests": node.files,
+            "units": {unit: self._unit(unit) for unit in (COROSYNC, PACEMAKER, *RELAY)},
+            "observed": {
+                "corosync": {"state": "running", "value": self._corosync()} if COROSYNC in node.active else ABSENT,
+                "pacemaker": {"state": "running", "value": self._pacemaker()} if is_managed else ABSENT,
+                "sbd": ABSENT,
+                "dlm": ABSENT,
+            },
+            "instances": _instances(model.placement() if is_managed else None),
+            "links": dict.fromkeys(KNET_LINKS, peers),
+            "relay": dict.fromkeys(("isBypassed", "isCommitted"), node.is_committed)
+            if RELAY[0] in node.active
+            else None,
+            "relayProblems": [],
+            "isBusy": False,
+        }
+
+    def _unit(self, unit: str) -> Fields:
+        return {
+            "isInstalled": True,
+            "isActive": unit in self._node.active,
+            "isEnabled": unit in self._node.enabled,
+            "isMasked": unit in self._node.masked,
+        }
+
+    def _corosync(self) -> Fields:
+        nodes = self._model.nodes
+        ring = self._model.running(COROSYNC)
+        is_two_node = len(nodes) == 2
+        needed = 1 if is_two_node else len(nodes) // 2 + 1
+        return {
+            "node": self._node.id,
+            "nodes": [{"id": node.id, "name": name, "address": "", "votes": 1} for name, node in nodes.items()],
+            "hasNodelist": True,
+            "unidentified": [],
+            "members": [{"id": nodes[name].id, "votes": 1} for name in ring],
+            "quorum": {"total": len(ring), "expected": len(nodes), "needed": needed, "isQuorate": len(ring) >= needed},
+            "quorumOptions": {"two_node": "1"} if is_two_node else {},
+            "isGathering": False,
+            "isRetransmitting": False,
+            "pacemakerNodes": [nodes[name].id for name in self._model.running(PACEMAKER)],
+        }
+
+    def _pacemaker(self) -> Fields:
+        model = self._model
+
+        def state(name: str) -> str:
+            if name not in model.running(PACEMAKER):
+                return "offline"
+            return "standby" if model.is_in_standby(name) else "online"
+
+        return {
+            "dc": model.dc,
+            "isIdle": True,
+            "nodes": [{"id": node.id, "name": name, "state": state(name)} for name, node in model.nodes.items()],
+            **{key: [] for key in ("pending", "failures", "failedFencing", "pins")},
+            "isInMaintenance": False,
+            "ignoresQuorum": False,
+        }
+
+
+def _instances(node: str | None) -> list[Fields]:
+    flags = {"isRunning": True, "isClone": False, "isPromoted": False, "isFenceDevice": False}
+    return [{"resource": SERVICE, "node": node, **flags}] if node else []
+
+
+def _key(setting: Fields) -> str:
+    ((kind, fields),) = setting.items()
+    if kind == "standby":
+        return f"instance_attributes {fields['node']} standby"
+    if kind == "property":
+        return f"cluster_property_set crm_config {fields['name']}"
+    return f"{'meta' if kind == 'meta' else 'instance'}_attributes {fields['resource']} {fields['name']}"

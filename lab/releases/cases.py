@@ -1,0 +1,39 @@
+"""The upgrades that are recorded for a release. Each command that ends or is killed leaves a point."""
+
+from dataclasses import dataclass, replace
+
+from lab.driver.plan import Ending, Fault, Layout, Mishap, Plan
+
+THREE = Layout(pacemaker=True)
+TWO = Layout(nodes=2, pacemaker=True)
+
+
+@dataclass(frozen=True)
+class Case:
+    """An upgrade in the driver's laboratory."""
+
+    plan: Plan
+    rolls_back_after: int | None = None
+    """The number of the point from which the administrator rolls back, whatever the plan's ending."""
+
+
+def _kill(step: str, occurrence: int = 1) -> Fault:
+    return Fault(Mishap.KILL, "after", step, occurrence)
+
+
+_KILL_IN_HOOK = Fault(Mishap.KILL_IN_HOOK, "in", "upgrade-system", 2)
+
+CASES = {
+    "relay": Case(Plan(THREE, faults=(_kill("standby"), _KILL_IN_HOOK, _kill("start-corosync", 2), _kill("detach")))),
+    "relay-rollback": Case(Plan(replace(TWO, delays=True), Ending.FIRST_NODE, (_kill("restore-system"),))),
+    "relay-node-ids": Case(Plan(replace(TWO, anonymous=True, delays=True), faults=(_kill("renumber"),)), 3),
+    "rolling": Case(Plan(replace(TWO, knet=True, encrypted=True, sudo=True), faults=(_kill("stop"),))),
+    "rolling-by-hand": Case(Plan(replace(TWO, knet=True), Ending.FIRST_NODE, no_hooks=True)),
+    "reload": Case(Plan(replace(TWO, knet=True), faults=(_kill("write"),), encrypt=True)),
+    "reload-rollback": Case(
+        Plan(
+            replace(TWO, knet=True, encrypted=True), faults=(_kill("verify", 2), _kill("write", 3)), new_addresses=True
+        ),
+        rolls_back_after=2,
+    ),
+}

@@ -1,0 +1,84 @@
+"""Runs a case on a real cluster, under the judge: the release begins the upgrade, and the current build may take over."""
+
+import shutil
+from collections.abc import Callable
+from pathlib import Path
+from unittest import mock
+
+from lab.campaign import campaign
+from lab.campaign.cluster import Stack
+from lab.campaign.trial import Result
+from lab.driver import installation, run
+from lab.driver.administrator import Administrator
+from lab.driver.command import Line
+from lab.driver.site import Site
+from lab.harness import LaboratoryError
+from lab.releases.cases import Case
+from lab.releases.recorder import Recorder
+
+VERBS = ("plan", "apply", "rollback", "finish")
+"""The commands that leave a point."""
+
+
+def record(case: Case, release: Path, evidence: Path, directory: Path) -> Result:
+    """Lets the program `release` do the whole upgrade, and stores its points in `directory`."""
+    recorder = Recorder(directory)
+    return _conduct(case, release, evidence, lambda site, _, name: recorder.record(site, name))
+
+
+def hand_over(case: Case, release: Path, evidence: Path, point: int, current: Path) -> Result:
+    """Replaces the program by `current` after `point`, on all hosts. As after a package upgrade, relays keep running."""
+    reached = []
+
+    def replace_program(site: Site, number: int, name: str) -> None:
+        if number == point:
+            _install(current, installation.program(site.installation))
+            reached.append(name)
+
+    result = _conduct(case, release, evidence, replace_program)
+    if not reached and not result.needs_a_look:
+        raise LaboratoryError(f"the upgrade ended before point {point}")
+    return result
+
+
+def _install(program: Path, launcher: Path) -> None:
+    copy = shutil.copy(program, launcher.with_name("new"))
+    Path(copy).replace(launcher.with_name("ringbridge"))
+
+
+def _name(verb: str, last: Line) -> str:
+    """Names a point after the last line of its command."""
+    if verb == "plan":
+        return "planned"
+    if last.get("event") == "result":
+        return "-".join(last[key] for key in ("outcome", "reason") if key in last)
+    return f"{verb}-killed-{'after' if last.get('state') == 'done' else 'in'}-{last.get('step')}"
+
+
+def _conduct(case: Case, release: Path, evidence: Path, at_point: Callable[[Site, int, str], None]) -> Result:
+    with campaign.claim(evidence) as scratch:
+        # A user other than root starts the program from there.
+        scratch.chmod(0o755)
+        installed = installation.install(scratch, None)
+
+        class Pausing(Administrator):
+            """Calls `at_point` between two commands."""
+
+            def __init__(self, site: Site, directory: Path) -> None:
+                super().__init__(site, directory)
+                self._points = 0
+                _install(release, installation.program(installed))
+
+            def _call(self, *arguments: str, is_driver: bool = False, is_second: bool = False) -> tuple[int, Line]:
+                verb, *options = arguments
+                if is_driver and case.rolls_back_after is not None and self._points >= case.rolls_back_after:
+                    verb = "rollback"
+                    options = [option for option in options if option != "--no-way-back"]
+                code, last = super()._call(verb, *options, is_driver=is_driver, is_second=is_second)
+                if verb in VERBS:
+                    self._points += 1
+                    at_point(self._site, self._points, f"{self._points:02}-{_name(verb, last)}")
+                return code, last
+
+        with mock.patch.object(run, "Administrator", Pausing):
+            return run.Trial(installed, keeps_everything=False).conduct(case.plan, Stack.RINGBRIDGE, evidence / "run")

@@ -1,0 +1,131 @@
+"""The stored points of an upgrade: the plan's directory and the state of the cluster after one command of a release."""
+
+import json
+import re
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Any, Self
+
+RELEASED = Path(__file__).resolve().parents[2] / "Tests/CompatibilityTests/Released"
+
+
+@dataclass
+class System:
+    """What a node's own tools say of its operating system."""
+
+    release: str
+    corosync: str
+    corosync_features: list[str]
+    pacemaker: str
+    feature_set: str
+
+
+@dataclass
+class Node:
+    """One node, as the laboratory saw it."""
+
+    id: int
+    is_upgraded: bool
+    boot_id: str
+    addresses: list[str]
+    active: list[str]
+    enabled: list[str]
+    masked: list[str]
+    files: dict[str, str]
+    """The SHA-256 of each file in /etc/corosync."""
+    has_drop_ins: bool
+    is_committed: bool
+    """Whether the relay's completion record is in the phase `committed`."""
+    owner: dict[str, str] | None
+    """The content of owner.json."""
+
+
+@dataclass
+class State:
+    """The whole cluster."""
+
+    nodes: dict[str, Node]
+    settings: dict[str, str]
+    """The CIB's name-value pairs, by `ELEMENT OWNER NAME`."""
+
+    @classmethod
+    def read(cls, path: Path) -> Self:
+        """The inverse of `write`."""
+        stored = json.loads(path.read_text())
+        return cls({name: Node(**node) for name, node in stored["nodes"].items()}, stored["settings"])
+
+    def write(self, path: Path) -> None:
+        """Stores it as JSON."""
+        write_json(path, asdict(self))
+
+
+def write_json(path: Path, value: Any) -> None:
+    """Indents objects, but keeps each list of plain values on one line."""
+    text = json.dumps(value, indent=1, sort_keys=True)
+    path.write_text(re.sub(r'\[(\n +"[^\n]*)+\n *\]', lambda match: json.dumps(json.loads(match[0])), text) + "\n")
+
+
+def read_files(directory: Path) -> dict[str, bytes]:
+    """All files below `directory`, by relative path."""
+    return {str(path.relative_to(directory)): path.read_bytes() for path in directory.rglob("*") if path.is_file()}
+
+
+def write_files(directory: Path, files: dict[str, bytes]) -> None:
+    """Writes `files` for their owner alone, as the driver does. A checkout does not keep modes."""
+    for name, content in sorted(files.items()):
+        path = directory / name
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        path.write_bytes(content)
+        path.chmod(0o600)
+
+
+@dataclass(frozen=True)
+class Point:
+    """A directory RELEASE/upgrades/CASE/NN-NAME. Its `plan` has only the files that changed since the point before."""
+
+    path: Path
+
+    def __str__(self) -> str:
+        return f"{self.release.name}/{self.case.name}/{self.path.name}"
+
+    @property
+    def case(self) -> Path:
+        """The directory of all points of this upgrade."""
+        return self.path.parent
+
+    @property
+    def release(self) -> Path:
+        """The directory of the release that was recorded."""
+        return self.case.parents[1]
+
+    @property
+    def siblings(self) -> list["Point"]:
+        """All points of this upgrade, in order."""
+        return points_of(self.case)
+
+    def plan_files(self) -> dict[str, bytes]:
+        """The whole directory of the plan."""
+        files: dict[str, bytes] = {}
+        for point in self.siblings:
+            if point.path <= self.path:
+                files |= read_files(point.path / "plan")
+        return files
+
+    def state(self) -> State:
+        """The cluster at this point."""
+        return State.read(self.path / "cluster.json")
+
+    def systems(self) -> dict[str, System]:
+        """The `old` system, and the `new` one if a node ever booted it."""
+        stored = json.loads((self.case / "systems.json").read_text())
+        return {name: System(**system) for name, system in stored.items()}
+
+
+def points_of(case: Path) -> list[Point]:
+    """The points of one upgrade, in order."""
+    return [Point(path) for path in sorted(case.glob("[0-9][0-9]-*"))]
+
+
+def all_points(release: str = "*") -> list[Point]:
+    """The points of all upgrades of `release`."""
+    return [point for case in sorted(RELEASED.glob(f"{release}/upgrades/*")) for point in points_of(case)]

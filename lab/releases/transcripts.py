@@ -1,0 +1,226 @@
+"""What a release did from each stored point on, against the model, and whether another build does the same.
+
+Wording is not compared. A later build may add keys, steps, variables and calls of the hook `healthy`.
+"""
+
+import json
+import re
+from collections.abc import Iterator
+from dataclasses import asdict, dataclass, field
+from enum import StrEnum
+from pathlib import Path
+from typing import Any
+
+from lab.releases.points import Point, State, write_json
+from lab.releases.workstation import HOOKS, Workstation, workstation
+
+ENDS = ("finished", "rolled-back")
+MOST_COMMANDS = 20
+RESULT_KEYS = (
+    "outcome",
+    "reason",
+    "node",
+    "gate",
+    "cluster",
+    "method",
+    "isRunning",
+    "hasEnded",
+    "order",
+    "pointOfNoReturn",
+)
+PLANNING = (
+    "plan --ssh root@node1 --output rolling --hooks hooks --release debian-13 --ssh-config ssh_config --json",
+    "plan --ssh root@node1 --output reload --new-key --json",
+    "plan --ssh root@node1 --output refused --method relay --json",
+    "pause plan",
+    "apply plan --node nobody --json",
+    "apply rolling --settle 0 --json",
+)
+QUERIES = ("healthy ", "check ")
+"""How the calls of `healthy` begin: of the stand-in, and of the example."""
+
+
+class Course(StrEnum):
+    """What the administrator does from a point on."""
+
+    RESUME = "resume"
+    ROLLBACK = "rollback"
+    """It ends where the rollback is refused."""
+    FAILING_HOOKS = "failing-hooks"
+    """Each hook fails once. The first node is upgraded and rolled back."""
+    EXAMPLE_HOOKS = "example-hooks"
+    """The first node is upgraded and rolled back."""
+    PLAN = "plan"
+    """The commands of `PLANNING`."""
+
+
+@dataclass
+class Exchange:
+    """One command, and what a script could see of it."""
+
+    command: str
+    failing_hook: str | None = None
+    status: int = 0
+    result: dict[str, Any] = field(default_factory=dict)
+    steps: list[str] = field(default_factory=list)
+    hooks: list[str] = field(default_factory=list)
+
+
+@dataclass
+class Transcript:
+    """One course."""
+
+    exchanges: list[Exchange] = field(default_factory=list)
+    keys: list[str] = field(default_factory=list)
+    """The paths and types of all JSON that was printed."""
+    end: list[str] = field(default_factory=list)
+    """The state of the cluster afterwards."""
+
+
+def facts(state: State) -> list[str]:
+    """What does not differ between two runs."""
+    lines = [f"{key}={value}" for key, value in state.settings.items()]
+    for name, node in state.nodes.items():
+        values = asdict(node)
+        del values["boot_id"], values["addresses"]
+        values["is_locked"] = values.pop("owner") is not None
+        lines += [
+            f"{name} {key}={sorted(value) if isinstance(value, list) else value}"
+            for key, value in values.items()
+            if key != "files"
+        ]
+        lines += [f"{name} {path}={digest}" for path, digest in node.files.items()]
+    return sorted(lines)
+
+
+def _key_types(value: Any, path: str) -> Iterator[str]:
+    if isinstance(value, dict):
+        for key, child in value.items():
+            yield from _key_types(child, f"{path}.{key}")
+    elif isinstance(value, list):
+        yield f"{path}: array"
+        for child in value:
+            yield from _key_types(child, f"{path}[]")
+    elif value is not None:
+        yield f"{path}: {'boolean' if isinstance(value, bool) else 'string' if isinstance(value, str) else 'number'}"
+
+
+def _run(
+    station: Workstation, program: Path, transcript: Transcript, command: str, failing_hook: str | None
+) -> Exchange:
+    words = command.split()
+    if "--system-done" in words:
+        station.model.boot(transcript.exchanges[-1].result["node"], is_upgraded=words[0] == "apply")
+    station.failing_hook = failing_hook
+    status, objects, hooks = station.run(program, words)
+    last = objects[-1] if objects else {}
+    result = {key: last[key] for key in RESULT_KEYS if key in last}
+    if states := [f"{node['name']} {node['state']}" for node in last.get("nodes", [])]:
+        result["nodes"] = states
+    if kinds := sorted({obstacle["kind"] for obstacle in last.get("seen", [])}):
+        result["seen"] = kinds
+    steps = [
+        f"{o.get('node', 'all')} {o['step']}" for o in objects if o.get("event") == "step" and o["state"] == "done"
+    ]
+    # How often a gate asks depends on time.
+    hooks = [
+        call for index, call in enumerate(hooks) if not (call.startswith(QUERIES) and call in hooks[index - 1 : index])
+    ]
+    exchange = Exchange(command, failing_hook, status, result, steps, hooks)
+    transcript.exchanges.append(exchange)
+    keys = {key for value in objects for key in _key_types(value, value.get("event", words[0]))}
+    transcript.keys = sorted(keys.union(transcript.keys))
+    transcript.end = facts(station.model.state) + station.model.harm
+    return exchange
+
+
+def courses(point: Point) -> list[Course]:
+    """The courses that are recorded for `point`. Hooks and planning are tried on one cluster."""
+    tries_all = point == point.siblings[0] and point.case.name == "rolling"
+    return list(Course) if tries_all else [Course.RESUME, Course.ROLLBACK]
+
+
+def _follow(point: Point, course: Course, program: Path, stand_in: Path) -> Transcript:
+    """Does what each result says, until the upgrade has ended."""
+    transcript = Transcript()
+    # The interrupted command is repeated. After a killed `finish`, `apply` of 159edb5 leaves the relays in place.
+    verb = "finish" if "finish-killed" in point.path.name else "apply"
+    if course is Course.ROLLBACK:
+        verb = "rollback"
+    options: list[str] = []
+    failing = list(HOOKS) if course is Course.FAILING_HOOKS else []
+    with workstation(point, stand_in, course is Course.EXAMPLE_HOOKS) as station:
+        if course is Course.PLAN:
+            for command in PLANNING:
+                _run(station, program, transcript, command, None)
+            return transcript
+        if course is Course.RESUME:
+            _run(station, program, transcript, "status plan --json", None)
+        for _ in range(MOST_COMMANDS):
+            hook = failing.pop(0) if failing and (verb == "rollback") == (failing[0] == "restore-system") else None
+            timeout = ["--timeout", "1" if hook == "healthy" else "30"]
+            command = " ".join([verb, "plan", "--json", "--settle", "0", *timeout, *options])
+            result = _run(station, program, transcript, command, hook).result
+            outcome = result["outcome"]
+            options = [option for option in options if option != "--system-done"]
+            if outcome in ENDS or (verb == "rollback" and result.get("gate") == "point-of-no-return"):
+                if station.model.harm:
+                    raise RuntimeError(f"{point}, {course}: {station.model.harm}")
+                return transcript
+            if outcome == "waiting":
+                options.append("--system-done")
+            elif outcome == "upgraded":
+                verb = "finish"
+                options = []
+            elif result.get("reason") == "point-of-no-return":
+                options = ["--no-way-back"]
+            elif outcome == "held" and course is not Course.RESUME:
+                verb = "rollback"
+            elif outcome == "unusable":
+                # `apply` refuses a rollback that is under way.
+                verb = "rollback"
+    raise RuntimeError(f"{point}, {course}: the upgrade does not end: {transcript.exchanges[-3:]}")
+
+
+def record(point: Point, release: Path, stand_in: Path) -> None:
+    """Stores what the program `release` does on each course from `point`."""
+    recorded = {course: asdict(_follow(point, course, release, stand_in)) for course in courses(point)}
+    write_json(point.path / "transcripts.json", recorded)
+
+
+def stored(point: Point) -> dict[Course, Transcript]:
+    """The inverse of `record`."""
+    return {
+        Course(course): Transcript([Exchange(**e) for e in fields["exchanges"]], fields["keys"], fields["end"])
+        for course, fields in json.loads((point.path / "transcripts.json").read_text()).items()
+    }
+
+
+def differences(point: Point, course: Course, released: Transcript, program: Path, stand_in: Path) -> list[str]:
+    """Gives `program` the release's commands, and returns how it behaves differently."""
+    now = Transcript()
+    with workstation(point, stand_in, course is Course.EXAMPLE_HOOKS) as station:
+        for number, old in enumerate(released.exchanges, 1):
+            if found := list(compare(old, _run(station, program, now, old.command, old.failing_hook))):
+                return [f"command {number}, `{old.command}`: {text}" for text in found]
+    return [
+        *(f"the JSON lacks {key}" for key in released.keys if key not in now.keys),
+        *(f"the cluster lacks {fact}" for fact in released.end if fact not in now.end),
+        *(f"the cluster has {fact}" for fact in now.end if fact not in released.end),
+    ]
+
+
+def compare(old: Exchange, new: Exchange) -> Iterator[str]:
+    """What a user of `old` would miss in `new`."""
+    if new.status != old.status:
+        yield f"exit status {new.status}, not {old.status}"
+    if any(new.result.get(key) != value for key, value in old.result.items()):
+        yield f"result {new.result}, not {old.result}"
+    yield from (f"no step {step}" for step in old.steps if step not in new.steps)
+    # Variables that the release did not set are left out.
+    known = {name for call in old.hooks for name in re.findall(r" (RINGBRIDGE_\w+)=", call)}
+    calls = [re.sub(r" (RINGBRIDGE_\w+)=\S*", lambda match: match[0] * (match[1] in known), call) for call in new.hooks]
+    changes = [[call for call in hooks if not call.startswith(QUERIES)] for hooks in (old.hooks, calls)]
+    rest = iter(calls)
+    if changes[0] != changes[1] or not all(call in rest for call in old.hooks):
+        yield f"hooks {calls}, not {old.hooks}"

@@ -1,0 +1,96 @@
+"""The current program completes the upgrades that releases began, and calls their hooks as they did."""
+
+import json
+import os
+import shutil
+import tempfile
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from pathlib import Path
+
+from lab.harness import BUILD
+from lab.releases import transcripts
+from lab.releases.points import Point, all_points
+from lab.releases.transcripts import Course
+from lab.releases.workstation import build_stand_in
+
+PROGRAM = Path(os.environ.get("RINGBRIDGE") or BUILD / "ringbridge")
+LANES = 32
+"""A driver mostly sleeps, for half a second at each gate."""
+
+
+def point(name):
+    return next(point for point in all_points() if str(point) == f"159edb5/{name}")
+
+
+class ReleasedUpgrades(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.scratch = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.stand_in = build_stand_in(cls.scratch)
+
+    def differences(self, point, course):
+        return transcripts.differences(point, course, transcripts.stored(point)[course], PROGRAM, self.stand_in)
+
+    def test_every_point_is_resumed_and_rolled_back_as_by_its_release(self):
+        jobs = [(point, course) for point in all_points() for course in transcripts.courses(point)]
+        self.assertTrue(jobs)
+        with ThreadPoolExecutor(LANES) as pool:
+            results = [pool.submit(self.differences, *job) for job in jobs]
+        for (point, course), result in zip(jobs, results, strict=True):
+            with self.subTest(point=str(point), course=str(course)):
+                self.assertEqual(result.result(), [])
+
+    def test_the_model_ends_as_the_real_cluster_did(self):
+        compared = 0
+        for point in all_points():
+            last = point.siblings[-1]
+            course = Course.RESUME if last.path.name.endswith("finished") else Course.ROLLBACK
+            # A rollback keeps the node ids as they are, so it ends differently until all have changed.
+            if all(point.state().nodes[name].id == node.id for name, node in last.state().nodes.items()):
+                with self.subTest(point=str(point)):
+                    self.assertEqual(transcripts.stored(point)[course].end, transcripts.facts(last.state()))
+                    compared += 1
+        self.assertTrue(compared)
+
+    def copy(self, name):
+        original = point(name)
+        case = Path(tempfile.mkdtemp(dir=self.scratch)) / "upgrades" / original.case.name
+        shutil.copytree(original.case, case)
+        return Point(case / original.path.name)
+
+    def test_a_renamed_key_is_noticed(self):
+        for name, file, key, course in (
+            ("relay/03-held-first-node", "journal.ndjson", "step", Course.RESUME),
+            ("relay-rollback/02-held-first-node", "journal.ndjson", "original", Course.ROLLBACK),
+            ("rolling/02-apply-killed-after-stop", "plan.json", "hooks", Course.RESUME),
+        ):
+            # A build that has renamed the key finds as little in the original as this build does in the copy.
+            damaged = self.copy(name)
+            for path in damaged.case.glob(f"*/plan/{file}"):
+                path.write_text(path.read_text().replace(f'"{key}"', '"renamed"'))
+            with self.subTest(key=key):
+                self.assertTrue(self.differences(damaged, course))
+
+    def test_a_hook_that_runs_again_is_noticed(self):
+        damaged = self.copy("relay/04-apply-killed-in-upgrade-system")
+        for path in damaged.path.glob("plan/hooks/2-upgrade-system-*"):
+            path.unlink()
+        self.assertIn("hooks [", " ".join(self.differences(damaged, Course.RESUME)))
+
+    def test_another_call_of_a_hook_is_noticed(self):
+        exchanges = transcripts.stored(point("rolling/01-planned"))[Course.RESUME].exchanges
+        old = next(exchange for exchange in exchanges if exchange.hooks)
+        text = json.dumps(old.hooks)
+        more = [old.hooks[0], *(f"{call} RINGBRIDGE_NEW=1" for call in old.hooks)]
+        self.assertEqual(list(transcripts.compare(old, replace(old, hooks=more))), [])
+        for hooks in (
+            json.loads(text.replace("RINGBRIDGE_SSH=", "RINGBRIDGE_DESTINATION=")),
+            json.loads(text.replace("snapshot ", "snapshot --node ")),
+            old.hooks[1:],
+            old.hooks[::-1],
+            old.hooks * 2,
+        ):
+            with self.subTest(hooks=hooks):
+                self.assertTrue(list(transcripts.compare(old, replace(old, hooks=hooks))))
