@@ -4,9 +4,10 @@ import re
 import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
 from lab.cluster.node import Excuse, Node
-from lab.regressions.case import Case, Each, Stage
+from lab.regressions.case import Case, Each, Stage, UnmetError
 
 BOOTED = "stop-stack 3; boot-new 3"
 WITH_DEVICE = "cluster nodes=2 token=2000 qdevice; upgrade 2"
@@ -95,8 +96,10 @@ def _hung(node: Node, program: str) -> Iterator[None]:
     pids = [
         process.pid
         for process in node.host.processes()
-        if process.arguments and process.arguments[0].endswith(f"/{program}")
+        if process.arguments and Path(process.arguments[0]).name == program
     ]
+    if not pids:
+        raise UnmetError(f"{program} runs on {node.host.name}")
     node.host.signal(pids, signal.SIGSTOP)
     try:
         yield
