@@ -117,7 +117,4 @@ import Testing
         #expect(packets.contains { ($0[5] as? Int ?? 0) & 4 != 0 })
         #expect((diagram["total"] as? Int ?? 0) > 90_000)
     }
-
-    @Test func base64() {
-    }
 }
