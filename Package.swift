@@ -481,13 +481,25 @@ let package = Package(
             exclude: ["Released", "recorded-tool"],
             swiftSettings: settings
         ),
+        // The fuzz targets without libFuzzer, so that running their seed corpus needs no further build.
+        .target(
+            name: "FuzzSupport",
+            dependencies: [
+                "Captures", "ClusterLogs", "CmanNode", "CmanWire", "DaemonQueries", "Dissection", "EngineKit",
+                "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation", "TotemNode",
+                "TotemSecurity", "TotemWire", "UpgradeModel", "WireFormat",
+            ],
+            path: "Fuzzing/Sources/Fuzz",
+            swiftSettings: settings
+        ),
+        tests("Fuzz", ["FuzzSupport", "TestSupport"]),
         // No link, citation or source position of pages and sources leads nowhere.
         tests("Documentation"),
         // Whole programs against real corosync in network namespaces; needs root.
         .testTarget(
             name: "InteropTests",
             dependencies: ["ringbridge", "Laboratory", "LaboratorySupport", "TestSupport", "Captures", "CompatCases"],
-            exclude: ["Client", "Pacemaker/Host"],
+            exclude: ["Client"],
             swiftSettings: settings
         ),
     ]

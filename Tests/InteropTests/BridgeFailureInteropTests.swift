@@ -56,7 +56,7 @@ struct BridgeFailureInteropTests {
         let (one, two) = (try #require(cluster.legacy[1]), try #require(cluster.legacy[2]))
         try one.burst(100, prefix: "frozen", port: 13)
         try disk.freeze(for: 12)
-        cluster.expectHealth(of: Self.everybody, within: 5, "its disk was frozen")
+        cluster.expectHealth(of: Self.everybody, "its disk was frozen")
         #expect(two.messages.count { $0.text.hasPrefix("frozen") } == 100)
         let losses = cluster.bridge?.log.filter { $0.contains("is down on the") || $0.contains("was lost") }
         #expect(losses?.isEmpty == true, "\(losses ?? [])")

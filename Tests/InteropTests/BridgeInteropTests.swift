@@ -42,7 +42,7 @@ struct BridgeInteropTests {
         try rawThree.send(Array("from-three-raw".utf8), to: "clvmd")
         try four.send(cmanMessage("from-four-to-two", from: 4, to: 2, port: 13), to: "cman.13")
         try four.send(cmanMessage("from-four-to-all", from: 4, port: 13), to: "cman.13")
-        let arrived = waitUntil(within: 20) {
+        let arrived = waitUntil {
             rawThree.deliveries.contains { $0.node == 1 && $0.payload == Array("hello-raw".utf8) }
                 && three.deliveries.contains { $0.node == 1 && parse($0.payload) == (0, "hello-cman") }
                 && three.deliveries.contains { $0.node == 2 && parse($0.payload) == (3, "to-three") }
@@ -138,7 +138,7 @@ struct BridgeInteropTests {
         for (node, member) in cluster.legacy { #expect(member.departure == nil, "legacy member \(node) lost its membership") }
         let four = try #require(cluster.legacy[4])
         #expect(
-            waitUntil(within: 30) { four.messages.filter { $0.text.hasPrefix("outstanding") }.count == 200 },
+            waitUntil { four.messages.filter { $0.text.hasPrefix("outstanding") }.count == 200 },
             "legacy broadcasts were lost while the ring re-formed"
         )
         try cluster.startCorosync(2)
@@ -151,7 +151,7 @@ struct BridgeInteropTests {
         let client = try cluster.client(4, group: "cman.13")
         try client.send(cmanMessage("from the upgraded node", from: 4, port: 13), to: "cman.13")
         #expect(
-            waitUntil(within: 20) { three.messages.contains { $0.source == 4 && $0.text == "from the upgraded node" } },
+            waitUntil { three.messages.contains { $0.source == 4 && $0.text == "from the upgraded node" } },
             "a message of the node that has moved was lost:\n\(cluster.report())\ngroup: \(client.members(of: "cman.13"))"
         )
         try cluster.endCorosync(4) { $0.stop() }
@@ -169,11 +169,11 @@ struct BridgeInteropTests {
         cluster.expectHealth(of: [1, 2, 3, 4], "formed")
         let (one, daemon) = (try #require(cluster.legacy[1]), try #require(cluster.corosync[4]))
         let client = try cluster.client(4, group: "cman.13")
-        #expect(waitUntil(within: 30) { client.members(of: "cman.13").contains(1) })
+        #expect(waitUntil { client.members(of: "cman.13").contains(1) })
         var sent = 0
         func send(until words: String) {
             let known = daemon.log.count
-            let isSaid = waitUntil(within: 90) {
+            let isSaid = waitUntil {
                 sent += 1
                 try? one.send("bulk1-\(sent)", port: 13)
                 usleep(200_000)
@@ -187,7 +187,7 @@ struct BridgeInteropTests {
             try cluster.testbed.heal()
             send(until: "recovered ring \(network)")
         }
-        #expect(waitUntil(within: 60) { numbers(client.deliveries.map { parse($0.payload).text }, of: 1) == Array(1...sent) })
+        #expect(waitUntil { numbers(client.deliveries.map { parse($0.payload).text }, of: 1) == Array(1...sent) })
         try cluster.endLegacy(2) { try $0.leave() }
         try cluster.startCorosync(2)
         cluster.expectEverybodySees([1, 2, 3, 4], "node 2 has moved")
@@ -200,7 +200,7 @@ struct BridgeInteropTests {
         try cluster.form(legacy: [1], corosync: [2, 3])
         cluster.expectEverybodySees([1, 2, 3], "formed")
         try cluster.addToRing(9)
-        let agreed = waitUntil(within: 60) {
+        let agreed = waitUntil {
             usleep(200_000)
             return cluster.corosync.values.allSatisfy { (try? $0.quorum())?.votes == [1: 1, 2: 1, 3: 1, 9: 1] }
                 && cluster.legacy.values.allSatisfy { (try? $0.members()) == [1, 2, 3] }
@@ -221,10 +221,10 @@ struct BridgeInteropTests {
         let one = try #require(cluster.legacy[1])
         // Until the bridge has asked the legacy members, nobody listens for it, and it counts what comes instead of carrying it across.
         let listeners = Set(legacy).union([count])
-        #expect(waitUntil(within: 30) { listeners.isSubset(of: client.members(of: "cman.13")) }, "the proxies do not listen")
+        #expect(waitUntil { listeners.isSubset(of: client.members(of: "cman.13")) }, "the proxies do not listen")
         try one.burst(100, prefix: "bulk1", port: 13)
         try client.burst(100, prefix: cmanMessage("bulk\(count)", from: count, port: 13), to: "cman.13")
-        let arrived = waitUntil(within: 60) {
+        let arrived = waitUntil {
             numbers(client.deliveries.map { parse($0.payload).text }, of: 1) == Array(1...100)
                 && cluster.legacy.values.allSatisfy { numbers($0.messages.map(\.text), of: count) == Array(1...100) }
         }

@@ -27,7 +27,7 @@ final class CPGClient: Sendable {
     /// Waits until the client `child` is connected to the daemon of node `node`.
     init(_ child: TestProcess, ofNode node: UInt32) throws {
         self.child = child
-        guard waitUntil(within: 30, { child.lines.contains { $0.hasPrefix("READY") } }) else {
+        guard waitUntil({ child.lines.contains { $0.hasPrefix("READY") } }) else {
             throw CommandError(description: "the libcpg client of node \(node) does not connect: \(child.lines) \(child.errorLines)")
         }
     }
@@ -52,7 +52,7 @@ final class CPGClient: Sendable {
     /// Joins a group and waits for the membership that contains this client.
     func join(_ group: String) throws {
         try child.write("join \(group)")
-        guard waitUntil(within: 30, { child.lines.contains { $0.hasPrefix("MEMBERS \(group) ") } }) else {
+        guard waitUntil({ child.lines.contains { $0.hasPrefix("MEMBERS \(group) ") } }) else {
             throw CommandError(description: "joining \(group) did not complete: \(child.lines.suffix(5))")
         }
     }

@@ -150,7 +150,7 @@ final class CorosyncDaemon: Sendable {
     func stop() {
         // cman does not heed signals.
         if installation.runsCman { _ = try? tool(installation.command("cman_tool") + ["leave", "force"]) }
-        process.stop(within: 20)
+        process.stop()
     }
 
     /// Sends it a signal.

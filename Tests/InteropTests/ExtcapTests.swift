@@ -40,7 +40,7 @@ struct ExtcapTests {
         let capture = try host.start("extcap", command)
         func size() -> Int { (try? FileManager.default.attributesOfItem(atPath: file)[.size] as? Int) ?? 0 }
         // The header of the file is written when the capture has begun.
-        #expect(waitUntil(within: 60) { size() > 0 }, "\(capture.errorLines)")
+        #expect(waitUntil { size() > 0 }, "\(capture.errorLines)")
         let join = try #require(try TestSupport.datagrams(of: "corosync/needle2.4-udpu-aes256-sha1-form.pcap").first)
         for payload in [Array("no cluster says this".utf8), join.payload] {
             let message = "\(testbed.folder)/message"
@@ -52,9 +52,9 @@ struct ExtcapTests {
             try Ringbridge.run(["decode", file, "-Y", "not icmp", "-T", "fields", "-e", "dialect", "-e", "message"])
         }
         // Until then the file may end inside a packet.
-        #expect(waitUntil(within: 60) { (try? messages()) == "corosync-2\tjoin\n" })
+        #expect(waitUntil { (try? messages()) == "corosync-2\tjoin\n" })
         #expect(capture.stop())
-        #expect(waitUntil(within: 60) { !reader.isRunning })
+        #expect(waitUntil { !reader.isRunning })
         #expect(try messages() == "corosync-2\tjoin\n")
     }
 }

@@ -64,7 +64,7 @@ import Testing
             try host.run(["ln", "-sf", "/usr/bin/perl", "/tmp/\(name)"])
             let script = "my $s = IO::Socket::INET->new(Proto => 'udp', LocalAddr => '10.77.1.1:\(port)') or die; warn 'bound'; sleep"
             let daemon = try host.start(name, ["/tmp/\(name)", "-MIO::Socket::INET", "-e", script])
-            try #require(waitUntil(within: 40) { !daemon.isRunning || daemon.errorLines.contains { $0.hasPrefix("bound") } })
+            try #require(waitUntil { !daemon.isRunning || daemon.errorLines.contains { $0.hasPrefix("bound") } })
             return daemon
         }
 
@@ -77,7 +77,7 @@ import Testing
         func statusOfRunningRelay() throws -> String {
             var text = ""
             try #require(
-                waitUntil(within: 40) {
+                waitUntil {
                     text = (try? status()) ?? ""
                     return text.hasSuffix("exit 1")
                 },
@@ -89,7 +89,7 @@ import Testing
 
     /// Waits for a line of the log that contains `text`.
     private static func line(of process: TestProcess, with text: String) throws -> String {
-        _ = waitUntil(within: 40) { process.errorLines.contains { $0.contains(text) } }
+        _ = waitUntil { process.errorLines.contains { $0.contains(text) } }
         return try #require(process.errorLines.first { $0.contains(text) }, "\(process.errorLines)")
     }
 
@@ -103,7 +103,7 @@ import Testing
         let advice = "\(name) active: \(Self.fencing)"
         let logged = try Self.line(of: node.guardProcess, with: "no heartbeat from the relay")
         #expect(logged.contains(advice) && logged.contains("never run `reboot`"))
-        #expect(waitUntil(within: 40) { !corosync.isRunning })
+        #expect(waitUntil { !corosync.isRunning })
         #expect(bystander.isRunning && pacemaker.isRunning)
         let unanswered = try node.status()
         #expect(unanswered.contains(Self.notice) && unanswered.contains(advice) && unanswered.hasSuffix("exit 2"), "\(unanswered)")
@@ -115,7 +115,7 @@ import Testing
         #expect(try Self.line(of: node.relay, with: "ready").contains(advice))
         let second = try node.startDaemon("corosync", port: 5406)
         #expect(try Self.line(of: node.guardProcess, with: "has not been fenced").contains(advice))
-        #expect(waitUntil(within: 40) { !second.isRunning })
+        #expect(waitUntil { !second.isRunning })
         let answered = try node.statusOfRunningRelay()
         #expect(answered.contains("next step: \(Self.fencing)") && !answered.contains("start it"), "\(answered)")
 
@@ -131,7 +131,7 @@ import Testing
         let corosync = try node.startDaemon("corosync", port: 5406)
         try node.loseRelay()
         #expect(try Self.line(of: node.guardProcess, with: "no heartbeat from the relay").contains("then start corosync and Pacemaker"))
-        #expect(waitUntil(within: 40) { !corosync.isRunning })
+        #expect(waitUntil { !corosync.isRunning })
         try node.restartRelay()
         let status = try node.statusOfRunningRelay()
         #expect(status.contains(Self.notice) && !status.contains(Self.fencing), "\(status)")

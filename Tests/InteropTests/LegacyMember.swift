@@ -67,8 +67,10 @@ final class LegacyMember: Sendable {
         let before = events.count
         try child.write("members")
         var answer: Set<UInt32> = []
-        _ = waitUntil(within: 2) {
-            guard let event = events.dropFirst(before).first(where: { $0.event == "members" }) else { return false }
+        _ = waitUntil {
+            guard let event = events.dropFirst(before).first(where: { $0.event == "members" }) else {
+                return !child.isRunning
+            }
             answer = Set(event.members?.map(\.id) ?? [])
             return true
         }
@@ -105,7 +107,7 @@ final class LegacyMember: Sendable {
     /// Orderly leave, and end.
     func leave() throws {
         try child.write("quit")
-        _ = waitUntil(within: 20) { !child.isRunning }
+        _ = waitUntil { !child.isRunning }
         child.killAndWait()
     }
 

@@ -76,7 +76,7 @@ final class MixedCluster {
     func form(legacy legacyNodes: [UInt32], corosync corosyncNodes: [UInt32]) throws {
         for node in legacyNodes { try startLegacy(node) }
         // They are let in one after the other.
-        let formed = waitUntil(within: 40 + 10 * Double(legacyNodes.count)) {
+        let formed = waitUntil(within: testTimeout + 10 * Double(legacyNodes.count)) {
             legacy.values.allSatisfy { (try? $0.members()) == Set(legacyNodes) }
         }
         #expect(formed, "the legacy members do not form a cluster")
@@ -200,12 +200,11 @@ final class MixedCluster {
     /// Waits until every member of both sides, legacy members and real corosync daemons, sees exactly `members` and is quorate.
     func expectEverybodySees(
         _ members: Set<UInt32>,
-        within seconds: Double = 60,
         _ what: String,
         at location: SourceLocation = #_sourceLocation
     ) {
         var last = ""
-        let agreed = waitUntil(within: seconds) {
+        let agreed = waitUntil {
             let differences = differences(from: members)
             last = differences.joined(separator: "; ")
             if !differences.isEmpty { usleep(200_000) }
@@ -238,12 +237,11 @@ final class MixedCluster {
     /// who are asked just before and just after do not both times deny it.
     func expectHealth(
         of members: Set<UInt32>,
-        within seconds: Double = 120,
         _ what: String,
         at location: SourceLocation = #_sourceLocation
     ) {
         var last: [String] = []
-        let isHealthy = waitUntil(within: seconds) {
+        let isHealthy = waitUntil {
             let before = differences(from: members)
             let status = (try? bridge?.status()) ?? ""
             guard status.hasPrefix("cluster \(Self.name): healthy") else {

@@ -103,7 +103,7 @@ struct NetworkSurveyTests {
         let sender = try cluster.hosts[1].start("sender", ["bash", "-c", script])
         defer { sender.killAndWait() }
         var found: Report.Check?
-        _ = waitUntil(within: 40) {
+        _ = waitUntil {
             found = try? cluster.check(and: ["generation"])["generation"]
             return found?.verdict == "fail"
         }
@@ -117,7 +117,7 @@ struct NetworkSurveyTests {
         let bridge = try #require(cluster.bridge)
         func expect(_ words: String, on host: Testbed.Host? = nil) {
             var text = ""
-            _ = waitUntil(within: 60) {
+            _ = waitUntil {
                 text = (try? bridge.check(on: host)) ?? ""
                 return text.contains(words)
             }

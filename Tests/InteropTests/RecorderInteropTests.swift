@@ -37,10 +37,10 @@ struct RecorderInteropTests {
 
             """
         let daemons = try hosts.enumerated().map { try CorosyncDaemon(node: UInt32($0 + 1), on: $1, configuration: configuration) }
-        try #require(try waitUntil(within: 120) { try daemons[0].quorum().isQuorate }, "\(daemons[0].log)")
+        try #require(try waitUntil { try daemons[0].quorum().isQuorate }, "\(daemons[0].log)")
         let command = [Ringbridge.program, "record", "--directory", directory, "--after", "600"]
         let recorder = try hosts[0].start("recorder", ServiceUnit.recorder.command(writing: testbed.folder) + command)
-        func hasLogged(_ text: String) -> Bool { waitUntil(within: 120) { recorder.errorLines.contains { $0.contains(text) } } }
+        func hasLogged(_ text: String) -> Bool { waitUntil { recorder.errorLines.contains { $0.contains(text) } } }
         func messages(_ filter: String) throws -> [Substring] {
             let files = try FileManager.default.contentsOfDirectory(atPath: directory).map { "\(directory)/\($0)" }
             return try Ringbridge.run(["decode", "--key", key, "-Y", filter, "-T", "fields", "-e", "message"] + files).split(
@@ -55,12 +55,12 @@ struct RecorderInteropTests {
             hasLogged("not quorate") && hasLogged("saved the recent packets to \(directory)/node1-ring-"),
             "\(recorder.errorLines)"
         )
-        #expect(waitUntil(within: 120) { (try? messages("udp.dstport == 7404")) == ["unknown"] })
+        #expect(waitUntil { (try? messages("udp.dstport == 7404")) == ["unknown"] })
 
         // The file is still open, and takes the peer's return too.
         let returned = try CorosyncDaemon(node: 2, on: hosts[1], configuration: configuration)
         #expect(
-            waitUntil(within: 120) { (try? messages("totem.commit-token && ip.src == 10.77.2.2"))?.isEmpty == false },
+            waitUntil { (try? messages("totem.commit-token && ip.src == 10.77.2.2"))?.isEmpty == false },
             "\(returned.log)"
         )
         #expect(recorder.stop(within: 60))

@@ -88,7 +88,7 @@ struct ReloadInteropTests {
         private func expect(_ members: [UInt32], expectedVotes: Int, _ what: String) {
             let votes = Dictionary(uniqueKeysWithValues: members.map { ($0, 1) })
             let line = "votes=\(members.count) expected=\(expectedVotes)"
-            let agreed = waitUntil(within: 40) {
+            let agreed = waitUntil {
                 usleep(100_000)
                 return ours.lines.last { $0.hasPrefix("quorum ") }?.hasSuffix(line) == true
                     && daemons.values.allSatisfy { daemon in

@@ -84,7 +84,7 @@ struct SecurityInteropTests {
     private func start(_ arguments: [String], sign: String) throws -> TestProcess {
         let folder = "RUNTIME_DIRECTORY=\(testbed.folder)"
         let child = try host.start(arguments[0], ["env", folder, Ringbridge.program] + arguments)
-        guard waitUntil(within: 20, { child.errorLines.contains { $0.contains(sign) } }) else {
+        guard waitUntil({ child.errorLines.contains { $0.contains(sign) } }) else {
             throw CommandError(description: "\(arguments[0]) does not say \(sign): \(child.errorLines)")
         }
         return child
@@ -139,7 +139,7 @@ struct SecurityInteropTests {
         #expect(try privileges(of: bridge) == expected([1, 10, 12, 13, 14, 23]))
         let socket = "\(testbed.folder)/bridge.sock"
         #expect(
-            waitUntil(within: 10) {
+            waitUntil {
                 (try? run([Ringbridge.program, "status", "--socket", socket], mayFail: true))?.contains("node2") == true
             }
         )
@@ -150,7 +150,7 @@ struct SecurityInteropTests {
         let decoder = try host.start("decode", [Ringbridge.program, "decode", "-i", "lo"])
         var last: Set<String> = []
         #expect(
-            waitUntil(within: 10) {
+            waitUntil {
                 last = (try? privileges(of: decoder)) ?? []
                 return last == expected([1])
             },
@@ -172,9 +172,9 @@ struct SecurityInteropTests {
             try host.run(["bash", "-c", "printf '%0200d' 0 > /dev/udp/10.77.1.1/\(port)"])
         }
         try send(to: 5405, from: member)
-        #expect(waitUntil(within: 10) { relay.errorLines.contains { $0.contains("authentication with the key of the old nodes") } })
+        #expect(waitUntil { relay.errorLines.contains { $0.contains("authentication with the key of the old nodes") } })
         try send(to: 5408, from: stranger)
-        #expect(waitUntil(within: 10) { relay.errorLines.contains { $0.contains("refused: a packet: it contains the address 10.77.1.9") } })
+        #expect(waitUntil { relay.errorLines.contains { $0.contains("refused: a packet: it contains the address 10.77.1.9") } })
         let status = try run([Ringbridge.program, "status", "--socket", "\(testbed.folder)/relay.sock"], mayFail: true)
         #expect(status.contains("relay of node1"))
 
@@ -182,7 +182,7 @@ struct SecurityInteropTests {
         for event in ["refused-packet", "request"] {
             if event == "request" { relay.kill(SIGUSR1) }
             var file: Substring?
-            _ = waitUntil(within: 30) {
+            _ = waitUntil {
                 let text = try? run([Ringbridge.program, "status", "--socket", "\(testbed.folder)/relay.sock"], mayFail: true)
                 file = text?.split(whereSeparator: \.isWhitespace).first { $0.contains("/relay-old-\(event)-") }
                 usleep(200_000)

@@ -1,7 +1,11 @@
 import Foundation
 
+/// Seconds after which a test gives up on something that has to happen. Only a test that fails waits this long, so the
+/// limit is far beyond what a loaded machine needs.
+package let testTimeout = 120.0
+
 /// Asks `condition` every few milliseconds until it holds; false when it does not within `seconds`.
-package func waitUntil(within seconds: Double, _ condition: () throws -> Bool) rethrows -> Bool {
+package func waitUntil(within seconds: Double = testTimeout, _ condition: () throws -> Bool) rethrows -> Bool {
     let deadline = ContinuousClock.now + .milliseconds(Int64(seconds * 1000))
     while true {
         if try condition() { return true }

@@ -12,7 +12,7 @@ package struct SwitchCapture: Sendable {
         self.file = file
         let command = ["tcpdump", "-i", "br0", "-U", "-s", "0", "-B", "131072", "-w", file]
         let tcpdump = try TestProcess("tcpdump", command, entering: laboratory.enterSwitch)
-        guard waitUntil(within: 30, { tcpdump.errorLines.contains { $0.contains("listening on") } }) else {
+        guard waitUntil({ tcpdump.errorLines.contains { $0.contains("listening on") } }) else {
             throw CommandError(description: "tcpdump does not start: \(tcpdump.errorLines)")
         }
         self.tcpdump = tcpdump
@@ -26,7 +26,7 @@ package struct SwitchCapture: Sendable {
         guard sofar.dropped == 0 else {
             throw CommandError(description: "the capture lacks \(sofar.dropped) packets that the kernel dropped")
         }
-        guard try waitUntil(within: 30, { try counters().captured >= sofar.received }) else {
+        guard try waitUntil({ try counters().captured >= sofar.received }) else {
             throw CommandError(description: "tcpdump does not write all \(sofar.received) packets: \(tcpdump.errorLines.suffix(1))")
         }
     }
@@ -36,7 +36,7 @@ package struct SwitchCapture: Sendable {
         tcpdump.kill(SIGUSR1)
         // tcpdump: 7 packets captured, 9 packets received by filter, 0 packets dropped by kernel
         var numbers: [Int] = []
-        let hasAnswered = waitUntil(within: 30) {
+        let hasAnswered = waitUntil {
             numbers = tcpdump.errorLines.dropFirst(known).first?.split(separator: " ").compactMap { Int($0) } ?? []
             return numbers.count >= 3
         }

@@ -75,7 +75,7 @@ package final class TestProcess: Sendable {
     package var identifier: Int32? {
         guard isInNamespaces else { return isRunning ? process.processIdentifier : nil }
         var program: HostProcess?
-        _ = waitUntil(within: 10) {
+        _ = waitUntil {
             guard isRunning else { return true }
             program = HostProcess.started(by: process.processIdentifier)
             return program != nil
@@ -116,7 +116,7 @@ package final class TestProcess: Sendable {
 
     /// Asks it to end, and waits; after `seconds` it is killed, and the answer is false.
     @discardableResult
-    package func stop(within seconds: Double = 10) -> Bool {
+    package func stop(within seconds: Double = 20) -> Bool {
         kill(SIGTERM)
         if waitUntil(within: seconds, { !isRunning }) { return true }
         killAndWait()

@@ -23,9 +23,6 @@ package final class Testbed: Sendable {
         if ProcessInfo.processInfo.environment["RINGBRIDGE_KEEP"] == nil { try? FileManager.default.removeItem(atPath: folder) }
     }
 
-    /// The directory that every host has as /mnt.
-    package var sharedFolder: String { laboratory.sharedDirectory }
-
     /// Adds the host `node<number>` and boots it.
     package func addHost(_ number: Int, addresses: [String], system: Laboratory.System = .init()) throws -> Host {
         let machine = try laboratory.addHost("node\(number)", number: number, interfaces: [addresses.map(Self.withPrefixLength)])

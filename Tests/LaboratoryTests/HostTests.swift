@@ -103,34 +103,34 @@ struct HostTests {
     func signalsToTheParentReachTheProgram(_ signal: Int32) throws {
         let host = try bench.addHost(1)
         let parent = try TestProcess("parent", host.boot().enter + ["sleep", "600"])
-        try #require(waitUntil(within: 30) { host.processes.map(\.arguments) == [["sleep", "600"]] })
+        try #require(waitUntil { host.processes.map(\.arguments) == [["sleep", "600"]] })
         #expect(parent.identifier.flatMap(HostProcess.started) == host.processes.first)
         parent.kill(signal)
-        #expect(waitUntil(within: 30) { host.processes.isEmpty })
+        #expect(waitUntil { host.processes.isEmpty })
     }
 
     @Test func initReapsOrphans() throws {
         let host = try bench.addHost(1)
         let starter = try TestProcess("starter", ["setsid", "--fork", "sleep", "600"], entering: host.boot().enter)
-        try #require(waitUntil(within: 30) { host.processes.map(\.name) == ["sleep"] })
+        try #require(waitUntil { host.processes.map(\.name) == ["sleep"] })
         let orphan = try #require(host.processes.first).pid
         kill(orphan, SIGKILL)
-        #expect(waitUntil(within: 30) { state(of: orphan) == nil && !starter.isRunning })
+        #expect(waitUntil { state(of: orphan) == nil && !starter.isRunning })
     }
 
     @Test func resumeContinuesWhatPauseHasStopped() throws {
         let host = try bench.addHost(1)
         let access = try host.boot()
         let sleepers = try (0..<2).map { try TestProcess("sleeper \($0)", ["sleep", "600"], entering: access.enter) }
-        try #require(waitUntil(within: 30) { host.processes.map(\.name) == ["sleep", "sleep"] })
+        try #require(waitUntil { host.processes.map(\.name) == ["sleep", "sleep"] })
         let (running, hung) = (try #require(sleepers[0].identifier), try #require(sleepers[1].identifier))
         kill(hung, SIGSTOP)
-        try #require(waitUntil(within: 30) { state(of: hung) == "T" })
+        try #require(waitUntil { state(of: hung) == "T" })
 
         try host.pause()
-        #expect(waitUntil(within: 30) { state(of: running) == "T" })
+        #expect(waitUntil { state(of: running) == "T" })
         host.resume()
-        #expect(waitUntil(within: 30) { state(of: running) == "S" })
+        #expect(waitUntil { state(of: running) == "S" })
         #expect(state(of: hung) == "T")
 
         try host.pause()
@@ -144,7 +144,7 @@ struct HostTests {
         let host = try bench.addHost(1)
         let first = try host.boot()
         kill(first.initPID, SIGKILL)
-        try #require(waitUntil(within: 30) { state(of: first.initPID) == nil })
+        try #require(waitUntil { state(of: first.initPID) == nil })
         #expect(throws: LaboratoryError.self) { try host.pause() }
         #expect(try host.boot().shell("uname -n") == "node1")
         #expect(!first.succeeds("true"), "the command prefix of an earlier boot")

@@ -30,7 +30,7 @@ struct LineProtocolTests {
         func ask(_ request: String) throws -> Reply {
             let known = process.lines.count
             try process.write(request)
-            try #require(waitUntil(within: 60) { process.lines.count > known }, "no reply to \(request): \(process.errorLines)")
+            try #require(waitUntil { process.lines.count > known }, "no reply to \(request): \(process.errorLines)")
             let reply = try Reply(process.lines[known])
             try #require(reply.error == nil, "\(request)")
             return reply
@@ -53,12 +53,12 @@ struct LineProtocolTests {
 
         let started = try TestProcess("sleeper", ["sleep", "600"], entering: enter)
         func processes() throws -> [HostProcess] { try #require(program.ask(#"{"op":"processes","host":"node1"}"#).processes) }
-        try #require(try waitUntil(within: 30) { try processes().map(\.arguments) == [["sleep", "600"]] })
+        try #require(try waitUntil { try processes().map(\.arguments) == [["sleep", "600"]] })
         let sleeper = try #require(try processes().first).pid
         try program.ask(#"{"op":"pause","host":"node1"}"#)
-        #expect(waitUntil(within: 30) { state(of: sleeper) == "T" })
+        #expect(waitUntil { state(of: sleeper) == "T" })
         try program.ask(#"{"op":"resume","host":"node1"}"#)
-        #expect(waitUntil(within: 30) { state(of: sleeper) == "S" })
+        #expect(waitUntil { state(of: sleeper) == "S" })
         try program.ask(#"{"op":"cable","host":"node1","network":0,"plugged":false}"#)
         let index = try run(enter + ["cat", "/sys/class/net/eth0/ifindex"])
         try program.ask(#"{"op":"replug","host":"node1"}"#)
@@ -92,8 +92,8 @@ struct LineProtocolTests {
         try #require(try witnesses() == 2)
 
         if isKilled { program.process.kill(SIGKILL) } else { try program.process.closeInput() }
-        #expect(waitUntil(within: 30) { !program.process.isRunning && pids.allSatisfy { state(of: $0) == nil } })
-        #expect(try waitUntil(within: 60) { try witnesses() == 0 })
+        #expect(waitUntil { !program.process.isRunning && pids.allSatisfy { state(of: $0) == nil } })
+        #expect(try waitUntil { try witnesses() == 0 })
         #expect(FileManager.default.fileExists(atPath: directory + "/node1/var/log"))
         withExtendedLifetime((observer, sleepers)) {}
     }

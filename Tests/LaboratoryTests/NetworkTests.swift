@@ -15,7 +15,7 @@ struct NetworkTests {
         try bench.addHost(2).boot()
         #expect(try !run(one.enterNetwork + ["ip", "address"]).contains("tentative"))
         for address in ["10.83.0.2", "10.83.1.2", "fd83:1::2"] {
-            #expect(try waitUntil(within: 30) { try one.reaches(address) }, "\(address)")
+            #expect(try waitUntil { try one.reaches(address) }, "\(address)")
         }
         for group in ["239.1.2.3", "ff15::1"] { #expect(try run(one.enterNetwork + ["ip", "route", "get", group]).contains("dev eth")) }
     }
@@ -29,10 +29,10 @@ struct NetworkTests {
 
         let second = try host.boot()
         #expect(try carriers(second) == "0 1")
-        #expect(try waitUntil(within: 30) { try other.reaches("10.83.1.1") })
+        #expect(try waitUntil { try other.reaches("10.83.1.1") })
         #expect(try !other.reaches("10.83.0.1"))
         try host.setCable(network: 0, plugged: true)
-        #expect(try waitUntil(within: 30) { try other.reaches("10.83.0.1") })
+        #expect(try waitUntil { try other.reaches("10.83.0.1") })
     }
 
     @Test func replugCreatesNewInterfacesWithTheSameAddresses() throws {
@@ -42,14 +42,14 @@ struct NetworkTests {
         try host.replug()
         #expect(try access.shell("cat /sys/class/net/eth1/ifindex") != index)
         #expect(try access.shell("cat /sys/class/net/eth1/address") == "02:77:00:00:01:01")
-        for address in ["10.83.0.1", "fd83:1::1"] { #expect(try waitUntil(within: 30) { try other.reaches(address) }, "\(address)") }
+        for address in ["10.83.0.1", "fd83:1::1"] { #expect(try waitUntil { try other.reaches(address) }, "\(address)") }
     }
 
     @Test func twoLaboratoriesWithTheSameAddressesDoNotMeet() throws {
         let other = try Bench()
         let (alone, neighbour) = (try bench.addHost(1).boot(), try other.addHost(1).boot())
         try other.addHost(2).boot()
-        #expect(try waitUntil(within: 30) { try neighbour.reaches("10.83.0.2") })
+        #expect(try waitUntil { try neighbour.reaches("10.83.0.2") })
         #expect(try !alone.reaches("10.83.0.2"))
         withExtendedLifetime(other) {}
     }
@@ -85,7 +85,7 @@ struct NetworkTests {
         #expect(try hosts[0].shell("corosync -v | head -n 1") != hosts[1].shell("corosync -v | head -n 1"))
         let daemons = try hosts.map { try TestProcess("corosync", ["corosync", "-f"], entering: $0.enter) }
         // The tool exits with 0 only if the node has quorum, which takes both votes.
-        let isOneRing = waitUntil(within: 60) { hosts.allSatisfy { $0.succeeds("corosync-quorumtool -s") } }
+        let isOneRing = waitUntil { hosts.allSatisfy { $0.succeeds("corosync-quorumtool -s") } }
         #expect(isOneRing, "\(daemons.map { $0.errorLines.suffix(10) })")
     }
 }

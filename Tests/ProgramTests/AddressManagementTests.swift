@@ -25,7 +25,7 @@ import Testing
     }
 
     static func wait(_ what: String, until condition: () throws -> Bool) throws {
-        let end = Date().addingTimeInterval(40)
+        let end = Date().addingTimeInterval(testTimeout)
         while Date() < end {
             if try condition() { return }
             usleep(50_000)

@@ -1,5 +1,6 @@
 import ClusterTransport
 import Foundation
+import LaboratorySupport
 import LinuxRuntime
 import NodeProgram
 import TestSupport
@@ -125,7 +126,7 @@ final class BridgedSite {
     /// Ends the bridge in order; its exit status.
     func stopBridge() -> Int32? {
         bridge?.send(signal: SIGTERM)
-        let end = Date().addingTimeInterval(40)
+        let end = Date().addingTimeInterval(testTimeout)
         while bridge?.exitStatus() == nil, Date() < end { usleep(20_000) }
         defer { bridge = nil }
         return bridge?.exitStatus()

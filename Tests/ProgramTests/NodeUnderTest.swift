@@ -31,8 +31,8 @@ final class NodeUnderTest {
     var messages: [String] { client.lines.filter { $0.hasPrefix("message ") } }
 
     /// Waits until `condition` holds for what the node has said; the bound only serves to fail instead of hanging.
-    func wait(_ what: String, seconds: Double = 40, until condition: ([String]) -> Bool) throws {
-        let end = Date().addingTimeInterval(seconds)
+    func wait(_ what: String, until condition: ([String]) -> Bool) throws {
+        let end = Date().addingTimeInterval(testTimeout)
         while Date() < end {
             client.poll()
             if condition(client.lines) { return }

@@ -19,7 +19,7 @@ struct GatewayInteropTests {
     /// Every client receives every burst of `rounds` once, unchanged and in order.
     private func expect(_ rounds: [String], at clients: Clients, header: Int = 0) throws {
         for (client, _) in clients.joined() {
-            _ = waitUntil(within: 120) { client.deliveries.count >= 4 * Self.burst * rounds.count }
+            _ = waitUntil { client.deliveries.count >= 4 * Self.burst * rounds.count }
             let texts = client.deliveries.map { String(decoding: $0.payload.dropFirst($0.node > 2 ? header : 0), as: UTF8.self) }
             try #require(texts.count == 4 * Self.burst * rounds.count)
             for sender in 0..<4 {
@@ -34,7 +34,7 @@ struct GatewayInteropTests {
         func members(_ process: TestProcess) -> String? { process.lines.last { $0.hasPrefix("MEMBERS orders ") } }
         let before = clients.joined().map { members($0.process) }
         try fault()
-        #expect(waitUntil(within: 120) { zip(clients.joined(), before).allSatisfy { members($0.process) != $1 } })
+        #expect(waitUntil { zip(clients.joined(), before).allSatisfy { members($0.process) != $1 } })
     }
 
     @Test func twoSitesSurviveDelayCutsAndKills() throws {
@@ -93,7 +93,7 @@ struct GatewayInteropTests {
         try first.waitUntilConnected()
         let second = try sites.startGateway(on: sites.addGatewayHost(node: 3, in: [0, 1]), node: 3, in: [0, 1], "")
         try send("a", from: clients)
-        #expect(waitUntil(within: 120) { second.process.errorLines.contains { $0.contains("node 4 already carries group") } })
+        #expect(waitUntil { second.process.errorLines.contains { $0.contains("node 4 already carries group") } })
         try expect(["a"], at: clients, header: 12)
         let original = try #require(clients[0][0].client.deliveries.first { $0.node == 2 })
         let copy = try #require(clients[1][0].client.deliveries.first { $0.payload.dropFirst(12).elementsEqual(original.payload) })
@@ -104,7 +104,7 @@ struct GatewayInteropTests {
         )
 
         _ = try sites.clients(in: "crmd")
-        #expect(waitUntil(within: 120) { first.process.errorLines.contains { $0.contains("Pacemaker runs on node") } })
+        #expect(waitUntil { first.process.errorLines.contains { $0.contains("Pacemaker runs on node") } })
     }
 
     /// A measurement, not a check (docs/performance.md#the-gateway).

@@ -36,7 +36,7 @@ final class GatewaySites {
         }
 
         func wait(for what: String, _ condition: (Status) -> Bool) throws {
-            let holds = waitUntil(within: 120) {
+            let holds = waitUntil {
                 usleep(200_000)
                 return !process.isRunning || status.map(condition) == true
             }
@@ -118,7 +118,7 @@ final class GatewaySites {
     }
 
     func wait(for daemon: CorosyncDaemon, _ condition: (CorosyncDaemon.Quorum) -> Bool) throws {
-        let holds = try waitUntil(within: 120) {
+        let holds = try waitUntil {
             usleep(200_000)
             return condition(try daemon.quorum())
         }
@@ -161,7 +161,7 @@ final class GatewaySites {
     func setCut(_ isCut: Bool) throws {
         let (cable, command) = (try #require(cable), isCut ? "cut" : "heal")
         try cable.write(command)
-        try #require(waitUntil(within: 60) { cable.lines.last == command }, "\(cable.errorLines)")
+        try #require(waitUntil { cable.lines.last == command }, "\(cable.errorLines)")
     }
 
     /// Starts a gateway with the restrictions of its unit. With one ring it uses the cable, at which `east` listens.

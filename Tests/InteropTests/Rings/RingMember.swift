@@ -72,7 +72,7 @@ final class CorosyncMember: RingMember {
             name: configuration.address(Int(node)),
             of: installation
         )
-        guard waitUntil(within: 20, { [daemon] in daemon.log.contains { $0.contains(installation.readySign) } }) else {
+        guard waitUntil({ [daemon] in daemon.log.contains { $0.contains(installation.readySign) } }) else {
             throw CommandError(description: "corosync \(node) does not start: \(daemon.log.suffix(5))")
         }
         client = try daemon.client(command)
@@ -223,7 +223,7 @@ final class RingbridgeMember: RingMember {
 
     func expect(votes: Int) throws { try child.write("expected \(votes)") }
 
-    func leave() { child.stop(within: 20) }
+    func leave() { child.stop() }
 
     func kill() { child.killAndWait() }
 

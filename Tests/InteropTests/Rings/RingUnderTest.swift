@@ -125,7 +125,7 @@ final class RingUnderTest {
     /// Waits until `nodes` all say `quorum`.
     private func awaitQuorum(_ quorum: RingQuorum, of nodes: [Int]) {
         var views: [Int: RingQuorum] = [:]
-        let isAgreed = waitUntil(within: 30) {
+        let isAgreed = waitUntil {
             for node in nodes { views[node] = (try? members[node]?.ringView())?.quorum }
             return nodes.allSatisfy { views[$0] == quorum }
         }
@@ -204,7 +204,7 @@ final class RingUnderTest {
     /// Waits until the nodes of every part see each other and nobody else, with one vote each, in the ring, in quorum and in the group.
     private func awaitAgreement(_ what: String) -> Bool {
         var last: [String] = []
-        let agreed = waitUntil(within: 90) {
+        let agreed = waitUntil {
             last = []
             for part in components(Set(members.keys)) {
                 let votes = Dictionary(uniqueKeysWithValues: part.map { (UInt32($0), 1) })
@@ -250,7 +250,7 @@ final class RingUnderTest {
         func received(_ node: Int) -> [DeliveryLog.Message] {
             members[node]?.log.messages(since: starts[node] ?? 0).filter(wanted.contains) ?? []
         }
-        let isComplete = waitUntil(within: 90) {
+        let isComplete = waitUntil {
             usleep(20_000)
             return nodes.allSatisfy { node in
                 // Most of the time there are too few, which is quickly seen.
@@ -312,7 +312,7 @@ final class RingUnderTest {
             var status = ""
             let wanted =
                 hasOldNodes ? "\(kinds.count { $0 == .upgraded }) of \(kinds.count) nodes upgraded" : "the relays are not needed any more"
-            let isRight = waitUntil(within: 10) {
+            let isRight = waitUntil {
                 status = (try? member.status()) ?? ""
                 return status.contains(wanted)
             }

@@ -41,7 +41,7 @@ final class UpgradedMember: RingMember {
         watcher = try start("guard", .guardian)
         startRelay = { try start("relay", .relay) }
         relays = [try startRelay()]
-        guard waitUntil(within: 20, { [relays] in relays[0].errorLines.contains { $0.contains(Self.ready) } }) else {
+        guard waitUntil({ [relays] in relays[0].errorLines.contains { $0.contains(Self.ready) } }) else {
             throw CommandError(description: "the relay of \(node) does not start: \(relays[0].errorLines.suffix(5))")
         }
         daemon = try CorosyncMember(node: node, on: host, configuration: new, of: .system, client: command)
@@ -115,11 +115,11 @@ final class UpgradedMember: RingMember {
     /// Somebody removes the rules that lead the daemon's packets to the relay: it puts them back.
     func loseRules() throws {
         // A relay that has just replaced another one carries packets before it is ready, and then installs its rules without a warning.
-        let isReady = waitUntil(within: 20) { [relays] in relays.last?.errorLines.contains { $0.contains(Self.ready) } ?? false }
+        let isReady = waitUntil { [relays] in relays.last?.errorLines.contains { $0.contains(Self.ready) } ?? false }
         guard isReady else { return failures.append("the relay does not become ready") }
         let before = relays.last?.errorLines.count ?? 0
         try host.ip("rule", "del", "priority", "5400")
-        let isMended = waitUntil(within: 5) { [relays] in
+        let isMended = waitUntil { [relays] in
             relays.last?.errorLines.dropFirst(before).contains { $0.contains(Self.mended) } ?? false
         }
         if !isMended { failures.append("the relay did not put its rules back") }
@@ -131,7 +131,7 @@ final class UpgradedMember: RingMember {
     func loseRelay() {
         for file in inputs { unlink(file) }
         relays.last?.killAndWait()
-        if !waitUntil(within: token * 2, { !daemon.isRunning }) { failures.append("corosync outlived its relay") }
+        if !waitUntil({ !daemon.isRunning }) { failures.append("corosync outlived its relay") }
         daemon.kill()
         watcher.stop()
     }

@@ -3,8 +3,15 @@ import LaboratorySupport
 import TestSupport
 import Testing
 
+/// Why the schedulers cannot run here, or nil.
+private let missing = Requirements.missing ?? DebianRoot.missing
+
+@Test func pacemakerIsNotSkippedInCI() {
+    #expect(!Requirements.mustRun || missing == nil)
+}
+
 /// `ringbridge check` with the real crm_simulate of Pacemaker 2.1.5 and 3.0.0.
-@Suite(.enabled(if: PacemakerSystems.missing == nil, Comment(rawValue: PacemakerSystems.missing ?? "")))
+@Suite(Lanes(2), .enabled(if: missing == nil, Comment(rawValue: missing ?? "")))
 struct SchedulerInteropTests {
     /// The lines of the report for a cluster of three with `resources`, with single spaces.
     private func check(_ resources: String, schema: String = "pacemaker-3.7") throws -> [String] {
