@@ -8,20 +8,25 @@ RELEASE := --manifest-cache none -c release -Xswiftc -cross-module-optimization 
 
 # Suites by the target that runs them. `make test` runs every suite that is not named here, so a new one cannot be left out.
 # `make test-long`: those that compute for half a minute or more, and those that run programs against real timers.
-LONG := Fixtures|Simulation|WiresharkPlugin|RingGateway
+LONG := Fixtures|Fuzz|Simulation|WiresharkPlugin|RingGateway
 PROGRAMS := Laboratory|Program
 # `make check` does not optimise and installs no programs, so it skips these as well.
 NOT_IN_CHECK := Compatibility|Dissection|Sides
 
 # `make test-interop` runs these one after the other, and then its other suites: all at once, their daemons starve two cores.
-PACEMAKER := ^InteropTests\.(Pacemaker|Scheduler)InteropTests
 RINGS := ^InteropTests\.RingInteropTests
 BRIDGES := ^InteropTests\.Bridge
+
+# FROM_SCRATCH=1 compiles each module of the test build in one piece. That shortens the first build, but afterwards
+# every change recompiles whole modules. Switching it on or off rebuilds everything.
+ifdef FROM_SCRATCH
+TEST_BUILD_MODE := $(addprefix -Xswiftc ,-whole-module-optimization -disable-batch-mode -num-threads $(shell nproc))
+endif
 
 RUN_TESTS := env RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --skip-build
 
 .PHONY: help imports build build-tests demo check test test-long test-interop test-all test-faults test-upgrade campaign test-machines fuzz sanitize \
-	lint package bench bench-decode clean
+	measure-rates lint package bench bench-decode clean
 # Suites must not overlap: those that compute take all processors, and real daemons have real-time priority. Beside either, programs miss
 # their timers.
 .NOTPARALLEL:
@@ -29,12 +34,13 @@ RUN_TESTS := env RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --
 help:
 	@echo "make demo   build, and upgrade a small cluster on the loopback interface"
 	@echo "make test   build, and run the quick suites; TESTS=NAME runs the matching Swift tests of any suite instead"
-	@echo "make test-long  the simulator, the fixture library, the Wireshark plugin and whole programs"
-	@echo "make test-interop  real corosync and Pacemaker in namespaces (root)"
+	@echo "make test-long  the simulator, the fixture library, the fuzz seeds, the Wireshark plugin and programs"
+	@echo "make test-interop  real corosync in namespaces, and Pacemaker's schedulers (root)"
 	@echo "make test-all  test, test-long and test-interop"
 	@echo "make test-faults  named faults of relay, guard and status on real daemons (root); CASES=..., OPTIONS=..."
 	@echo "make test-upgrade  ringbridge upgrade over ssh on real daemons (root); CASES=... or SEEDS=a..b, OPTIONS=..."
 	@echo "make campaign  seeded faults on real daemons (root); SEEDS=a..b, OPTIONS=..."
+	@echo "make measure-rates  the published rates: campaign, driver and outages (root, hours); SEEDS=a..b, OPTIONS=..."
 	@echo "make test-machines  the package on guests with SBD, the DLM and GFS2 (root); SCENARIOS=..."
 	@echo "make check  debug build of what changed, the quick unit tests, formatting"
 	@echo "make build  the program: .build/release/ringbridge"
@@ -64,7 +70,8 @@ demo:
 build-tests:
 	@scripts/setup test
 	@scripts/check-imports
-	RINGBRIDGE_OPTIMISED=1 swift build --scratch-path .build-test --build-tests -debug-info-format none -Xswiftc -gline-tables-only
+	RINGBRIDGE_OPTIMISED=1 swift build --scratch-path .build-test --build-tests -debug-info-format none \
+		-Xswiftc -gline-tables-only $(TEST_BUILD_MODE)
 
 test: build-tests
 ifdef TESTS
@@ -80,10 +87,9 @@ test-long: build-tests
 	scripts/test-live '^($(PROGRAMS))Tests\.' -- $(RUN_TESTS)
 
 test-interop: build-tests
-	scripts/test-live '$(PACEMAKER)' -- $(RUN_TESTS)
 	scripts/test-live '$(RINGS)' -- $(RUN_TESTS)
 	scripts/test-live '$(BRIDGES)' -- $(RUN_TESTS)
-	scripts/test-live '^InteropTests\.' '$(PACEMAKER)|$(RINGS)|$(BRIDGES)' -- $(RUN_TESTS)
+	scripts/test-live '^InteropTests\.' '$(RINGS)|$(BRIDGES)' -- $(RUN_TESTS)
 
 test-all: test test-long test-interop
 
@@ -95,6 +101,17 @@ test-upgrade: build-tests
 
 campaign: build-tests
 	python3 -m lab.campaign $(if $(SEEDS),--seeds $(SEEDS)) $(OPTIONS)
+
+# A failure in one program must not cost the figures of the others. Repeat the command to resume.
+measure-rates: OUTAGES = .build/outages/$(SEEDS)
+measure-rates: build-tests
+	$(if $(SEEDS),,$(error name the seeds, as in SEEDS=1..200))
+	status=0; \
+	python3 -m lab.campaign --seeds $(SEEDS) $(OPTIONS) || status=1; \
+	python3 -m lab.driver --seeds $(SEEDS) $(OPTIONS) || status=1; \
+	python3 -m lab.outages --seeds $(SEEDS) --output $(OUTAGES) $(OPTIONS) || status=1; \
+	python3 -m lab.outages.judge $(OUTAGES) || status=1; \
+	exit $$status
 
 # The guests' switch comes from ringbridge-lab, which is part of the test build.
 test-machines: build-tests package
@@ -131,6 +148,7 @@ package:
 bench:
 	@scripts/setup build
 	RINGBRIDGE_INTERNALS=1 swift run $(RELEASE) --package-path Benchmarks Benchmarks
+	scripts/test-consumer --speed
 
 bench-decode: build
 	scripts/bench-decode
