@@ -17,16 +17,10 @@ NOT_IN_CHECK := Compatibility|Dissection|Sides
 RINGS := ^InteropTests\.RingInteropTests
 BRIDGES := ^InteropTests\.Bridge
 
-# FROM_SCRATCH=1 compiles each module of the test build in one piece. That shortens the first build, but afterwards
-# every change recompiles whole modules. Switching it on or off rebuilds everything.
-ifdef FROM_SCRATCH
-TEST_BUILD_MODE := $(addprefix -Xswiftc ,-whole-module-optimization -disable-batch-mode -num-threads $(shell nproc))
-endif
-
 RUN_TESTS := env RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --skip-build
 
 .PHONY: help imports build build-tests demo check test test-long test-interop test-all test-faults test-upgrade campaign test-machines fuzz sanitize \
-	measure-rates lint package bench bench-decode clean
+	measure-rates lint package test-package bench bench-decode clean
 # Suites must not overlap: those that compute take all processors, and real daemons have real-time priority. Beside either, programs miss
 # their timers.
 .NOTPARALLEL:
@@ -45,6 +39,7 @@ help:
 	@echo "make check  debug build of what changed, the quick unit tests, formatting"
 	@echo "make build  the program: .build/release/ringbridge"
 	@echo "make package  one static executable, and packages of it, in dist/"
+	@echo "make test-package  build the packages, and install, upgrade and remove them (root)"
 	@echo "make lint   check the formatting of Swift, and Python and shell scripts"
 	@echo "make check-api  compare the libraries' API with that of the last release"
 	@echo "make fuzz   every parser and engine, for MINUTES=n in all"
@@ -71,7 +66,7 @@ build-tests:
 	@scripts/setup test
 	@scripts/check-imports
 	RINGBRIDGE_OPTIMISED=1 swift build --scratch-path .build-test --build-tests -debug-info-format none \
-		-Xswiftc -gline-tables-only $(TEST_BUILD_MODE)
+		-Xswiftc -gline-tables-only
 
 test: build-tests
 ifdef TESTS
@@ -144,6 +139,11 @@ check-api:
 package:
 	@scripts/setup build
 	scripts/package
+
+# It compiles the whole program a second time, so CI leaves it out.
+test-package:
+	@scripts/setup test
+	scripts/test-package
 
 bench:
 	@scripts/setup build
