@@ -7,11 +7,10 @@ from pathlib import Path
 from lab.cluster.installation import named_corosync2
 from lab.cluster.node import UNLOCKED
 from lab.cluster.services import Services
-from lab.cluster.shape import QUORUM_SERVER
 from lab.cluster.waiting import wait_until
 from lab.harness import REPOSITORY, Laboratory, LaboratoryError, System
 from lab.quorum.answers import Answer, History, parse_answer, parse_history
-from lab.quorum.draw import COROSYNC2, NETWORK
+from lab.quorum.draw import COROSYNC2, NETWORK, QUORUM_SERVER
 
 COROSYNC = "corosync"
 QDEVICE = "corosync-qdevice"

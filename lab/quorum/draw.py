@@ -3,12 +3,14 @@
 from dataclasses import dataclass
 from random import Random
 
-from lab.cluster.shape import QUORUM_SERVER, Shape
+from lab.cluster.shape import Shape
 
 COROSYNC2 = "2.4.6"
 COROSYNC3 = "3.1.7"
 NETWORK = Shape()
 """The hosts have the addresses that they have in the simplest campaign."""
+QUORUM_SERVER = 9
+"""The host number of corosync-qnetd, whose address is part of the recorded table."""
 WINDOW = 1000
 """last_man_standing_window, in milliseconds."""
 
