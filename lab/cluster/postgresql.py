@@ -21,6 +21,10 @@ SOCKETS = "/run/postgresql"
 
 KEPT_SEGMENTS = 8
 """How many WAL segments of 1 MB a server keeps for standbys that are away."""
+AWAIT_STANDBYS = """do $$ declare goal pg_lsn := pg_current_wal_lsn(); begin
+    while exists (select from pg_stat_replication where flush_lsn < goal) loop perform pg_sleep(0.05); end loop;
+end $$"""
+"""Keeps a checkpoint from recycling WAL that a connected standby has yet to receive."""
 TIMEOUT = 120
 AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "--chdir=/")
 
@@ -74,7 +78,7 @@ class Database:
     def recycle_wal(self, node: Node) -> bool:
         """From `node`, has the primary write and recycle so much WAL that no absent standby can catch up."""
         statements = ["select pg_logical_emit_message(false, 'load', ''), pg_switch_wal()"] * (2 * KEPT_SEGMENTS)
-        return self._execute(node, self._address, *statements, "checkpoint", "checkpoint").code == 0
+        return self._execute(node, self._address, *statements, AWAIT_STANDBYS, "checkpoint", "checkpoint").code == 0
 
     def rebuild(self, node: Node) -> None:
         """Replaces a standby that cannot catch up with a new copy. Pacemaker, if it runs there, starts that."""
