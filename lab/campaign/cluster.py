@@ -16,7 +16,7 @@ from lab.harness import TIMED_OUT, Laboratory, LaboratoryError, System
 
 
 class Stack(Enum):
-    """What the nodes run. In a control they take the same steps, but keep one wire protocol and never get Ringbridge."""
+    """What the nodes run. In a control they take the same steps, on one wire protocol and without Ringbridge."""
 
     RINGBRIDGE = "ringbridge"
     OLD = "old"
@@ -28,7 +28,7 @@ class RefusedError(Exception):
 
 
 class MixedCluster(Cluster):
-    """As after `pcs cluster setup`, the cluster stack is not enabled: a fenced node boots, and waits for the operator."""
+    """As after `pcs cluster setup`, the stack is not enabled: a fenced node boots, and waits for the operator."""
 
     def __init__(
         self, shape: Shape, stack: Stack, installation: Installation, laboratory: Laboratory, journal: Journal
@@ -109,7 +109,7 @@ class MixedCluster(Cluster):
         (node.host.disk / "etc/corosync/corosync-old.conf").write_text(self.files["copy"])
 
     def correct_files(self) -> bool:
-        """Makes the relay's two files agree on every node, as `status` asks after a reload. Returns whether they had not."""
+        """Makes the relay's two files agree, as `status` asks after a reload. Returns whether they had differed."""
         before = dict(self.files)
         self.files["copy"] = self.files["old"]
         # `convert` writes the whole timeout down, so the new file does not follow the number of nodes.

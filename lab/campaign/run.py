@@ -37,7 +37,7 @@ class Run:
 
 @contextlib.contextmanager
 def watching_threads(journal: Journal) -> Iterator[None]:
-    """A thread that the machine lets down spoils the run. Any other exception in one is a bug, and raised at the end."""
+    """A thread that the machine lets down spoils the run. Any other exception is a bug, raised at the end."""
     bugs: list[BaseException] = []
 
     def note(failure: threading.ExceptHookArgs) -> None:

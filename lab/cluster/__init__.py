@@ -1,1 +1,1 @@
-"""The reference cluster, on which campaigns, the driver's tests and the outage generator run. See docs/laboratory.md."""
+"""The reference cluster of campaigns, the driver's tests and the outage generator. See docs/laboratory.md."""

@@ -81,7 +81,7 @@ class Cib:
             self.add_fence_device(node, pcmk_delay_base=FENCE_DELAY if is_delayed else 0)
 
     def _add_postgresql(self) -> None:
-        """The resources and constraints that PAF's manual asks for, in the role names that Pacemaker 2.1 and 3 share."""
+        """The resources and constraints that PAF's manual asks for, with the role names of Pacemaker 2.1 and 3."""
         clone = SubElement(self.resources, "clone", id=postgresql.CLONE)
         add_pairs(clone, "meta_attributes", postgresql.CLONE, {"promotable": "true", "notify": "true"})
         add_primitive(

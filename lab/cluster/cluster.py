@@ -95,7 +95,7 @@ class Cluster:
 
     @property
     def recovery_time(self) -> float:
-        """How long a ring may take to form after a failure: token and consensus timeouts twice, and the quorum device."""
+        """How long a ring may take to form again: token and consensus timeouts twice, and the quorum device."""
         return 4 * self.token + 4 + self.shape.qdevice * 4 * self.shape.device_timeout / 1000
 
     @property
@@ -195,7 +195,7 @@ class Cluster:
             self.journal.record("rows", ids=self.database.rows(self.hosts[CLIENT]))
 
     def is_managed(self, asked: Node, online: Sequence[Node]) -> bool:
-        """Whether Pacemaker has a DC and `online` online and, if it has quorum, nothing to fence and its services up."""
+        """Whether Pacemaker has a DC, `online` online and, with quorum, nothing to fence and its services up."""
         text = asked.crm_mon()
         if 'current_dc present="true"' not in text:
             return False

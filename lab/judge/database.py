@@ -1,4 +1,4 @@
-"""Checks the replicated PostgreSQL: no acknowledged write is lost, a primary answers, and the driver leaves a replica."""
+"""Checks PostgreSQL: no acknowledged write is lost, a primary answers, and the driver leaves a replica."""
 
 import math
 from collections.abc import Iterator
