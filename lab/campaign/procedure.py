@@ -9,6 +9,8 @@ from lab.cluster.waiting import wait_until
 
 PACEMAKER_TIME = 30
 """How many seconds Pacemaker gets to start, to stop, or to recover."""
+REPLICATION_TIME = 90
+"""How many seconds a standby gets to stream, which may have to wait for a promotion."""
 STOP_RELAYS = "stop the guards, then the relays"
 
 
@@ -37,6 +39,7 @@ class Procedure:
 
     def stop_stack(self, node: Node) -> None:
         """Stops Pacemaker and corosync. A node on which that hangs is switched off."""
+        self._await_standbys(node)
         node.want(False)
         if not node.services.stop("corosync", PACEMAKER_TIME + self.cluster.token):
             node.impair(Excuse.UNTIL_RESTART)
@@ -45,6 +48,21 @@ class Procedure:
             lambda: all(node.number not in other.view.ring for other in self.cluster.healthy),
             self.cluster.recovery_time,
         )
+
+    def _await_standbys(self, leaving: Node) -> None:
+        """Pacemaker promotes a standby that has only just started, and the writes that it has missed are then lost."""
+        cluster = self.cluster
+        nodes = [
+            node for node in cluster.nodes.values() if node.number in leaving.view.members and node.runs("pacemaker")
+        ]
+        if not cluster.database or leaving not in nodes or 'with_quorum="true"' not in leaving.crm_mon():
+            return
+        if cluster.await_replication(nodes, REPLICATION_TIME) or not (working := cluster.working_copies()):
+            return
+        for node in nodes:
+            if node.host.name not in working:
+                cluster.database.rebuild(node)
+        cluster.await_replication(nodes, REPLICATION_TIME)
 
     def boot_new(self, node: Node) -> None:
         """Boots the new system, with the drop-ins."""

@@ -178,15 +178,14 @@ class Cluster:
         if not self.await_replication(nodes, START_TIME):
             raise LaboratoryError("PostgreSQL does not replicate to all nodes")
 
+    def working_copies(self) -> set[str]:
+        """The names of the primary and of the standbys that stream from it; empty if no primary answers."""
+        return self.database.working_copies(self.hosts[CLIENT]) if self.database else set()
+
     def await_replication(self, nodes: Sequence[Node], seconds: float) -> bool:
-        """Whether the client has come to see a working copy of the database on each of `nodes`."""
-        log = self.hosts[CLIENT].host.disk / "var/log/client.log"
-
-        def copies() -> list[str]:
-            return re.findall(r" streaming (.*)\n", log.read_text())[-1:] if log.exists() else []
-
+        """Whether each of `nodes` has come to have a working copy of the database."""
         names = {node.host.name for node in nodes}
-        return wait_until(lambda: any(names <= set(line.split()) for line in copies()), seconds, period=0.5)
+        return wait_until(lambda: names <= self.working_copies(), seconds, period=1)
 
     def record_rows(self) -> None:
         """Tells the judge which writes the primary has."""
@@ -210,7 +209,8 @@ class Cluster:
 
     def await_boots(self) -> None:
         """Waits until the hosts that were fenced are up again."""
-        wait_until(lambda: not any(node.pending_boot for node in list(self.hosts.values())), START_TIME)
+        if not wait_until(lambda: not any(node.pending_boot for node in list(self.hosts.values())), START_TIME):
+            raise LaboratoryError("a fenced host does not boot")
         # A boot that has begun holds the lock.
         with self.power:
             return

@@ -86,10 +86,17 @@ class Database:
         if is_managed := node.runs("pacemaker"):
             node.host.run(*ban, "--ban", timeout=TIMEOUT)
             node.host.run("crm_resource", "--wait", timeout=TIMEOUT)
-        self._clone(node, self._address)
+        if (output := self._clone(node, self._address)).code:
+            raise LaboratoryError(f"cannot rebuild the standby on {node.host.name}: {output.errors.strip()}")
         if is_managed:
             node.host.run(*ban, "--clear", timeout=TIMEOUT)
             node.host.run("crm_resource", "--wait", timeout=TIMEOUT)
+
+    def working_copies(self, client: Node) -> set[str]:
+        """The names of the primary and of the standbys that stream from it; empty if no primary answers."""
+        standbys = "select application_name from pg_stat_replication where state = 'streaming'"
+        output = self._execute(client, self._address, "show cluster_name", standbys)
+        return set() if output.code else set(output.text.split())
 
     def rows(self, client: Node) -> list[int] | None:
         """The ids of the writes that the primary has; None if no primary answers."""
