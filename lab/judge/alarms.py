@@ -85,10 +85,17 @@ def _refutations(answer: Answer, quorum: Quorum) -> dict[str, bool]:
         "node-missing": quorum.members >= _nodelist(answer),
         "quorum-device": not _without_device(answer, quorum),
         "no-margin": is_whole and any(map(quorum.can_spare, old or quorum.members)),
+        "pacemaker-stopped": all(_has_pacemaker(answer, member) for member in quorum.members),
         "pacemaker-node": pacemaker is not None and not pacemaker.not_online,
         "pacemaker-failure": pacemaker is not None and not pacemaker.failures,
         "maintenance": pacemaker is not None and not pacemaker.is_in_maintenance and not pacemaker.not_online,
     }
+
+
+def _has_pacemaker(answer: Answer, node: int) -> bool:
+    """Whether Pacemaker answered on a node, and ran there for the whole checkpoint."""
+    report = answer.checkpoint["nodes"].get(str(node), {}).get("crm_mon", "")
+    return parse_pacemaker(report) is not None and _has_not_restarted(answer, node)
 
 
 def _stall(answer: Answer) -> str | None:

@@ -20,9 +20,12 @@ def check(evidence: Evidence) -> Iterator[Finding]:
     """All violations."""
     if not any("postgresql" in event["shape"] for event in evidence.events("begin")):
         return
-    yield from _lost_writes(evidence)
     for checkpoint in evidence.events("checkpoint")[-1:]:
+        if not evidence.writes or not evidence.copies:
+            text = "the client has logged no write or no replication, so the database cannot be judged"
+            yield evidence.finding("client-silent", Kind.HARM, checkpoint["time"], text)
         yield from _down(evidence, checkpoint)
+    yield from _lost_writes(evidence)
     for stop in evidence.events("taken-down"):
         if stop["was_healthy"] and "pacemaker" in stop["units"]:
             yield from _last_replica(evidence, stop["node"], stop["time"])

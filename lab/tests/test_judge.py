@@ -359,6 +359,14 @@ class ClaimTests(JudgeCase):
             self.report(kind)
             self.assert_finds("status-false-alarm")
 
+    def test_a_stopped_pacemaker_is_a_false_alarm_only_if_it_answers_on_every_member(self):
+        self.run_pacemaker(crm_mon())
+        self.report("pacemaker-stopped")
+        self.seen[1]["crm_mon"] = crm_mon()
+        self.assert_finds()
+        self.seen[2]["crm_mon"] = crm_mon()
+        self.assert_finds("status-false-alarm")
+
     def test_a_transient_problem_is_false_only_if_it_persists_without_a_cause(self):
         causes = {
             "unknown": {"answered": 32},

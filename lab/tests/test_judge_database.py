@@ -17,6 +17,7 @@ class DatabaseCase(DriverCase):
         self.journal[0]["shape"] = ["nodes=3", "postgresql"]
         self.client = [f"{row} acknowledged {row} node1" for row in range(10, 28)]
         self.files["client/var/log/client.log"] = self.client
+        self.stream(8, 1, 2, 3)
         self.event(28, "rows-asked")
         self.event(29, "rows", ids=list(range(10, 28)))
         self.answer = self.journal[-1]
@@ -74,6 +75,13 @@ class WriteTests(DatabaseCase):
         self.assertIn("database-down", {finding.check for finding in self.verdict().findings})
         self.event(20, "impaired", node=1, value=True)
         self.assertNotIn("database-down", {finding.check for finding in self.verdict().findings})
+
+    def test_a_silent_client_proves_nothing(self):
+        for kind in ("acknowledged", "streaming"):
+            with self.subTest(kind):
+                self.setUp()
+                self.client[:] = [line for line in self.client if kind not in line]
+                self.assert_finds("client-silent")
 
     def test_an_unknown_line_is_not_skipped(self):
         self.client.append("20 garbled")
