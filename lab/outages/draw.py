@@ -6,7 +6,7 @@ from random import Random
 from typing import TypeVar
 
 from lab.cluster.shape import TOKEN_COEFFICIENT, TOKENS
-from lab.outages.plan import COROSYNC2, DEBIAN12, DEBIAN13, HEALTHY, MISMATCHES, Cause, LogStyle, Plan
+from lab.outages.plan import COROSYNC2, DEBIAN12, DEBIAN13, HEALTHY, MISMATCHES, Cause, LogStyle, Plan, SecondFault
 
 Choice = TypeVar("Choice")
 
@@ -93,6 +93,9 @@ NEEDS = {
 WITH_QDEVICE = {Cause.NOTHING, Cause.POWER_LOSS, Cause.ISOLATION, Cause.CRASH, Cause.HANG}
 RETRANSMITTING = {Cause.MTU, Cause.MULTICAST}
 """A ring that misses messages never rests. Only a delay in its path keeps it from taking a whole core."""
+SECOND_CAUSES = (Cause.POWER_LOSS, Cause.CRASH)
+SECOND_SHARE = 0.3
+"""Of the outages that leave a bystander besides the recorder."""
 
 
 def _pick(random: Random, weights: Mapping[Choice, float]) -> Choice:
@@ -136,6 +139,12 @@ def _logs(random: Random, nodes: int, recorder: int) -> tuple[LogStyle, ...]:
         )
         for node in range(1, nodes + 1)
     )
+
+
+def _second_fault(random: Random, cause: Cause, bystanders: set[int]) -> SecondFault | None:
+    if cause in HEALTHY or not bystanders or random.random() >= SECOND_SHARE:
+        return None
+    return SecondFault(random.choice(SECOND_CAUSES), random.choice(sorted(bystanders)))
 
 
 def draw(seed: int) -> Plan:
@@ -198,4 +207,5 @@ def draw(seed: int) -> Plan:
         has_config=random.random() < 0.5,
         logs=_logs(random, nodes, recorder),
         archive=_pick(random, {"": 7.0, "sosreport": 1.5, "crm_report": 1.5}),
+        second=_second_fault(random, cause, set(range(1, nodes + 1)) - {recorder, *victims}),
     )

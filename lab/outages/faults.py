@@ -11,7 +11,7 @@ from lab.cluster.shape import QUORUM_SERVER
 from lab.outages import configuration
 from lab.outages.cluster import RecordedCluster, SpoiledError
 from lab.outages.configuration import DEFAULT_TOKEN, STRANGERS
-from lab.outages.plan import MISMATCHES, Cause, Plan
+from lab.outages.plan import MISMATCHES, Cause, Plan, SecondFault
 
 AFTERMATH = 6
 """For how many seconds a recording goes on after the cluster has reacted."""
@@ -50,6 +50,26 @@ class Fault:
         course: Callable[[], None] = self._mismatch if cause in MISMATCHES else getattr(self, f"_{cause.name.lower()}")
         course()
         self._cluster.settle()
+        if self._plan.second:
+            self._hit_bystander(self._plan.second)
+
+    def _hit_bystander(self, second: SecondFault) -> None:
+        """Does nothing if the first fault has cost the capture or the bystander: the second might leave no trace."""
+        cluster = self._cluster
+        victim = cluster.nodes[second.victim]
+        recorder = cluster.nodes[self._plan.recorder]
+        if victim.times_fenced or recorder.times_fenced or not (victim.runs("corosync") and recorder.runs("corosync")):
+            return
+        if victim.number not in cluster.members(recorder.number):
+            return
+        cluster.note("second-fault", victim.number)
+        if second.cause is Cause.POWER_LOSS:
+            victim.is_broken = True
+            victim.power_off()
+        else:
+            victim.services.signal("corosync", signal.SIGKILL)
+        self._linger()
+        cluster.settle()
 
     def _begin(self) -> None:
         self._cluster.note("fault", *self._plan.victims)

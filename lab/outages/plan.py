@@ -83,6 +83,14 @@ class LogStyle:
 
 
 @dataclass(frozen=True)
+class SecondFault:
+    """What happens to a bystander once the cluster has reacted to the first fault."""
+
+    cause: Cause
+    victim: int
+
+
+@dataclass(frozen=True)
 class Site(Shape):
     """A reference cluster with host names and addresses of its own."""
 
@@ -145,6 +153,7 @@ class Plan:
     logs: tuple[LogStyle, ...]
     archive: str
     """`sosreport`, `crm_report`, or empty for loose files."""
+    second: SecondFault | None = None
 
     @property
     def shape(self) -> Site:
@@ -213,4 +222,5 @@ class Plan:
         words = " ".join(word for word, is_set in features.items() if is_set)
         cluster = f"{self.daemon} {self.transport} nodes={self.nodes} token={self.token} {words}".strip()
         victims = ",".join(map(str, self.victims))
-        return f"{self.cause} {victims}; {cluster}; recorded on {self.recorder}, from {self.start}"
+        then = f", then {self.second.cause} {self.second.victim}" if self.second else ""
+        return f"{self.cause} {victims}{then}; {cluster}; recorded on {self.recorder}, from {self.start}"

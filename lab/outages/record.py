@@ -139,7 +139,8 @@ def record(plan: Plan, scratch: Path, installation: Installation, discarded: Seq
     fault = _first(cluster, "fault")
     fences = [fence for fence in _fences(scratch / "journal.ndjson") if fence["time"] <= end]
     fenced = fences[0]["time"] if fences else math.inf
-    if entry := unplanned(plan, entries, fault, fenced):
+    second = next((event.time for event in cluster.events if event.action == "second-fault"), math.inf)
+    if entry := unplanned(plan, [entry for entry in entries if entry.time < second], fault, fenced):
         raise SpoiledError(f"node {entry.host} logged {entry.text.strip()!r}")
     if fences and (fenced < fault or plan.cause in HEALTHY):
         raise SpoiledError(f"node {fences[0]['node']} was fenced without a fault")

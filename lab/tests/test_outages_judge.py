@@ -54,6 +54,8 @@ def truth(cause, traffic=(PING,), log=(), stopped=(), fenced=(), **changes):
         "events": [{"time": FAULT, "action": "stop", "hosts": stopped}],
         "log": [{"time": FAULT + 1, "host": host, "program": "corosync", "text": text} for host, text in log],
     }
+    if "second" in changes:
+        document["events"].append({"time": FAULT + 30, "action": "second-fault", "hosts": [2]})
     return truths.Truth(document, traffic)
 
 
@@ -92,6 +94,35 @@ class Tables(unittest.TestCase):
         self.assertIn("planned-leave", twins(truth("crash", [PING, REFUSAL], start="after"), "packets"))
         self.assertIn("host-down", twins(truth("crash", []), "packets"))
         self.assertNotIn("daemon-died", twins(truth("power-loss"), "packets"))
+
+
+class TwoFaults(unittest.TestCase):
+    """corosync crashes on node 3, and later node 2 loses power."""
+
+    def setUp(self):
+        self.case = truth("crash", [PING, REFUSAL], fenced=[3, 2], second={"cause": "power-loss", "victim": 2})
+        self.crash = finding("daemon-died")
+        self.power = finding("host-down", [2])
+
+    def test_both_are_named_in_either_order(self):
+        for findings in ([self.crash, self.power], [self.power, self.crash]):
+            self.assertEqual(judge(findings, self.case, "packets"), Verdict(Outcome.NAMED))
+        undecided = finding("host-down node-isolated", [2])
+        self.assertIs(outcome(self.case, self.crash, undecided), Outcome.UNDECIDABLE)
+
+    def test_one_of_them_is_not_enough(self):
+        for findings in ([], [self.crash], [self.power], [self.crash, self.crash]):
+            self.assertNotIn(outcome(self.case, *findings), RIGHT)
+        self.assertNotIn(outcome(self.case, finding("daemon-died host-down", [2, 3])), RIGHT)
+
+    def test_a_bystander_or_swapped_causes_are_false(self):
+        for wrong in (finding("host-down", [1]), finding("daemon-died", [2])):
+            verdict = judge([self.crash, wrong], self.case, "packets")
+            self.assertNotIn(verdict.outcome, RIGHT)
+            self.assertEqual(verdict.false_criticals, (wrong,))
+
+    def test_the_first_victims_fence_is_no_second_fault(self):
+        self.assertIs(outcome(self.case, finding("host-down"), self.power), Outcome.FENCE_AS_CAUSE)
 
 
 class FirstFinding(unittest.TestCase):

@@ -59,6 +59,13 @@ class Drawing(unittest.TestCase):
             self.assertEqual(len(addresses), len(hosts))
             self.assertTrue(all(address in ip_network(plan.shape.subnet(0)) for address in addresses))
 
+    def test_a_second_fault_hits_a_bystander_of_an_outage(self):
+        drawn = [plan for plan in PLANS if plan.second]
+        self.assertAlmostEqual(len(drawn) / len(PLANS), 0.13, delta=0.04)
+        for plan in drawn:
+            self.assertNotIn(plan.cause, HEALTHY)
+            self.assertIn(plan.second.victim, set(plan.members) - {plan.recorder, *plan.victims})
+
     def test_about_a_fifth_is_healthy(self):
         self.assertAlmostEqual(Counter(plan.cause in HEALTHY for plan in PLANS)[True] / len(PLANS), 0.2, delta=0.03)
 

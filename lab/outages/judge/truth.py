@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import math
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -11,6 +12,7 @@ from typing import Any
 from lab.outages.judge.traffic import Packet, packets
 
 HEALTHY = {"nothing", "planned-stop", "planned-restart", "rolling-restart", "join", "reload"}
+SECOND_FAULT = "second-fault"
 IN_FLIGHT = 0.7
 """For how many seconds after a fault's time a packet may still pass, because setting the fault up takes time."""
 ROUTINE = re.compile(r"pmtud: (PMTUD link change|Global data MTU|Starting PMTUD)|Resetting MTU")
@@ -55,6 +57,14 @@ def _is_handed_over(program: str, form: str) -> bool:
     return form != "file" and program in ("corosync-qdevice", "kernel", "systemd")
 
 
+def _of_second_fault(document: dict[str, Any], time: float) -> dict[str, Any]:
+    """The same recording, as if the second fault were its only one."""
+    second = document["plan"]["second"]
+    plan = document["plan"] | {"cause": second["cause"], "victims": [second["victim"]], "start": "before"}
+    events = [event for event in document["events"] if event["action"] != SECOND_FAULT]
+    return document | {"plan": plan, "fault": time, "events": events}
+
+
 class Truth:
     """`document` is a recording's truth.json."""
 
@@ -87,13 +97,16 @@ class Truth:
         """The nodes that were stopped cleanly."""
 
         fault = document["fault"]
+        end = next((event["time"] for event in document["events"] if event["action"] == SECOND_FAULT), math.inf)
+        self.second = Truth(_of_second_fault(document, end), traffic) if end < math.inf else None
+        """The fault that hit a bystander later. What follows it is no evidence of the first."""
         log = [entry for entry in document["log"] if entry["host"] in self.nodes]
         self.quorum = quorum(
             log, min([fault, *(event["time"] for event in document["events"] if event["action"] == "stop")])
         )
         given = [entry for entry in log if _is_handed_over(entry["program"], plan["logs"][entry["host"] - 1]["form"])]
         self.lines: list[str] = [
-            entry["text"] for entry in given if entry["time"] >= fault and not ROUTINE.search(entry["text"])
+            entry["text"] for entry in given if fault <= entry["time"] < end and not ROUTINE.search(entry["text"])
         ]
         """What the logs that are handed over say since the fault."""
         self.aborted: set[int] = {entry["host"] for entry in log if "Can't store blackbox" in entry["text"]}
@@ -104,7 +117,7 @@ class Truth:
         self.has_traffic = any(packet.kind == "udp" for packet in traffic)
         # What a node sends after its fencing and boot says nothing about the fault.
         fences = [fence["time"] for fence in document["fences"] if fence["node"] in self.far and fence["time"] > fault]
-        later = [packet for packet in traffic if fault + IN_FLIGHT < packet.time < min(fences, default=float("inf"))]
+        later = [packet for packet in traffic if fault + IN_FLIGHT < packet.time < min([*fences, end])]
         self.from_far = {packet.kind for packet in later if self.hosts.get(packet.source) in self.far}
         self.to_far = {packet.kind for packet in later if self.hosts.get(packet.destination) in self.far}
 
@@ -126,7 +139,9 @@ class Truth:
         victims = ",".join(map(str, sorted(self.victims)))
         given = "opaque" if self.is_opaque else "readable"
         cluster = f"{len(self.nodes)} nodes, {self.transport}{' (corosync 2)' * self.is_corosync2}"
-        return f"{self.cause} {victims}; {cluster}; on {self.recorder} from {self.start}, {given}{', config' * self.has_config}"
+        capture = f"on {self.recorder} from {self.start}, {given}{', config' * self.has_config}"
+        then = f", then {self.second.cause} {self.second.victim}" if self.second else ""
+        return f"{self.cause} {victims}{then}; {cluster}; {capture}"
 
 
 def read(directory: Path) -> Truth:

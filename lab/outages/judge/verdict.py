@@ -59,7 +59,7 @@ ANONYMOUS_IN_LOGS = {
 
 
 class Outcome(StrEnum):
-    """How the first finding compares with the truth."""
+    """How the first finding compares with the truth. The right answers come first."""
 
     NAMED = "named"
     UNDECIDABLE = "rightly undecided"
@@ -178,9 +178,30 @@ def _outcome(findings: Sequence[Finding], truth: Truth, source: str) -> Outcome:
     return Outcome.UNDECIDABLE if others <= twins(truth, source) else Outcome.VAGUE
 
 
+def _outcome_of_two(findings: Sequence[Finding], first: Truth, second: Truth, source: str) -> Outcome:
+    """The first two findings must name both faults, in either order. The worse answer of the two counts."""
+    readings = [
+        (
+            _outcome([*findings[:index], *findings[index + 1 :]], first, source),
+            _outcome(findings[index : index + 1], second, source),
+        )
+        for index in (0, 1)
+    ]
+    rank = list(Outcome).index
+    best = min(readings, key=lambda pair: (sum(outcome not in RIGHT for outcome in pair), sum(map(rank, pair))))
+    worst = max(best, key=rank)
+    # Beside a first fault without a trace, the answer is that for the second.
+    return best[1] if worst is Outcome.TRACELESS else worst
+
+
 def judge(findings: Sequence[Finding], truth: Truth, source: str) -> Verdict:
     """`source` is `packets`, `logs` or `both`. With both, whatever either one rules out is ruled out."""
+    faults = [truth, truth.second] if truth.second else [truth]
     false = tuple(
-        finding for finding in findings if finding.severity == "critical" and not is_true(finding, truth, source)
+        finding
+        for finding in findings
+        if finding.severity == "critical" and not any(is_true(finding, fault, source) for fault in faults)
     )
+    if truth.second:
+        return Verdict(_outcome_of_two(findings, truth, truth.second, source), false)
     return Verdict(_outcome(findings, truth, source), false)
