@@ -109,9 +109,8 @@ def _conduct(options: argparse.Namespace) -> dict[str, Result]:
     has_seeds = options.script is None and options.expected is None
     with campaign.claim(output) as scratch:
         installation = install(scratch, options.package)
-        print(
-            f"old nodes run {f'corosync 2 from {installation.corosync2}' if installation.corosync2 else 'corosync 3 over udpu or udp'}"
-        )
+        old = f"corosync 2 from {installation.corosync2}" if installation.corosync2 else "corosync 3 over udpu or udp"
+        print(f"old nodes run {old}")
         budget = options.shrink if options.shrink is not None else 12 * has_seeds
         trial = Trial(installation, expected.load(), budget, options.keep)
         results = (

@@ -151,9 +151,8 @@ def summary(results: dict[str, Result]) -> list[str]:
     if repeats := [f"    {name}: {repeat}" for name, result in results.items() for repeat in result.repeats]:
         lines += [f"{len(repeats)} runs were discarded or repeated:", *repeats]
     if answers := sum(result.answers for result in results.values()):
-        lines.append(
-            f"{answers} answers of status judged, {sum(result.unknown for result in results.values())} of them with `unknown`"
-        )
+        unknown = sum(result.unknown for result in results.values())
+        lines.append(f"{answers} answers of status judged, {unknown} of them with `unknown`")
     return [*lines, f"{len(results)} runs: " + ", ".join(f"{outcomes[outcome]} {outcome}" for outcome in Outcome)]
 
 

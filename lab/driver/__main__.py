@@ -76,7 +76,8 @@ def _jobs(options: argparse.Namespace) -> list[Job[Plan]]:
 def _shell(job: Job[Plan], installation: Installation, directory: Path) -> None:
     with run.cluster(job.plan, installation, directory) as (_, administrator):
         print(
-            f"The cluster is up until process {os.getpid()} is interrupted. {directory}/HOST/enter runs a command or a shell on a host:"
+            f"The cluster is up until process {os.getpid()} is interrupted. "
+            f"{directory}/HOST/enter runs a command or a shell on a host:"
         )
         print(f"    {directory}/workstation/enter ringbridge upgrade {shlex.join(administrator.plan_arguments())}")
         while True:

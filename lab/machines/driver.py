@@ -96,7 +96,8 @@ class Driver:
         if (result.get("outcome"), len(self._upgraded)) != (outcome, upgraded):
             found = f"{json.dumps(result)} after upgrading {self._upgraded}"
             raise StepError(
-                f"`upgrade {' '.join(arguments)}` should end as {outcome} after {upgraded} upgrades, but printed {found}"
+                f"`upgrade {' '.join(arguments)}` should end as {outcome} after {upgraded} upgrades, "
+                f"but printed {found}"
             )
 
     async def _command(self, *arguments: str) -> dict[str, Any]:
@@ -116,7 +117,8 @@ class Driver:
         )
         if reply.status != 0:
             raise StepError(
-                f"`upgrade {arguments[0]}` exited with status {reply.status}: {json.dumps(objects[-1])} {reply.output[-500:]}"
+                f"`upgrade {arguments[0]}` exited with status {reply.status}: "
+                f"{json.dumps(objects[-1])} {reply.output[-500:]}"
             )
         return objects[-1]
 

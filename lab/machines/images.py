@@ -106,7 +106,8 @@ def prepare_host() -> None:
         raise SetupError("building images and creating tap devices needs root; run this with sudo")
     if re.search(r"[\s,:]", str(CACHE)):
         raise SetupError(
-            f"a guest's kernel cannot parse the path {CACHE}; move the checkout to a path without spaces, commas or colons"
+            f"a guest's kernel cannot parse the path {CACHE}; "
+            "move the checkout to a path without spaces, commas or colons"
         )
     missing = [package for package in HOST_PACKAGES if not _is_installed(package)]
     if missing:

@@ -82,7 +82,8 @@ async def roll_back(cluster: Guests, node: Machine, image: Image) -> None:
     await node.shut_down()
     await cluster.install_system(node, image)
     await node.run(
-        "install -m 644 /lab/upgrade/corosync-old.conf /etc/corosync/corosync.conf; install -m 400 /lab/authkey /etc/corosync/"
+        "install -m 644 /lab/upgrade/corosync-old.conf /etc/corosync/corosync.conf; "
+        "install -m 400 /lab/authkey /etc/corosync/"
     )
     await _join_ring(cluster, node)
     await _start_pacemaker(cluster, node)

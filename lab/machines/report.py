@@ -21,7 +21,8 @@ class Trial:
 def details(evidence: Evidence, verdict: Verdict) -> str:
     longest = max((pause.seconds for pause in pauses(evidence)), default=0.0)
     lines = [
-        f"{len(evidence.acknowledgements)} records acknowledged; longest time between two records of a writer: {longest:.1f} s"
+        f"{len(evidence.acknowledgements)} records acknowledged; "
+        f"longest time between two records of a writer: {longest:.1f} s"
     ]
     lines += [f"  {finding.check}: {finding.text}" for finding in verdict.findings]
     lines += [f"  spoiled: {reason}" for reason in verdict.reasons]

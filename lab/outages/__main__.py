@@ -103,7 +103,8 @@ def main() -> int:
     print(f"spoiled attempts: {sum(map(len, discarded.values()))}")
     if spoiled:
         print(
-            f"outages: these seeds stayed spoiled: {' '.join(map(str, spoiled))}; repeat the command with fewer --lanes",
+            f"outages: these seeds stayed spoiled: {' '.join(map(str, spoiled))}; "
+            "repeat the command with fewer --lanes",
             file=sys.stderr,
         )
     return 1 if spoiled else 0

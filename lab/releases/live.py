@@ -1,4 +1,4 @@
-"""Runs a case on a real cluster, under the judge: the release begins the upgrade, and the current build may take over."""
+"""Judges a case on a real cluster: the release begins the upgrade, and the current build may take over."""
 
 import shutil
 from collections.abc import Callable
@@ -27,7 +27,7 @@ def record(case: Case, release: Path, evidence: Path, directory: Path) -> Result
 
 
 def hand_over(case: Case, release: Path, evidence: Path, point: int, current: Path) -> Result:
-    """Replaces the program by `current` after `point`, on all hosts. As after a package upgrade, relays keep running."""
+    """Installs `current` on all hosts after `point`. As after a package upgrade, the relays keep running."""
     reached = []
 
     def replace_program(site: Site, number: int, name: str) -> None:

@@ -32,7 +32,7 @@ def build_stand_in(directory: Path) -> Path:
 
 
 class Workstation:
-    """With `has_example_hooks`, the hooks are those that the release shipped. Their scripts for the node are not run."""
+    """With `has_example_hooks`, the hooks are those that the release shipped. Their node scripts are not run."""
 
     def __init__(self, point: Point, home: Path, stand_in: Path, has_example_hooks: bool) -> None:
         self.model = Model(point)
