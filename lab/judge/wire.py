@@ -10,6 +10,9 @@ from lab.judge.evidence import Evidence, Finding, Kind
 
 Datagram = tuple[float, bytes]
 
+KNET_PORTS = range(5405, 5413)
+"""One for each of knet's eight links. The hosts send other datagrams too."""
+
 
 def check(evidence: Evidence, directory: Path) -> Iterator[Finding]:
     """All violations."""
@@ -56,12 +59,13 @@ def _is_signed(payload: bytes, key: bytes) -> bool:
 
 
 def datagrams(capture: bytes) -> Iterator[Datagram]:
-    """The whole UDP datagrams over IPv4 in a pcap file of this machine, with Ethernet frames and times in microseconds."""
+    """knet's whole datagrams over IPv4 in a pcap file of this machine: Ethernet frames, times in microseconds."""
     offset = 24
     while offset + 16 <= len(capture):
         seconds, microseconds, size, _ = struct.unpack_from("=IIII", capture, offset)
         frame = capture[offset + 16 : offset + 16 + size]
         offset += 16 + size
         is_udp = len(frame) == size > 42 and frame[12:15] == b"\x08\x00\x45" and frame[23] == 17
-        if is_udp and not int.from_bytes(frame[20:22]) & 0x3FFF:
+        is_fragment = int.from_bytes(frame[20:22]) & 0x3FFF
+        if is_udp and not is_fragment and int.from_bytes(frame[36:38]) in KNET_PORTS:
             yield seconds + microseconds / 1e6, frame[42 : 34 + int.from_bytes(frame[38:40])]

@@ -269,7 +269,7 @@ class LeftoverTests(DriverCase):
         self.assertTrue(any(fact.endswith("fence-node1 pcmk_delay_max=30s") for fact in found))
 
 
-def capture(*datagrams):
+def capture(*datagrams, port=5405):
     frames = [
         (
             time,
@@ -277,7 +277,8 @@ def capture(*datagrams):
             + b"\x08\x00\x45"
             + bytes(8)
             + b"\x11"
-            + bytes(14)
+            + bytes(12)
+            + port.to_bytes(2)
             + (8 + len(payload)).to_bytes(2)
             + bytes(2)
             + payload,
@@ -317,6 +318,9 @@ class WireTests(DriverCase):
         self.assertEqual(checks([(10, b"token")], b"new"), [])
         self.assertEqual(checks([(12, b"token")], b"new"), ["false-outcome"])
         self.assertEqual(checks([], b"old"), ["false-outcome"])
+
+    def test_other_traffic_is_not_the_rings(self):
+        self.assertEqual(list(wire.datagrams(capture((12, b"tunnel"), port=51820))), [])
 
     def test_a_capture_that_was_cut_off_yields_its_whole_datagrams(self):
         for seed in range(200):
