@@ -92,6 +92,12 @@ class Database:
             node.host.run(*ban, "--clear", timeout=TIMEOUT)
             node.host.run("crm_resource", "--wait", timeout=TIMEOUT)
 
+    @staticmethod
+    def clean_up(node: Node) -> None:
+        """PAF's probe fails on a copy that has crashed. Pacemaker recovers the copy, but keeps the failure."""
+        node.host.run("crm_resource", "--wait", timeout=TIMEOUT)
+        node.host.run("crm_resource", "--cleanup", "--resource", CLONE, "--node", node.host.name, timeout=TIMEOUT)
+
     def working_copies(self, client: Node) -> set[str]:
         """The names of the primary and of the standbys that stream from it; empty if no primary answers."""
         standbys = "select application_name from pg_stat_replication where state = 'streaming'"

@@ -130,6 +130,8 @@ class Faults:
         if site.layout.pacemaker:
             # Fencing that was scheduled while there was no quorum follows now.
             time.sleep(3)
+        if site.database and node.runs("pacemaker"):
+            site.database.clean_up(node)
         with site.power:
             if node.host.is_on:
                 node.recover()
