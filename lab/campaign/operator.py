@@ -55,6 +55,7 @@ class Operator:
         if process == "corosync":
             self.procedure.stop_stack(node)
         elif process == "pacemaker":
+            self.procedure.await_standbys(node)
             node.manage(False)
             node.services.stop("pacemaker", PACEMAKER_TIME)
         else:

@@ -39,7 +39,7 @@ class Procedure:
 
     def stop_stack(self, node: Node) -> None:
         """Stops Pacemaker and corosync. A node on which that hangs is switched off."""
-        self._await_standbys(node)
+        self.await_standbys(node)
         node.want(False)
         if not node.services.stop("corosync", PACEMAKER_TIME + self.cluster.token):
             node.impair(Excuse.UNTIL_RESTART)
@@ -49,7 +49,7 @@ class Procedure:
             self.cluster.recovery_time,
         )
 
-    def _await_standbys(self, leaving: Node) -> None:
+    def await_standbys(self, leaving: Node) -> None:
         """Pacemaker promotes a standby that has only just started, and the writes that it has missed are then lost."""
         cluster = self.cluster
         nodes = [

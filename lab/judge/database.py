@@ -23,7 +23,8 @@ def check(evidence: Evidence) -> Iterator[Finding]:
     for checkpoint in evidence.events("checkpoint")[-1:]:
         if not evidence.writes or not evidence.copies:
             text = "the client has logged no write or no replication, so the database cannot be judged"
-            yield evidence.finding("client-silent", Kind.HARM, checkpoint["time"], text)
+            # A control has the same client, and must not excuse this.
+            yield evidence.finding("client-silent", Kind.DAMAGE, checkpoint["time"], text)
         yield from _down(evidence, checkpoint)
     yield from _lost_writes(evidence)
     for stop in evidence.events("taken-down"):

@@ -82,6 +82,7 @@ class WriteTests(DatabaseCase):
                 self.setUp()
                 self.client[:] = [line for line in self.client if kind not in line]
                 self.assert_finds("client-silent")
+                self.assertTrue(self.verdict().is_damaged)
 
     def test_an_unknown_line_is_not_skipped(self):
         self.client.append("20 garbled")

@@ -61,7 +61,7 @@ def _judge(analyser: Analyser, directory: Path, truth: Truth, source: str, optio
     verdict = judge(findings, truth, source)
     if options.all or verdict.false_criticals or verdict.outcome not in (*RIGHT, Outcome.QUIET):
         print(f"{head}: {verdict.outcome} ({truth})")
-        for finding in dict.fromkeys([*findings[:1], *verdict.false_criticals]):
+        for finding in dict.fromkeys([*findings[: 2 if truth.second else 1], *verdict.false_criticals]):
             print(f"    {'FALSE ' * (finding in verdict.false_criticals)}{_describe(finding)}")
         if others := twins(truth, source):
             print(f"    the same evidence: {', '.join(sorted(others))}")
