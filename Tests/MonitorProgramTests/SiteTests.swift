@@ -86,6 +86,18 @@ import WireFormat
         open.removeAll()
     }
 
+    @Test func idleStreamsLeaveRoomForMetrics() throws {
+        let monitor = try MonitorUnderTest()
+        let streams = try (0..<MonitorServer.connectionLimit).map { number in
+            let stream = try Connection(to: monitor.address)
+            stream.write("GET /events HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n")
+            #expect(stream.read(until: "\r\n\r\n").contains(number < MonitorServer.streamLimit ? " 200 " : " 503 "))
+            return stream
+        }
+        #expect(try monitor.get("/metrics").status == 200)
+        withExtendedLifetime(streams) {}
+    }
+
     @Test func addresses() throws {
         #expect(try ListenAddress("/run/x") == .path("/run/x"))
         #expect(try ListenAddress("localhost:80") == ListenAddress("127.0.0.1:80"))

@@ -3,7 +3,6 @@ import LinuxRuntime
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import Synchronization
 import WireFormat
 
 /// Answers HTTP, on one thread.
@@ -16,28 +15,22 @@ final class MonitorServer: Sendable {
 
     /// More connections than this at a time are closed at once.
     static let connectionLimit = 64
-
-    private final class Connections: Sendable {
-        let count = Mutex(0)
-    }
+    /// Event streams never time out, so they get only a part of the connections.
+    static let streamLimit = 16
 
     private struct TooManyConnections: Error {}
 
     /// Answers at `address` what `site` has to say.
     init(_ site: Site, at address: ListenAddress) throws {
-        let connections = Connections()
+        let connections = ConnectionLimit(Self.connectionLimit)
+        let streams = ConnectionLimit(Self.streamLimit)
         let bootstrap = ServerBootstrap(group: group)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .childChannelOption(.maxMessagesPerRead, value: 1)
             .childChannelInitializer { channel in
-                let isTooMany = connections.count.withLock { count in
-                    count += 1
-                    return count > Self.connectionLimit
-                }
-                channel.closeFuture.whenComplete { _ in connections.count.withLock { $0 -= 1 } }
-                return channel.eventLoop.makeCompletedFuture {
-                    if isTooMany { throw TooManyConnections() }
-                    try Self.add(site, to: channel.pipeline.syncOperations)
+                channel.eventLoop.makeCompletedFuture {
+                    guard connections.admits(channel) else { throw TooManyConnections() }
+                    try Self.add(RequestHandler(site, streams: streams), to: channel.pipeline.syncOperations)
                 }
             }
         do {
@@ -60,7 +53,7 @@ final class MonitorServer: Sendable {
         }
     }
 
-    private static func add(_ site: Site, to pipeline: ChannelPipeline.SynchronousOperations) throws {
+    private static func add(_ handler: RequestHandler, to pipeline: ChannelPipeline.SynchronousOperations) throws {
         var limits = NIOHTTPDecoderLimitConfiguration()
         // What browsers and proxies send is below 4 KiB.
         limits.maxHeaderFieldSize = 8192
@@ -71,7 +64,7 @@ final class MonitorServer: Sendable {
             withEncoderConfiguration: HTTPResponseEncoder.Configuration(),
             withDecoderLimitConfiguration: limits
         )
-        try pipeline.addHandler(RequestHandler(site))
+        try pipeline.addHandler(handler)
     }
 
     /// Closes all connections.

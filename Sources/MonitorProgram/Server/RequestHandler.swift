@@ -7,6 +7,7 @@ final class RequestHandler: ChannelInboundHandler {
     typealias OutboundOut = HTTPServerResponsePart
 
     private let site: Site
+    private let streams: ConnectionLimit
     private var request: HTTPRequestHead?
     private var end: Scheduled<Void>?
     private var stream = EventStream(after: nil)
@@ -16,7 +17,10 @@ final class RequestHandler: ChannelInboundHandler {
     /// How often it is looked whether there is something new for a stream.
     private static let period = TimeAmount.milliseconds(250)
 
-    init(_ site: Site) { self.site = site }
+    init(_ site: Site, streams: ConnectionLimit) {
+        self.site = site
+        self.streams = streams
+    }
 
     func channelActive(context: ChannelHandlerContext) {
         end = context.eventLoop.assumeIsolated().scheduleTask(in: Self.patience) { context.close(promise: nil) }
@@ -37,6 +41,10 @@ final class RequestHandler: ChannelInboundHandler {
             switch site.answer(request) {
             case .response(let response): send(response, to: request, context)
             case .stream(let stream):
+                guard streams.admits(context.channel) else {
+                    let text = "\(MonitorServer.streamLimit) event streams are open: close one, or try again later\n"
+                    return send(Response(status: .serviceUnavailable, body: text), to: request, context)
+                }
                 self.stream = stream
                 begin(request, context)
             }
