@@ -7,6 +7,7 @@ import Configuration
 import Dissection
 import EngineKit
 import Glibc
+import LinuxRuntime
 import Reporting
 import TotemNode
 import TotemSecurity
@@ -72,6 +73,9 @@ struct AnalyzeCommand: ParsableCommand {
     }
 
     func run() throws {
+        // The input comes from other people. A live capture drops its own capabilities once it is open.
+        let needed: Privileges = input.interfaces.isEmpty ? .files : [.files, .frames, .network]
+        if let warning = needed.keep() { StandardError.report("ringbridge: \(warning)") }
         let keys = try keys.load()
         var input = input
         let logPaths = input.files.filter { $0 != "-" && LogInput.holdsLogs($0) }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import LinuxRuntime
 import MonitorProgram
 
 /// `ringbridge monitor`: a bridge or relay for browsers and monitoring systems.
@@ -23,6 +24,8 @@ struct MonitorCommand: ParsableCommand {
     var listen = MonitorProcess.defaultPath
 
     func run() throws {
+        // Pacemaker's tools need to open the shared memory of the user hacluster.
+        if let warning = Privileges.files.keep() { StandardError.report("ringbridge: \(warning)") }
         throw ExitCode(try MonitorProcess.run(asking: program.client, at: ListenAddress(listen)))
     }
 }
