@@ -137,6 +137,19 @@ import Testing
         #expect(try findings(cluster, new: root).worst("agents") == .warning && findings(cluster, new: host).worst("agents") == .critical)
     }
 
+    @Test(arguments: [("node1", Finding.Severity.passed), ("node2", .critical), ("unknown", .critical)])
+    func aNodeNeedsTheAgentsThatMayRunOnIt(node: String, expected: Finding.Severity) throws {
+        var cluster = Cluster(resources: primitive("power", "stonith:fence_apc"))
+        cluster.constraints = location("power", 1)
+        let cib = try PacemakerCIB(text: cluster.text, file: "cib.xml")
+        let members = cib.nodes.map { PacemakerUpgrade.Member(id: $0.id, name: $0.name, place: $0.place) }
+        let tools = try Self.tools("3.0.0", root: nil)
+        let target = try PacemakerTarget(version: nil, running: nil, old: nil, new: tools, host: nil)
+        var upgrade = PacemakerUpgrade(cib: cib, members: members, clusterName: nil, target: target)
+        upgrade.examinedNode = node
+        #expect(upgrade.findings().worst("agents") == expected)
+    }
+
     @Test func givesTheToolsOfThisHostTheirRole() throws {
         func roles(host: String, target: String? = nil) throws -> [String?] {
             let target = try PacemakerTarget(

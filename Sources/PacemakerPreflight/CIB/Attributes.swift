@@ -88,11 +88,11 @@ struct Attributes: Sendable, Hashable {
 }
 
 /// Pacemaker's notations for values.
-enum CIBValue {
+package enum CIBValue {
     /// The score `INFINITY`.
     static let infinity = 1_000_000
 
-    static func boolean(_ text: String) -> Bool? {
+    package static func boolean(_ text: String) -> Bool? {
         switch text.lowercased() {
         case "true", "on", "yes", "y", "1": true
         case "false", "off", "no", "n", "0": false
@@ -114,7 +114,7 @@ enum CIBValue {
     }
 
     /// A duration such as `5`, `5s`, `2min` or `PT1M30S` in whole seconds, at most `infinity`; nil if `text` is none.
-    static func seconds(_ text: some StringProtocol) -> Int? {
+    package static func seconds(_ text: some StringProtocol) -> Int? {
         let text = String(text.drop(while: \.isWhitespace)).lowercased()
         if text.hasPrefix("pt") { return isoSeconds(text.dropFirst(2)) }
         let digits = text.prefix(while: isDigit)

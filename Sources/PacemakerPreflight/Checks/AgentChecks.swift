@@ -8,7 +8,7 @@ extension PacemakerUpgrade {
 
     var agents: [Finding] {
         // The agent of a bundle's primitive is in the container.
-        let primitives = cib.resources.filter { $0.kind == .primitive && !$0.isInBundle }
+        let primitives = cib.resources.filter { $0.kind == .primitive && !$0.isInBundle && mayRunOnExaminedNode($0) }
         guard let tools = target.new else { return missingInSLES16(primitives) }
         let groups = Dictionary(grouping: primitives) { String($0.agent.dropLast($0.type.count + 1)) }.sorted { $0.key < $1.key }
         var (missing, unchecked): ([Resource], [Resource]) = ([], [])
@@ -25,7 +25,9 @@ extension PacemakerUpgrade {
                 let available = try tools.agents(of: provider)
                 for resource in resources where !available.contains(String(resource.type)) {
                     // An init script can be named by its path, which no list has.
-                    if resource.type.hasPrefix("/") || (needsSystemd && available.isEmpty) {
+                    if resource.type.hasPrefix("/"), examinedNode != nil {
+                        if !FilePaths.isExecutable(String(resource.type)) { missing.append(resource) }
+                    } else if resource.type.hasPrefix("/") || (needsSystemd && available.isEmpty) {
                         unchecked.append(resource)
                     } else if !needsSystemd || !available.contains(Self.unit(resource.type)) {
                         missing.append(resource)
@@ -44,6 +46,12 @@ extension PacemakerUpgrade {
         return findings.isEmpty ? [.ok("every agent is installed \(tools.location)")] : findings
     }
 
+    /// True if a rule decides, or if the node is unknown.
+    private func mayRunOnExaminedNode(_ resource: Resource) -> Bool {
+        guard let index = nodes.firstIndex(where: { $0.name == examinedNode }) else { return true }
+        return !resource.isStopped && placement.permissions(of: resource)[index] != false
+    }
+
     /// A unit as Pacemaker lists it: a service without its suffix, and an instance as its template.
     private static func unit(_ name: Substring) -> String {
         if let at = name.firstIndex(of: "@") { return String(name[...at]) }
@@ -57,7 +65,7 @@ extension PacemakerUpgrade {
             tools.root == nil && !hasRemoteNodes
             && missing.contains { !$0.isStopped && placement.permissions(of: $0).allSatisfy { $0 == true } }
         return Finding(
-            isNeededHere ? .critical : .warning,
+            isNeededHere || examinedNode != nil ? .critical : .warning,
             at: missing.first?.place,
             "agents are missing \(tools.location): \(Phrase.list(Set(missing.map(\.agent)).sorted()))",
             remedy: "install them there and on every upgraded node, or change the resources to other agents first",

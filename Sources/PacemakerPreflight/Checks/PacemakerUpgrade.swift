@@ -15,6 +15,17 @@ public struct PacemakerUpgrade {
         public init(id: UInt32, name: String?, place: ConfigurationPlace) { (self.id, self.name, self.place) = (id, name, place) }
     }
 
+    /// The sections of the checks, in the order of the report. The raw value is the subject of their findings.
+    package enum Subject: String, CaseIterable {
+        case cib, names, pacemaker, schema
+        case state = "cluster state"
+        case constraints, stickiness, fencing
+        case twoNodeFencing = "two nodes: fencing"
+        case fenceRace = "two nodes: delay"
+        case resources, agents, scheduler, sbd, dlm
+        case untested = "not tried"
+    }
+
     let cib: PacemakerCIB
     let members: [Member]
     let clusterName: String?
@@ -25,6 +36,8 @@ public struct PacemakerUpgrade {
     let placement: Placement
     /// Whether corosync.conf has `two_node`.
     public var isTwoNode = false
+    /// The node that has the target's tools, if it is known. It needs the agent of every resource that may run there.
+    package var examinedNode: String?
 
     /// `members` are in the order of their upgrade. `clusterName` is corosync's.
     public init(cib: PacemakerCIB, members: [Member], clusterName: String?, target: PacemakerTarget) {
@@ -37,21 +50,25 @@ public struct PacemakerUpgrade {
 
     /// Runs every check. Only the tools of the target do any I/O.
     public func findings() -> [Finding] {
-        let identity = source.about("cib") + names.about("names")
+        let sections = sections()
+        return Subject.allCases.flatMap { sections[$0, default: []].about($0.rawValue) }
+    }
+
+    /// The findings of each section that could be run.
+    package func sections() -> [Subject: [Finding]] {
         // All else would be about the wrong cluster.
-        guard !nodes.isEmpty else { return identity }
+        guard !nodes.isEmpty else { return [.cib: source, .names: names] }
         let comparison = SchedulerComparison(cib: cib, nodes: nodes.map(\.name), target: target).run()
         let fencing = Fencing(self)
         let isPair = members.count == 2
-        let sections: [[Finding]] = [
-            identity, versions.about("pacemaker"), schema.about("schema"), state.about("cluster state"), bans.about("constraints"),
-            stickiness.about("stickiness"),
-            (fencing.findings + FenceTimeouts(fencing: fencing).findings).about(isPair ? "two nodes: fencing" : "fencing"),
-            isPair ? FenceRace(fencing).findings.about("two nodes: delay") : [],
-            compatibility(isSimulated: comparison.isComplete).about("resources"), agents.about("agents"),
-            comparison.findings.about("scheduler"), sbd.about("sbd"), dlm.about("dlm"), untested.about("not tried"),
+        return [
+            .cib: source, .names: names, .pacemaker: versions, .schema: schema, .state: state, .constraints: bans,
+            .stickiness: stickiness,
+            isPair ? .twoNodeFencing : .fencing: fencing.findings + FenceTimeouts(fencing: fencing).findings,
+            .fenceRace: isPair ? FenceRace(fencing).findings : [],
+            .resources: compatibility(isSimulated: comparison.isComplete), .agents: agents,
+            .scheduler: comparison.findings, .sbd: sbd, .dlm: dlm, .untested: untested,
         ]
-        return sections.flatMap { $0 }
     }
 
     /// A parameter of a fence device, or else a cluster property, with the value that it needs; nil to remove it.
