@@ -37,7 +37,10 @@ let internals: [Product] =
     : [
         .library(
             name: "RingbridgeInternals",
-            targets: ["KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs", "RingGateway"]
+            targets: [
+                "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs", "RingGateway",
+                "UpgradeAgent",
+            ]
         )
     ]
 
@@ -249,7 +252,7 @@ let package = Package(
             "UpgradeProgram",
             [
                 "UpgradeEngine", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Rehearsal", "Reporting", "TotemWire",
-                "UpgradeAgent", "UpgradeModel", "UpgradePreparation", "WireFormat", "ClusterServices",
+                "UpgradeAgent", "UpgradeModel", "UpgradePreparation", "WireFormat", "ClusterServices", "CLinuxNet",
             ]
         ),
         .systemLibrary(name: "CSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
@@ -433,12 +436,17 @@ let package = Package(
             "MonitorProgram",
             ["TestSupport", "MonitorProgram", "EngineKit", "WireFormat", "Bridging", "LinuxRuntime", "StatusAPI", "UpgradeModel"]
         ),
-        tests("UpgradeEngine", ["UpgradeEngine", "Reporting"]),
+        .testTarget(
+            name: "UpgradeEngineTests",
+            dependencies: ["UpgradeEngine", "UpgradeModel", "Reporting"],
+            exclude: ["Golden"],
+            swiftSettings: settings
+        ),
         tests(
             "UpgradeProgram",
             [
                 "UpgradeProgram", "EngineKit", "LinuxRuntime", "TestSupport", "UpgradeAgent", "UpgradeEngine", "DaemonQueries",
-                "UpgradeModel",
+                "UpgradeModel", "Reporting", "PacemakerPreflight",
             ]
         ),
         tests(
@@ -487,7 +495,7 @@ let package = Package(
             dependencies: [
                 "Captures", "ClusterLogs", "CmanNode", "CmanWire", "DaemonQueries", "Dissection", "EngineKit",
                 "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation", "TotemNode",
-                "TotemSecurity", "TotemWire", "UpgradeModel", "WireFormat",
+                "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeEngine", "UpgradeModel", "WireFormat",
             ],
             path: "Fuzzing/Sources/Fuzz",
             swiftSettings: settings

@@ -14,7 +14,7 @@ extension Demonstration {
         func run(_ command: String, expecting expected: DriverOutcome.Kind, _ body: (Driver) throws -> DriverOutcome) throws {
             begin("ringbridge upgrade \(command)")
             var options = Driver.Options()
-            options.passesPointOfNoReturn = command.hasSuffix("--no-way-back")
+            options.passesPointOfNoReturn = command.hasSuffix("--past-point-of-no-return")
             var outcome = try body(Driver(plan, progress: RolloutProgress(cluster.journal), site: cluster, options: options))
             // The model's times mean nothing.
             outcome.report = []
@@ -25,7 +25,7 @@ extension Demonstration {
         }
         try run("apply", expecting: .held) { try $0.apply() }
         try run("apply", expecting: .held) { try $0.apply() }
-        try run("apply --no-way-back", expecting: .upgraded) { try $0.apply() }
+        try run("apply --past-point-of-no-return", expecting: .upgraded) { try $0.apply() }
         try run("finish", expecting: .finished) { try $0.finish(restarts: false) }
     }
 }

@@ -1,8 +1,8 @@
 import CCrypto
 import UpgradeEngine
 
-/// How the driver and `ringbridge upgrade step` talk: one JSON object for each line, a reply for each request. Both are the same build, so
-/// the format is not kept between releases.
+/// How the driver and `ringbridge upgrade step` talk: one JSON object for each line, a reply for each request. Both are
+/// the same build, so the format is not kept between releases.
 package enum AgentProtocol {
     /// Who holds a node's lock.
     package struct Owner: Codable, Sendable, Equatable {
@@ -10,19 +10,39 @@ package enum AgentProtocol {
         /// The driver's host and the plan's directory there.
         package var driver: String
 
-        package init(plan: String, driver: String) { (self.plan, self.driver) = (plan, driver) }
+        package init(plan: String, driver: String) {
+            self.plan = plan
+            self.driver = driver
+        }
     }
 
     package struct Envelope: Codable, Sendable {
         var request: AgentRequest
         var owner: Owner
+        /// The recipient's name in the plan.
+        var node: String
         /// The host that it is meant for, if that is known.
         var host: String?
         /// The content of the request's files, by name. Keys travel here, and never in an argument list.
         var contents: [String: [UInt8]]
 
-        package init(_ request: AgentRequest, owner: Owner, host: String?, contents: [String: [UInt8]]) {
-            (self.request, self.owner, self.host, self.contents) = (request, owner, host, contents)
+        package init(_ request: AgentRequest, owner: Owner, node: String, host: String?, contents: [String: [UInt8]]) {
+            self.request = request
+            self.owner = owner
+            self.node = node
+            self.host = host
+            self.contents = contents
+        }
+    }
+
+    package struct Response: Codable, Sendable {
+        package var reply: AgentReply
+        /// The commands that the request has run; nil if the node has not answered.
+        package var log: [CommandRecord]?
+
+        package init(_ reply: AgentReply, log: [CommandRecord]?) {
+            self.reply = reply
+            self.log = log
         }
     }
 
@@ -32,13 +52,14 @@ package enum AgentProtocol {
     /// The longest line: the largest CIB, with room for escapes.
     package static let lineLimit = 256 << 20
 
-    /// Where the driver copies the program to. SELinux lets systemd run what is in a `bin` below /opt.
-    package static let programDirectory = "/opt/ringbridge-upgrade/bin"
-
     /// SHA-256 in hexadecimal.
     package static func digest(of bytes: [UInt8]) -> String {
         var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
         SHA256(bytes, bytes.count, &digest)
-        return digest.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        return hexadecimal(digest)
+    }
+
+    static func hexadecimal(_ bytes: [UInt8]) -> String {
+        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 }

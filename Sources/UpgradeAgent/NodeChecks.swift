@@ -32,7 +32,12 @@ enum NodeChecks {
             let cib = try PacemakerCIB.named(nil)
             var plan = try UpgradePlan(old: "\(directory)/\(old.name)", new: "\(directory)/\(new.name)", pacemaker: cib)
             if let cib {
-                plan.pacemakerTarget = try PacemakerTarget(version: version.flatMap { .init($0) }, oldRoot: nil, newRoot: nil, for: cib)
+                plan.pacemakerTarget = try PacemakerTarget(
+                    version: version.flatMap { .init($0) },
+                    oldRoot: nil,
+                    newRoot: nil,
+                    for: cib
+                )
             }
             findings = plan.check().results + (plan.relay.map(NetworkSurvey.run) ?? [])
         } catch {
@@ -54,13 +59,18 @@ enum NodeChecks {
         }
     }
 
-    /// Where the resources would be once the cluster had come to rest with `node` in standby. Only a copy of the CIB is changed.
+    /// Where the resources would be once the cluster had come to rest with `node` in standby. Only a copy of the CIB is
+    /// changed.
     static func simulateStandby(of node: String) throws -> [ResourceInstance] {
         let directory = try privateDirectory()
         defer { try? FileManager.default.removeItem(atPath: directory) }
         func cib(_ round: Int) -> String { "\(directory)/\(round).xml" }
         func run(_ tool: String, on round: Int, _ arguments: [String]) throws -> String {
-            try Tool.run("env", ["CIB_file=\(cib(round))", ClusterTool.path(of: tool) ?? tool] + arguments, isParsed: true)
+            try Tool.run(
+                "env",
+                ["CIB_file=\(cib(round))", ClusterTool.path(of: tool) ?? tool] + arguments,
+                isParsed: true
+            )
         }
         try SmallFile.replace(cib(0), with: Array(try CIBTools.query().utf8))
         _ = try run("crm_attribute", on: 0, ["--node=\(node)", "--lifetime=forever", "--name=standby", "--update=on"])
@@ -73,7 +83,8 @@ enum NodeChecks {
                 ["--xml-file=\(cib(round))", "--simulate", "--quiet", "--save-output=\(cib(round + 1))"]
             )
         }
-        let status = try (try? run("crm_mon", on: rounds, ["--output-as=xml"])) ?? run("crm_mon", on: rounds, ["--as-xml"])
+        let status =
+            try (try? run("crm_mon", on: rounds, ["--output-as=xml"])) ?? run("crm_mon", on: rounds, ["--as-xml"])
         return try ToolOutput.instances(crmMon: status)
     }
 
@@ -84,11 +95,49 @@ enum NodeChecks {
         return String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
-    /// What this node's Pacemaker makes of `text`, or else of the live CIB.
-    static func examine(_ text: String?) throws -> [Finding] {
+    /// Checks `text`, or else the live CIB, with this node's Pacemaker.
+    static func examine(_ text: String?, as node: String) throws -> [Check: Verdict] {
         let cib = try PacemakerCIB(text: try text ?? CIBTools.query(), file: "live CIB")
         let target = try PacemakerTarget(version: nil, oldRoot: nil, newRoot: "/", for: cib)
         let members = cib.nodes.map { PacemakerUpgrade.Member(id: $0.id, name: $0.name, place: $0.place) }
-        return PacemakerUpgrade(cib: cib, members: members, clusterName: nil, target: target).findings()
+        var upgrade = PacemakerUpgrade(cib: cib, members: members, clusterName: nil, target: target)
+        upgrade.examinedNode = node
+        return verdicts(from: upgrade.sections())
+    }
+
+    static func verdicts(from sections: [PacemakerUpgrade.Subject: [Finding]]) -> [Check: Verdict] {
+        let subjects: [Check: PacemakerUpgrade.Subject] = [
+            .pacemakerVersion: .pacemaker, .schema: .schema, .resources: .resources, .agents: .agents,
+            .scheduler: .scheduler,
+        ]
+        func texts(_ findings: [Finding]) -> [String] { findings.flatMap { [$0.sentence] + $0.details } }
+        return subjects.mapValues { subject in
+            guard let findings = sections[subject] else { return .unknown(["the CIB lists no cluster node"]) }
+            let failures = findings.filter { $0.severity == .critical }
+            guard failures.isEmpty else { return .failed(texts(failures)) }
+            // This section lists only what is unsupported. The others say when they have passed.
+            let hasPassed = subject == .resources || findings.contains { $0.severity == .passed }
+            return hasPassed ? .passed : .unknown(texts(findings))
+        }
+    }
+
+    static func storage(withCIB: Bool) throws -> NodeStorage {
+        var free: [String: UInt64] = [:]
+        // corosync exits if it cannot store its ring id. A build from source keeps that elsewhere.
+        let state: [String] = ["/var/lib/corosync"].filter(FileManager.default.fileExists)
+        for directory in ["/etc/corosync"] + state + (withCIB ? [NodePaths.cibDirectory] : []) {
+            var status = statvfs()
+            guard statvfs(directory, &status) == 0 else { throw SystemCallError("examine \(directory)", code: errno) }
+            let isReadOnly = status.f_flag & UInt(ST_RDONLY) != 0
+            let lacksInodes = status.f_files > 0 && status.f_favail == 0
+            free[directory] = isReadOnly || lacksInodes ? 0 : UInt64(status.f_bavail &* status.f_frsize) >> 20
+        }
+        guard withCIB else { return NodeStorage(freeMiB: free, hasCurrentCIB: false) }
+        let live = try CIBTools.query()
+        let stored = NodeFiles.text(of: "\(NodePaths.cibDirectory)/cib.xml")
+        return NodeStorage(
+            freeMiB: free,
+            hasCurrentCIB: stored.map { CIBTools.isCurrent($0, comparedTo: live) } == true
+        )
     }
 }

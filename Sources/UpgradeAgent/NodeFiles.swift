@@ -4,10 +4,12 @@ import LinuxRuntime
 
 /// The files that the driver puts on a node.
 enum NodeFiles {
-    /// Replaces the file at `path` in one step, durably. An existing file keeps its owner and mode, and a link stays a link.
+    /// Replaces the file at `path` in one step, durably. An existing file keeps its owner and mode, and a link stays a
+    /// link.
     static func write(_ bytes: [UInt8], to path: String, mode: mode_t) throws {
         guard (try? SmallFile.read(path)) != bytes else { return }
-        var (target, status) = (path, stat())
+        var target = path
+        var status = stat()
         if let resolved = realpath(path, nil) {
             target = String(cString: resolved)
             free(resolved)
@@ -18,7 +20,8 @@ enum NodeFiles {
         try SmallFile.replace(temporary, with: bytes, isDurable: true)
         // A key that others could read must not stay so.
         let wanted = exists && mode & 0o077 != 0 ? status.st_mode & 0o777 : mode
-        guard chmod(temporary, wanted) == 0, !exists || chown(temporary, status.st_uid, status.st_gid) == 0, rename(temporary, target) == 0
+        guard chmod(temporary, wanted) == 0, !exists || chown(temporary, status.st_uid, status.st_gid) == 0,
+            rename(temporary, target) == 0
         else { throw SystemCallError("write \(path)", code: errno) }
         try flush(directory: FilePaths.folder(of: target))
     }
@@ -35,11 +38,17 @@ enum NodeFiles {
         guard directory >= 0, fsync(directory) == 0 else { throw SystemCallError("write \(path) to disk", code: errno) }
     }
 
-    static func text(of path: String) -> String? { (try? SmallFile.read(path)).map { String(decoding: $0, as: UTF8.self) } }
+    static func text(of path: String) -> String? {
+        (try? SmallFile.read(path)).map { String(decoding: $0, as: UTF8.self) }
+    }
 
     /// The last assignment of `name` in a file of shell variables, without its quotes.
     static func variable(_ name: String, in text: String) -> String? {
-        let line = text.split(whereSeparator: \.isNewline).map { $0.drop(while: \.isWhitespace) }.last { $0.hasPrefix("\(name)=") }
-        return line.map { String($0.dropFirst(name.count + 1).filter { $0 != "\"" && $0 != "'" }.prefix { !$0.isWhitespace }) }
+        let line = text.split(whereSeparator: \.isNewline).map { $0.drop(while: \.isWhitespace) }.last {
+            $0.hasPrefix("\(name)=")
+        }
+        return line.map {
+            String($0.dropFirst(name.count + 1).filter { $0 != "\"" && $0 != "'" }.prefix { !$0.isWhitespace })
+        }
     }
 }

@@ -1,4 +1,3 @@
-import FoundationEssentials
 import Glibc
 import LinuxRuntime
 import Reporting
@@ -6,10 +5,7 @@ import UpgradeEngine
 
 /// Keeps a second driver off a node, also across reboots, and lets only one step run at a time.
 struct NodeLock {
-    static let standardDirectory = "/var/lib/ringbridge-upgrade"
-
-    var directory = standardDirectory
-    var programDirectory = AgentProtocol.programDirectory
+    var directory = NodePaths.lockDirectory
 
     private var ownerPath: String { "\(directory)/owner.json" }
 
@@ -21,8 +17,10 @@ struct NodeLock {
         return flock(number, LOCK_SH | LOCK_NB) != 0
     }
 
-    /// Runs `step` for `owner`, who gets the lock if nobody has it.
-    func holding(for owner: AgentProtocol.Owner, takesOver: Bool = false, _ step: () throws -> Void) throws {
+    /// Runs `step` for `owner`, who gets the lock if it is free.
+    func holding(for owner: AgentProtocol.Owner, takesOver: Bool = false, log: CommandLog, _ step: () throws -> Void)
+        throws
+    {
         try exclusively {
             let holder = try holder()
             // A plan that has replaced another in the same directory inherits its lock.
@@ -30,30 +28,30 @@ struct NodeLock {
                 let what = holder.plan == owner.plan ? "a copy of this plan" : "another plan"
                 throw Obstacle(.locked, "is being upgraded by \(what), at \(holder.driver)")
             }
-            if holder != owner { try SmallFile.replace(ownerPath, with: Array(try JSON.line(owner).utf8), isDurable: true) }
+            if holder != owner {
+                let bytes = Array(try JSON.line(owner).utf8)
+                try log.run("write \(ownerPath)") { try SmallFile.replace(ownerPath, with: bytes, isDurable: true) }
+            }
             try step()
         }
     }
 
-    /// Removes everything of the driver's, unless the node belongs to another.
-    func release(for owner: AgentProtocol.Owner) throws {
-        try exclusively {
-            guard try holder() ?? owner == owner else { return }
-            for path in [programDirectory, directory] where FileManager.default.fileExists(atPath: path) {
-                try FileManager.default.removeItem(atPath: path)
-            }
-            rmdir(FilePaths.folder(of: programDirectory))
-        }
+    /// Runs `step` without taking the lock, unless the node belongs to another plan.
+    func unlessForeign(to owner: AgentProtocol.Owner, _ step: () throws -> Void) throws {
+        try exclusively { if try holder() ?? owner == owner { try step() } }
     }
 
-    private func holder() throws -> AgentProtocol.Owner? {
+    func holder() throws -> AgentProtocol.Owner? {
         guard access(ownerPath, F_OK) == 0 else { return nil }
         let bytes = try SmallFile.read(ownerPath)
-        return (try? JSON.read(AgentProtocol.Owner.self, from: bytes)) ?? AgentProtocol.Owner(plan: "", driver: "an unknown host")
+        return (try? JSON.read(AgentProtocol.Owner.self, from: bytes))
+            ?? AgentProtocol.Owner(plan: "", driver: "an unknown host")
     }
 
     private func exclusively(_ body: () throws -> Void) throws {
-        guard mkdir(directory, 0o700) == 0 || errno == EEXIST else { throw SystemCallError("create \(directory)", code: errno) }
+        guard mkdir(directory, 0o700) == 0 || errno == EEXIST else {
+            throw SystemCallError("create \(directory)", code: errno)
+        }
         let number = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard number >= 0 else { throw SystemCallError("open \(directory)", code: errno) }
         defer { close(number) }

@@ -21,11 +21,13 @@ final class NodeObserver {
 
     func report(paths: [String], withLinks: Bool) throws -> NodeReport {
         var report = NodeReport()
-        (report.system, report.units) = (system(), try Systemd.states())
+        report.system = system()
+        report.units = try Systemd.states()
         report.addresses = try NetworkInterface.localAddresses().map(\.description).sorted()
         for path in paths { report.digests[path] = (try? SmallFile.read(path)).map(AgentProtocol.digest) }
         guard report.system.corosync != nil else { return report }
-        let (outputs, deadline) = (Outputs(), MonotonicClock.now() + .seconds(10))
+        let outputs = Outputs()
+        let deadline = MonotonicClock.now() + .seconds(10)
         let query = DaemonQuery { (name, arguments, withErrors) throws(ClusterTool.Failure) in
             let answer = try ClusterTool.run(name, arguments, withErrors: withErrors, until: deadline)
             outputs.byTool.withLock { $0[name] = answer.output }
@@ -33,10 +35,14 @@ final class NodeObserver {
         }
         note(try StatusClient(nil, needsNoRelay: true).ask(observe: query.observe), in: &report)
         let printed = outputs.byTool.withLock { $0 }
-        if report.observed.pacemaker.value != nil { report.instances = try ToolOutput.instances(crmMon: printed["crm_mon"] ?? "") }
+        if report.observed.pacemaker.value != nil {
+            report.instances = try ToolOutput.instances(crmMon: printed["crm_mon"] ?? "")
+            report.pendingActions = try PendingAction.list(crmMon: printed["crm_mon"] ?? "")
+        }
         report.ringID = ToolOutput.ringID(quorumtool: printed["corosync-quorumtool"] ?? "")
         if withLinks, let own = report.observed.corosync.value?.node {
-            let statistics = (try? Tool.run("corosync-cmapctl", ["-m", "stats", "stats.knet."], isParsed: true, seconds: 10)) ?? ""
+            let statistics =
+                (try? Tool.run("corosync-cmapctl", ["-m", "stats", "stats.knet."], isParsed: true, seconds: 10)) ?? ""
             report.links = ToolOutput.links(statistics: statistics, besides: own)
         }
         return report
@@ -46,7 +52,8 @@ final class NodeObserver {
         var problems: [Problem] = []
         switch status {
         case .bridge: report.observed = ClusterObservation(corosync: .unknown("a bridge answers at the relay's socket"))
-        case .gateway: report.observed = ClusterObservation(corosync: .unknown("a gateway answers at the relay's socket"))
+        case .gateway:
+            report.observed = ClusterObservation(corosync: .unknown("a gateway answers at the relay's socket"))
         case .node(let node):
             report.observed = node.observed
             problems = zip(node.problemKinds, node.problems).map(Problem.init)

@@ -11,7 +11,8 @@ import TotemWire
 import UpgradeEngine
 import WireFormat
 
-/// Looks at the knet packets that arrive at a node. corosync's own tools show the configuration that it has read, not the one in use.
+/// Looks at the knet packets that arrive at a node. corosync's own tools show the configuration that it has read, not
+/// the one in use.
 enum WireListener {
     /// Unless told otherwise, each of the eight links takes the next port.
     private static let knetPorts: ClosedRange<UInt16> = 5405...5412
@@ -19,23 +20,31 @@ enum WireListener {
     /// How the last packet from each source was protected, by the key in the node's corosync.conf.
     static func listen(sources: Int, addresses: [String]) throws -> [String: AgentReply.Protection] {
         let path = Rollout.configurationPath
-        let conf = try CorosyncConf(tolerating: try ConfigurationFile.text(of: path), file: path, generation: .corosync3, knownIDs: [:])
+        let conf = try CorosyncConf(
+            tolerating: try ConfigurationFile.text(of: path),
+            file: path,
+            generation: .corosync3,
+            knownIDs: [:]
+        )
         let keys = conf.protection == nil ? [] : [try SecurityKeyFile.load(path: conf.keyPath).key]
         var options = LiveCapture.Options()
         options.isPromiscuous = false
         let ports = Set(conf.networks.map(\.port) + Array(knetPorts))
         options.filter = CaptureFilter("udp and (\(ports.sorted().map { "dst port \($0)" }.joined(separator: " or ")))")
-        // knet pings every link several times in a token timeout. The capture waits for packets, so a silent node needs the alarm.
-        let patience = conf.timers.token + .seconds(3)
-        alarm(UInt32(clamping: patience.milliseconds / 1000 + 20))
+        // knet pings every link several times in a token timeout. The capture waits for packets, so a silent node needs
+        // the alarm.
+        let timeout = conf.timers.token + .seconds(3)
+        alarm(UInt32(clamping: timeout.milliseconds / 1000 + 20))
         defer { alarm(0) }
-        let (capture, local) = (
-            try LiveCapture(interface: "any", options: options, stop: StopSignals()), try NetworkInterface.localAddresses()
-        )
-        var (decapsulator, opener, heard) = (Decapsulator(), SecurityOpener(keys: keys), [String: AgentReply.Protection]())
+        let capture = try LiveCapture(interface: "any", options: options, stop: StopSignals())
+        let local = try NetworkInterface.localAddresses()
+        var decapsulator = Decapsulator()
+        var opener = SecurityOpener(keys: keys)
+        var heard = [String: AgentReply.Protection]()
         let start = MonotonicClock.now()
-        while MonotonicClock.now() - start < patience {
-            let isComplete = addresses.isEmpty ? heard.count >= sources : addresses.count { heard[$0] != nil } >= sources
+        while MonotonicClock.now() - start < timeout {
+            let isComplete =
+                addresses.isEmpty ? heard.count >= sources : addresses.count { heard[$0] != nil } >= sources
             if isComplete { break }
             let arrival = try capture.receive()
             if case .end = arrival { break }

@@ -1,5 +1,4 @@
 import ArgumentParser
-import Glibc
 import Reporting
 import UpgradeEngine
 import UpgradeProgram
@@ -13,16 +12,17 @@ struct PlanArgument: ParsableArguments {
 /// What `apply`, `rollback` and `finish` share.
 struct DriverOptions: ParsableArguments {
     private static let defaults = Driver.Options()
+    private static let acceptable = Check.acceptable.map(\.rawValue).joined(separator: ", ")
 
     @OptionGroup var plan: PlanArgument
 
     @Flag(help: "Confirm that you have upgraded or restored the operating system of the waiting node.")
     var systemDone = false
 
-    @Option(help: ArgumentHelp("A resource that may stay stopped while its node is offline; repeatable.", valueName: "resource"))
+    @Option(help: ArgumentHelp("A resource or group that may stay stopped while its node is away; repeatable.", valueName: "resource"))
     var allowStop: [String] = []
 
-    @Option(help: ArgumentHelp("Continue even if this check fails: scheduler, agents or standby; repeatable.", valueName: "check"))
+    @Option(help: ArgumentHelp("Skip a check: \(acceptable); repeatable.", valueName: "check"))
     var accept: [String] = []
 
     @Option(help: ArgumentHelp("How long to wait for a gate to pass.", valueName: "seconds"))
@@ -41,8 +41,8 @@ struct DriverOptions: ParsableArguments {
     var json = false
 
     func validate() throws {
-        guard Set(accept).isSubset(of: ["scheduler", "agents", "standby"]) else {
-            throw ValidationError("--accept takes scheduler, agents or standby")
+        guard Set(accept).isSubset(of: Check.acceptable.map(\.rawValue)) else {
+            throw ValidationError("--accept takes one of \(Self.acceptable)")
         }
         let week = 604_800
         guard [timeout, hookTimeout].allSatisfy((1...week).contains), (0...week).contains(settle) else {
@@ -52,69 +52,60 @@ struct DriverOptions: ParsableArguments {
 
     var options: Driver.Options {
         var options = Driver.Options()
-        (options.timeout, options.hookTimeout, options.settle) = (Double(timeout), Double(hookTimeout), Double(settle))
-        (options.isSystemDone, options.expendable, options.takesOver, options.accepted) = (systemDone, allowStop, takeOver, accept)
+        options.timeout = Double(timeout)
+        options.hookTimeout = Double(hookTimeout)
+        options.settle = Double(settle)
+        options.isSystemDone = systemDone
+        options.expendable = allowStop
+        options.takesOver = takeOver
+        options.accepted = accept.compactMap(Check.init)
         return options
     }
 
     /// Runs `body` as the plan's only driver, and exits with its outcome.
     func run(_ options: Driver.Options, node: String? = nil, _ body: (Driver) throws -> DriverOutcome) throws {
-        let display = DriverDisplay(json: json)
-        var outcome: DriverOutcome
+        try withPlan(node: node) { directory, rollout, display in
+            try directory.acquire()
+            let site = Workstation(for: rollout, in: directory, version: Version.text, listener: display.show)
+            try display.start { [path = directory.path, hooks = site.hooks] in
+                let progress = try? PlanDirectory(path).progress()
+                return progress?.interruptionNotice(hooks: hooks) ?? "Run `ringbridge upgrade status`."
+            }
+            throw try body(Driver(rollout, progress: try directory.progress(), site: site, options: options))
+        }
+    }
+
+    /// Prints the remaining steps. It takes no lock, so it also works beside a running driver.
+    func dryRun(_ options: Driver.Options) throws {
+        try withPlan(node: options.node) { directory, rollout, _ in
+            let site = Workstation(for: rollout, in: directory, version: Version.text) { _ in }
+            let listing = try Driver(rollout, progress: try directory.progress(), site: site, options: options).dryRun()
+            print(json ? try JSON.line(listing) : listing.text, terminator: "")
+        }
+    }
+
+    /// Opens and checks the plan. If `body` throws an outcome, this prints it and exits with its status.
+    private func withPlan(node: String?, _ body: (PlanDirectory, Rollout, DriverDisplay) throws -> Void) throws {
+        let display = DriverDisplay(json: json) { Terminal.width }
         do {
             let directory = try PlanDirectory(plan.directory)
             let rollout = try directory.plan()
             if let node, rollout[node] == nil {
-                throw ValidationError("the plan has no node \(node); it has \(rollout.order.joined(separator: ", "))".visible)
+                let names = rollout.order.joined(separator: ", ")
+                throw ValidationError("the plan has no node \(node); it has \(names)".visible)
             }
             guard node == nil || rollout.method != .reload else {
                 throw ValidationError("a reload changes all nodes together: do not name a node")
             }
-            try directory.acquire()
-            let site = Workstation(for: rollout, in: directory, version: Version.text, listener: display.show)
-            outcome = try body(Driver(rollout, progress: try directory.progress(), site: site, options: options))
-        } catch  where json {
-            outcome = DriverOutcome(.unusable, "\(error)")
+            if try !directory.progress().hasEnded {
+                try rollout.checkInputs()
+                try rollout.requireHooks()
+            }
+            try body(directory, rollout, display)
+        } catch let error where json || error is DriverOutcome {
+            let outcome = error as? DriverOutcome ?? DriverOutcome(.unusable, "\(error)")
+            display.show(outcome)
+            throw ExitCode(outcome.exitStatus)
         }
-        display.show(outcome)
-        throw ExitCode(outcome.exitStatus)
-    }
-}
-
-/// Shows the driver's progress: in a terminal the last line is live, in a pipe each event is a plain line.
-private final class DriverDisplay {
-    private let json: Bool
-    private let isTerminal = isatty(STDOUT_FILENO) == 1
-    /// Whether the cursor is on a line that the next one replaces.
-    private var isLineOpen = false
-    private var lastLine = ""
-
-    init(json: Bool) { self.json = json }
-
-    func show(_ event: DriverEvent) {
-        if json { return put((try? JSON.line(event)) ?? "") }
-        // A step is shown when it starts. Those that take no time are only ever done.
-        let isInstant = event.step == .begin || event.step == .end
-        guard !event.text.isEmpty, event.event == .waiting || event.state == .started || isInstant else { return }
-        guard event.event != .waiting || event.line != lastLine else { return }
-        lastLine = event.line
-        let line = "\(Self.clock(event.time))  \(event.line)"
-        let isLive = isTerminal && event.event == .waiting
-        put(isLive ? String(line.prefix(Terminal.width - 1)) : line + "\n")
-        isLineOpen = isLive
-    }
-
-    func show(_ outcome: DriverOutcome) { put(json ? (try? JSON.line(outcome)) ?? "" : outcome.text) }
-
-    private func put(_ text: String) {
-        print((isLineOpen ? "\r\u{1B}[K" : "") + text, terminator: "")
-        isLineOpen = false
-        fflush(nil)
-    }
-
-    private static func clock(_ seconds: Double) -> String {
-        var (time, parts) = (time_t(seconds), tm())
-        localtime_r(&time, &parts)
-        return [parts.tm_hour, parts.tm_min, parts.tm_sec].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":")
     }
 }

@@ -33,8 +33,14 @@ struct UpgradeCommand: ParsableCommand {
         @Option(help: ArgumentHelp("Work on this node only, and refuse if another one is next.", valueName: "name"))
         var node: String?
 
-        @Flag(help: "Pass the point of no return, if the new scheduler would stop or move nothing.")
-        var noWayBack = false
+        @Flag(
+            name: [.long, .customLong("no-way-back")],
+            help: "Stop the last node with the old Pacemaker, once the services have proved themselves on the new system."
+        )
+        var pastPointOfNoReturn = false
+
+        @Flag(help: "Print every remaining step with its gates and commands, and change nothing.")
+        var dryRun = false
 
         func validate() throws {
             guard limit ?? 1 > 0 else { throw ValidationError("--limit needs a number of 1 or more") }
@@ -42,7 +48,10 @@ struct UpgradeCommand: ParsableCommand {
 
         func run() throws {
             var options = driver.options
-            (options.limit, options.node, options.passesPointOfNoReturn) = (limit, node, noWayBack)
+            options.limit = limit
+            options.node = node
+            options.passesPointOfNoReturn = pastPointOfNoReturn
+            if dryRun { return try driver.dryRun(options) }
             try driver.run(options, node: node) { try $0.apply() }
         }
     }
@@ -83,9 +92,12 @@ struct UpgradeCommand: ParsableCommand {
         func run() throws {
             let directory = try PlanDirectory(plan.directory)
             let rollout = try directory.plan()
+            try rollout.checkInputs()
             let site = Workstation(for: rollout, in: directory, version: Version.text) { _ in }
-            let status = Driver(rollout, progress: try directory.progress(), site: site).status(isRunning: directory.isBeingDriven)
-            print(json ? try JSON.line(status) : status.text, terminator: "")
+            let driver = Driver(rollout, progress: try directory.progress(), site: site)
+            let status = try driver.status(isRunning: directory.isBeingDriven, current: directory.currentStep)
+            let text = json ? try JSON.line(status) : status.text { DriverDisplay.clock($0, format: "%F %T") }
+            print(text, terminator: "")
             throw ExitCode(status.problems.isEmpty ? 0 : 1)
         }
     }
@@ -110,12 +122,15 @@ struct UpgradeCommand: ParsableCommand {
         @Argument(help: "The path of this program on the node.")
         var program: String
 
+        @Option(help: "The file to install at that path before the first change.")
+        var installFrom: String?
+
         func run() throws {
             let relay = Agent.RelayCommands(
                 reopen: { _ = try Reopening.run(patience: 3) },
                 moveCIBAside: { _ = try CIBFolder(path: CIBFolder.standardPath).moveAway() }
             )
-            try Agent(program: program, relay: relay).serve()
+            try Agent(program: program, source: installFrom, relay: relay).serve()
         }
     }
 }

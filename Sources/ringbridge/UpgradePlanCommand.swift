@@ -93,19 +93,32 @@ struct UpgradePlanCommand: ParsableCommand {
 
     func run() throws {
         var request = Planner.Request()
-        (request.ssh, request.output, request.hooks, request.sshConfiguration, request.program) = (ssh, output, hooks, sshConfig, program)
-        (request.method, request.pacemaker, request.seeds) = (method, pacemaker, seeds)
+        request.ssh = ssh
+        request.output = output
+        request.hooks = hooks
+        request.sshConfiguration = sshConfig
+        request.program = program
+        request.method = method
+        request.pacemaker = pacemaker
+        request.seeds = seeds
         request.system = keepSystem ? nil : Rollout.SystemChange(release: release, needsReboot: !noReboot)
-        (request.encrypts, request.replacesKey, request.link) = (encrypt, newKey, link)
-        (request.addresses, request.destinations) = (try Self.pairs(address, "--address"), try Self.pairs(sshNode, "--ssh-node"))
+        request.encrypts = encrypt
+        request.replacesKey = newKey
+        request.link = link
+        request.addresses = try Self.pairs(address, "--address")
+        request.destinations = try Self.pairs(sshNode, "--ssh-node")
         let isTerminal = isatty(STDERR_FILENO) == 1
         func show(_ text: String) { if isTerminal { StandardError.write("\r\u{1B}[K\(text.visible)") } }
         let result = try {
             defer { show("") }
             return try Planner(request, version: Version.text, progress: show).run()
         }()
-        let next = "\nThe plan is in \(output.visible). Start with `ringbridge upgrade apply \(output.visible)`.\n"
-        print(json ? try result.json : result.report.text + (result.report.hasFailed ? "" : "\n" + result.schedule + next), terminator: "")
+        let apply = "`ringbridge upgrade apply \(Shell.word(output).visible)`"
+        let next = "\nThe plan is in \(output.visible). Start with \(apply); add --dry-run to read its steps first.\n"
+        print(
+            json ? try JSON.line(result) : result.report.text + (result.report.hasFailed ? "" : "\n" + result.schedule + next),
+            terminator: ""
+        )
         throw ExitCode(result.report.hasFailed ? 1 : 0)
     }
 

@@ -7,6 +7,7 @@ struct Administrator {
 
     let cluster: ModelCluster
     var plan: Rollout
+    var driverListener: (Driver) -> Void = { _ in }
 
     init(_ method: Rollout.Method = .relay, size: UInt32 = 3) {
         cluster = ModelCluster(size: size)
@@ -15,13 +16,18 @@ struct Administrator {
 
     func driver(_ configure: (inout Driver.Options) -> Void = { _ in }) throws -> Driver {
         var options = Driver.Options()
-        (options.timeout, options.settle) = (90, 0)
+        options.timeout = 90
+        options.settle = 0
         configure(&options)
-        return Driver(plan, progress: RolloutProgress(cluster.journal), site: cluster, options: options)
+        let driver = Driver(plan, progress: RolloutProgress(cluster.journal), site: cluster, options: options)
+        driverListener(driver)
+        return driver
     }
 
     @discardableResult
-    func apply(noWayBack: Bool = false) throws -> DriverOutcome { try driver { $0.passesPointOfNoReturn = noWayBack }.apply() }
+    func apply(noWayBack: Bool = false) throws -> DriverOutcome {
+        try driver { $0.passesPointOfNoReturn = noWayBack }.apply()
+    }
 
     /// Repeats `command` until it is not killed.
     func insist(_ command: () throws -> DriverOutcome) throws -> DriverOutcome {
@@ -44,6 +50,30 @@ struct Administrator {
             count += 1
             if count == moment { try fault() }
         }
+    }
+
+    /// Kills the driver once, when `step` is next done.
+    func kill(after step: UpgradeStep) {
+        cluster.interruption = {
+            guard let last = cluster.journal.last, last.step == step, last.state == .done else { return }
+            cluster.interruption = {}
+            throw Killed()
+        }
+    }
+
+    func editReports(_ edit: @escaping (inout NodeReport) -> Void) {
+        cluster.interceptor = { _, _, reply in
+            guard var report = reply.asReport else { return reply }
+            edit(&report)
+            return .report(report)
+        }
+    }
+
+    /// Nil unless the standby is the latest step.
+    var secondsInStandby: Double? { cluster.journal.last.flatMap { $0.step == .standby ? cluster.now - $0.time : nil } }
+
+    func statusText() throws -> String {
+        try driver().status(isRunning: false, current: cluster.currentStep).text { "\($0)" }
     }
 
     /// Whether the nodes run as they did at first, with the new systems or the old ones, and have nothing of ours.

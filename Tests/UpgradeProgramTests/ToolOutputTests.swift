@@ -20,16 +20,35 @@ import UpgradeModel
     @Test func instancesHaveTheirNodeAndRole() throws {
         let found = try ToolOutput.instances(crmMon: Self.crmMon)
         #expect(found.map { "\($0.resource)@\($0.node)" } == ["fence@a", "ip@b", "db@a", "db@b"])
-        #expect(found.map(\.isRunning) == [true, false, true, false] && found.map(\.isClone) == [false, false, true, true])
-        #expect(found.map(\.isPromoted) == [false, false, true, false] && found.map(\.isFenceDevice) == [true, false, false, false])
+        #expect(
+            found.map(\.isRunning) == [true, false, true, false] && found.map(\.isClone) == [false, false, true, true]
+        )
+        #expect(
+            found.map(\.isPromoted) == [false, false, true, false]
+                && found.map(\.isFenceDevice) == [true, false, false, false]
+        )
+    }
+
+    @Test func aPendingActionIsARoleOrAnAttribute() throws {
+        let text = Self.crmMon.replacing("Master", with: "Demoting")
+        let expected = [PendingAction(.starting, "ip", on: "b"), PendingAction(.demoting, "db", on: "a")]
+        #expect(try PendingAction.list(crmMon: text) == expected)
     }
 
     @Test func versionsLinksAndRings() {
-        let corosync = ToolOutput.corosyncVersion("Corosync Cluster Engine, version '3.1.9'\n\nBuilt-in features: dbus without_udpu\n")
+        let corosync = ToolOutput.corosyncVersion(
+            "Corosync Cluster Engine, version '3.1.9'\n\nBuilt-in features: dbus without_udpu\n"
+        )
         #expect(corosync == ("3.1.9", ["dbus", "without_udpu"]))
-        #expect(ToolOutput.pacemakerVersion("Pacemaker 1.1.24-1.el7 (Build: 7)\n Supporting v3.0.14: a b") == ("1.1.24", "3.0.14"))
+        #expect(
+            ToolOutput.pacemakerVersion("Pacemaker 1.1.24-1.el7 (Build: 7)\n Supporting v3.0.14: a b") == (
+                "1.1.24", "3.0.14"
+            )
+        )
         #expect(ToolOutput.pacemakerVersion("") == (nil, nil))
-        let links = ["node1.link0": 1, "node2.link0": 1, "node2.link1": 0].map { "stats.knet.\($0).connected (u8) = \($1)\n" }.joined()
+        let links = ["node1.link0": 1, "node2.link0": 1, "node2.link1": 0].map {
+            "stats.knet.\($0).connected (u8) = \($1)\n"
+        }.joined()
         #expect(ToolOutput.links(statistics: links, besides: 1) == [0: [2]])
         #expect(ToolOutput.ringID(quorumtool: "Node ID: 1\nRing ID:          1.2c\n") == "1.2c")
     }
@@ -37,10 +56,13 @@ import UpgradeModel
     @Test func unitsThatStartOrStopCountAsActive() throws {
         let blocks = ServiceUnit.allCases.map { unit in
             unit == .corosync
-                ? "LoadState=loaded\nActiveState=deactivating\nUnitFileState=enabled" : "LoadState=not-found\nActiveState=inactive"
+                ? "LoadState=loaded\nActiveState=deactivating\nUnitFileState=enabled"
+                : "LoadState=not-found\nActiveState=inactive"
         }
         let states = try Systemd.states(from: blocks.joined(separator: "\n\n") + "\n")
-        #expect(states.filter { $0.value.isActive && $0.value.isEnabled && $0.value.isInstalled }.map(\.key) == [.corosync])
+        #expect(
+            states.filter { $0.value.isActive && $0.value.isEnabled && $0.value.isInstalled }.map(\.key) == [.corosync]
+        )
         #expect(states[.sbd]?.isInstalled == false)
         #expect(throws: Obstacle.self) { try Systemd.states(from: blocks[0]) }
     }
@@ -62,7 +84,9 @@ import UpgradeModel
         var random = RandomSource(seed: seed)
         let alphabet = Array("a<>&\"' \t\n\r;#é\u{301}".unicodeScalars)
         for _ in 0..<100 {
-            let value = String(String.UnicodeScalarView((0..<12).compactMap { _ in alphabet.randomElement(using: &random) }))
+            let value = String(
+                String.UnicodeScalarView((0..<12).compactMap { _ in alphabet.randomElement(using: &random) })
+            )
             let element = CIBElement(
                 name: "node",
                 attributes: ["uname": value],
@@ -82,7 +106,9 @@ import UpgradeModel
         let result = Result {
             try Tool.repeatWhileRingChanges(pause: 0) {
                 calls += 1
-                if calls <= refusals { throw Obstacle(.stepFailed, "Could not reload configuration. Error \(error)") }
+                if calls <= refusals {
+                    throw Tool.Failure(command: "", status: 1, output: "Could not reload configuration. Error \(error)")
+                }
             }
         }
         #expect(calls == expected && ((try? result.get()) != nil) == (expected > refusals))

@@ -15,9 +15,13 @@ import UpgradeEngine
 
     init() throws { folder = try TemporaryFolder() }
 
-    private var hooks: Hooks { Hooks(directory: "\(folder.path)/a=b", planDirectory: folder.path, sshConfiguration: nil) }
+    private var hooks: Hooks {
+        Hooks(directory: "\(folder.path)/a=b", planDirectory: folder.path, sshConfiguration: nil)
+    }
 
-    private func text(_ name: String) throws -> String { try String(contentsOfFile: "\(folder.path)/\(name)", encoding: .utf8) }
+    private func text(_ name: String) throws -> String {
+        try String(contentsOfFile: "\(folder.path)/\(name)", encoding: .utf8)
+    }
 
     private func failure(_ result: HookResult) -> String? { if case .failed(let text) = result { text } else { nil } }
 
@@ -30,7 +34,9 @@ import UpgradeEngine
             #expect({ if case .running = result { true } else { false } }())
         }
         try folder.write("go", "")
-        for _ in 1...2 { #expect(failure(hooks.run(.upgradeSystem, for: node, named: "1", timeout: .seconds(120))) == nil) }
+        for _ in 1...2 {
+            #expect(failure(hooks.run(.upgradeSystem, for: node, named: "1", timeout: .seconds(120))) == nil)
+        }
         #expect(try text("runs") == "\(node.name)|root@node1\n")
     }
 
@@ -38,9 +44,19 @@ import UpgradeEngine
         try folder.writeScript("a=b/snapshot", "echo no space; exit 7")
         try folder.writeScript("a=b/after-node", "kill -9 $PPID")
         try folder.writeScript("a=b/healthy", "echo lagging; exit 1")
-        #expect(failure(hooks.run(.snapshot, for: node, named: "1", timeout: .seconds(120)))?.contains("exited with 7 (no space)") == true)
-        #expect(failure(hooks.run(.afterNode, for: node, named: "2", timeout: .seconds(120)))?.contains("was killed") == true)
-        #expect(failure(hooks.ask(.healthy, about: node, timeout: .seconds(120)))?.contains("exited with 1 (lagging)") == true)
+        #expect(
+            failure(hooks.run(.snapshot, for: node, named: "1", timeout: .seconds(120)))?.contains(
+                "exited with 7 (no space)"
+            ) == true
+        )
+        #expect(
+            failure(hooks.run(.afterNode, for: node, named: "2", timeout: .seconds(120)))?.contains("was killed")
+                == true
+        )
+        #expect(
+            failure(hooks.ask(.healthy, about: node, timeout: .seconds(120)))?.contains("exited with 1 (lagging)")
+                == true
+        )
     }
 
     @Test func aPlanIsOneDriversAndItsFilesCannotChange() throws {
@@ -52,7 +68,10 @@ import UpgradeEngine
         let other = try PlanDirectory(directory.path)
         #expect(try other.plan().order == ["node2", "node1"] && other.isBeingDriven)
         #expect("\(try #require(throws: (any Error).self) { try other.acquire() })".contains("another driver"))
-        #expect(try FileManager.default.attributesOfItem(atPath: "\(directory.path)/authkey")[.posixPermissions] as? Int == 0o600)
+        #expect(
+            try FileManager.default.attributesOfItem(atPath: "\(directory.path)/authkey")[.posixPermissions] as? Int
+                == 0o600
+        )
         try directory.write([3], as: "authkey")
         #expect("\(try #require(throws: (any Error).self) { try other.plan() })".contains("has changed"))
     }
@@ -62,7 +81,8 @@ import UpgradeEngine
         _ = try Driver(cluster.plan(.rolling), progress: RolloutProgress(), site: cluster).apply()
         let directory = try PlanDirectory.create("\(folder.path)/plan")
         for entry in cluster.journal.prefix(3) { try directory.append(entry) }
-        let (path, whole) = ("\(directory.path)/journal.ndjson", try SmallFile.read("\(directory.path)/journal.ndjson"))
+        let path = "\(directory.path)/journal.ndjson"
+        let whole = try SmallFile.read("\(directory.path)/journal.ndjson")
         for length in stride(from: 0, through: whole.count, by: 11) {
             try SmallFile.replace(path, with: Array(whole[..<length]))
             _ = try directory.progress()
@@ -74,30 +94,43 @@ import UpgradeEngine
     }
 
     @Test func aNodeBelongsToOneDriver() throws {
-        let lock = NodeLock(directory: "\(folder.path)/state", programDirectory: "\(folder.path)/opt/bin")
-        let (first, second) = (AgentProtocol.Owner(plan: "a", driver: "here"), AgentProtocol.Owner(plan: "a", driver: "there"))
-        try lock.holding(for: first) { #expect(lock.isBusy) }
-        #expect(throws: Obstacle(.locked, "is being upgraded by a copy of this plan, at here")) { try lock.holding(for: second) {} }
-        try lock.release(for: second)
-        #expect(FileManager.default.fileExists(atPath: lock.directory))
-        try lock.holding(for: second, takesOver: true) {}
-        try lock.release(for: second)
-        #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path).isEmpty)
+        let lock = NodeLock(directory: "\(folder.path)/state")
+        let log = CommandLog(node: "node1", path: "\(folder.path)/log")
+        let first = AgentProtocol.Owner(plan: "a", driver: "here")
+        let second = AgentProtocol.Owner(plan: "a", driver: "there")
+        try lock.holding(for: first, log: log) { #expect(lock.isBusy) }
+        #expect(throws: Obstacle(.locked, "is being upgraded by a copy of this plan, at here")) {
+            try lock.holding(for: second, log: log) {}
+        }
+        var releases = 0
+        try lock.unlessForeign(to: second) { releases += 1 }
+        #expect(releases == 0)
+        try lock.holding(for: second, takesOver: true, log: log) {}
+        try lock.unlessForeign(to: second) { releases += 1 }
+        #expect(releases == 1 && log.records.count == 2)
     }
 
     @Test func aReplacedFileKeepsItsModeAndItsLink() throws {
         let real = try folder.write("real.conf", "old")
         try #require(chmod(real, 0o640) == 0 && symlink(real, "\(folder.path)/link.conf") == 0)
         try NodeFiles.write(Array("new".utf8), to: "\(folder.path)/link.conf", mode: 0o644)
-        #expect(try text("real.conf") == "new" && FileManager.default.attributesOfItem(atPath: real)[.posixPermissions] as? Int == 0o640)
+        #expect(
+            try text("real.conf") == "new"
+                && FileManager.default.attributesOfItem(atPath: real)[.posixPermissions] as? Int == 0o640
+        )
         try NodeFiles.write([1], to: real, mode: 0o400)
         #expect(try FileManager.default.attributesOfItem(atPath: real)[.posixPermissions] as? Int == 0o400)
     }
 
     @Test func namesNeverBecomeOptionsOrCommands() throws {
-        for name in ["-oProxyCommand=x", "a b", "a;b", "$(x)", "`x`", "root@-x", "a\nb", ""] { #expect(!SSHSession.isDestination(name)) }
+        for name in ["-oProxyCommand=x", "a b", "a;b", "$(x)", "`x`", "root@-x", "a\nb", ""] {
+            #expect(!SSHSession.isDestination(name))
+        }
         for name in ["node1", "root@db-1.example.org", "admin@fd00::1"] { #expect(SSHSession.isDestination(name)) }
         let awkward = #"it's "$HOME" `id` \ end"#
-        #expect(try ClusterTool.output(of: "sh", ["-c", "printf %s \(SSHSession.quoted(awkward))"], timeout: .seconds(120)) == awkward)
+        #expect(
+            try ClusterTool.output(of: "sh", ["-c", "printf %s \(Shell.quoted(awkward))"], timeout: .seconds(120))
+                == awkward
+        )
     }
 }

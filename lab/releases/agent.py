@@ -11,7 +11,7 @@ from lab.releases.model import COROSYNC, PACEMAKER, RELAY, SERVICE, Model
 Fields = dict[str, Any]
 MARKER = "ringbridge-reply "
 ABSENT = {"state": "absent"}
-CHECKS = ("pacemaker", "schema", "agents", "resources", "scheduler")
+CHECKS = ("pacemaker-version", "schema", "agents", "resources", "scheduler")
 KNET_LINKS = range(8)
 
 
@@ -28,14 +28,19 @@ class Agent:
     def answer(self, line: str) -> str:
         """The reply to one request."""
         envelope = json.loads(line)
-        ((request, fields),) = envelope["request"].items()
-        reply = self._read(request, fields)
-        if reply is None:
-            reply = self._lock(envelope["owner"], takes_over=fields.get("takesOver", False))
-        if reply is None:
+        ((kind, wrapped),) = envelope["request"].items()
+        ((request, fields),) = wrapped["_0"].items()
+        if kind == "query":
+            reply = self._read(request, fields)
+        elif refusal := self._lock(envelope["owner"], takes_over=fields.get("takesOver", False)):
+            reply = refusal
+        else:
             self._change(request, fields)
             self._model.settle()
-        return f"{MARKER}{json.dumps(reply or {})}\n"
+            reply = {"done": None}
+        # Swift encodes the payload of an enum's case under this key.
+        cases = {case: {} if value is None else {"_0": value} for case, value in reply.items()}
+        return f"{MARKER}{json.dumps({'reply': cases, 'log': []})}\n"
 
     def _lock(self, owner: dict[str, str], takes_over: bool) -> Fields | None:
         holder = self._node.owner
@@ -44,37 +49,40 @@ class Agent:
         self._node.owner = owner
         return None
 
-    def _read(self, request: str, fields: Fields) -> Fields | None:
+    def _read(self, request: str, fields: Fields) -> Fields:
         model = self._model
         match request:
             case "observe":
                 return {"report": self._report()}
             case "readFile":
                 content = model.content(self._name, fields["path"])
-                return {} if content is None else {"bytes": list(content)}
+                return {"noSuchFile": None} if content is None else {"file": list(content)}
             case "readCIB":
                 return {"text": self._cib}
             case "readSetting":
-                return {"text": model.state.settings.get(_key(fields["_0"]))}
+                return {"setting": {"setting": fields["_0"], "value": model.state.settings.get(_key(fields["_0"]))}}
+            case "readCatalog":
+                return {"catalog": {"primitives": {SERVICE: {"timeout": 20}}, "members": {}}}
+            case "readStorage":
+                return {"storage": {"freeMiB": {"/": 1024}, "hasCurrentCIB": True}}
             case "readDefinition":
                 return {"text": f'<node id="{model.nodes[fields["node"]].id}" uname="{fields["node"]}"/>'}
             case "examine":
-                passed = {"severity": "passed", "summary": "", "details": []}
-                return {"checks": [passed | {"subject": subject} for subject in CHECKS]}
+                return {"verdicts": {check: {"passed": {}} for check in CHECKS}}
             case "simulateStandby":
                 return {"instances": _instances(model.placement(without=fields["node"]))}
             case "listen":
                 sources = fields["addresses"] or [name for name in model.nodes if name != self._name]
                 return {"heard": dict.fromkeys(sources, "current-key" if model.is_encrypted(self._name) else "plain")}
-        return None
+        raise NotImplementedError(f"{__name__} does not know the query `{request}`")
 
     def _change(self, request: str, fields: Fields) -> None:
         model = self._model
         node = self._node
         match request:
-            case "change" if fields["_0"].get("value") is None:
+            case "set" if fields["_0"].get("value") is None:
                 model.state.settings.pop(_key(fields["_0"]["setting"]), None)
-            case "change":
+            case "set":
                 model.state.settings[_key(fields["_0"]["setting"])] = fields["_0"]["value"]
             case "stop":
                 model.stop(self._name)
@@ -131,6 +139,7 @@ class Agent:
                 "dlm": ABSENT,
             },
             "instances": _instances(model.placement() if is_managed else None),
+            "pendingActions": [],
             "links": dict.fromkeys(KNET_LINKS, peers),
             "relay": dict.fromkeys(("isBypassed", "isCommitted"), node.is_committed)
             if RELAY[0] in node.active

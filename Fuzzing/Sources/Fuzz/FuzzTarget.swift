@@ -7,7 +7,7 @@ protocol FuzzTarget: Sendable {
 enum FuzzTargets {
     static let names = [
         "cman", "totem", "services", "security", "knet", "dlm", "dlm-controld", "sctp", "capture", "dissector", "cman-node", "totem-node",
-        "knet-node", "relay", "tools", "cib", "logs", "qdevice", "gateway",
+        "knet-node", "relay", "tools", "cib", "logs", "qdevice", "gateway", "agent",
     ]
 
     static func named(_ name: String) -> (any FuzzTarget)? {
@@ -27,6 +27,7 @@ enum FuzzTargets {
         case "totem-node": TotemNodeTarget()
         case "knet-node": KnetNodeTarget()
         case "relay": RelayTarget()
+        case "agent": AgentTarget()
         case "tools": ToolsTarget()
         case "cib": CIBTarget()
         case "logs": LogsTarget()

@@ -1,32 +1,10 @@
 import UpgradeModel
 
-/// A point at which the driver asks the daemons before it goes on.
-package enum Gate: String, Encodable, Sendable {
-    case leave, stop, corosync, pacemaker, online, next, bypass, reopen, links, wire
-    case pointOfNoReturn = "point-of-no-return"
-
-    /// What lies behind it.
-    var purpose: String {
-        switch self {
-        case .leave: "before anything changes"
-        case .stop: "before the cluster stack stops"
-        case .corosync: "before corosync starts"
-        case .pacemaker: "before Pacemaker starts"
-        case .online: "before the node leaves standby"
-        case .next: "before the next node"
-        case .bypass: "before the relays are removed"
-        case .reopen: "before an old node returns"
-        case .links, .wire: "after the reload"
-        case .pointOfNoReturn: "before the point of no return"
-        }
-    }
-}
-
-/// Something that keeps a gate closed.
+/// Something that keeps a gate closed, or has made a step fail.
 package struct Obstacle: Error, Codable, Sendable, Hashable {
     /// The kinds that `ringbridge status` does not have.
-    package enum Kind: String, Sendable {
-        case unreachable, locked, busy, preflight, link, wire
+    package enum DriverKind: String, Codable, Sendable {
+        case unreachable, locked, busy, preflight, link, wire, storage
         case hostKey = "host-key"
         case stepFailed = "step-failed"
         case filesChanged = "files-changed"
@@ -43,35 +21,87 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
         case pointOfNoReturn = "point-of-no-return"
     }
 
-    private enum CodingKeys: CodingKey {
-        case kind, node, text
+    /// One string in JSON.
+    package enum Kind: Codable, Sendable, Hashable {
+        case driver(DriverKind)
+        case cluster(Problem.Kind)
+
+        package init(from decoder: any Decoder) throws {
+            self = try (try? DriverKind(from: decoder)).map(Kind.driver) ?? .cluster(Problem.Kind(from: decoder))
+        }
+
+        package func encode(to encoder: any Encoder) throws {
+            switch self {
+            case .driver(let kind): try kind.encode(to: encoder)
+            case .cluster(let kind): try kind.encode(to: encoder)
+            }
+        }
     }
 
-    /// A `Kind` or a `Problem.Kind`.
-    package var kind: String
+    private enum CodingKeys: CodingKey {
+        case kind, node, text, check
+    }
+
+    package var kind: Kind
     /// The node that it is about, or that has seen it.
     package var node: String?
     /// What was seen, and the remedy.
     package var text: String
+    /// The check that has found it.
+    package var check: Check?
     /// For how many seconds it may last; nil for as long as the gate waits.
-    var patience: Double?
+    var timeout: Double?
 
-    package init(_ kind: Kind, node: String? = nil, _ text: String) { (self.kind, self.node, self.text) = (kind.rawValue, node, text) }
+    package init(_ kind: DriverKind, node: String? = nil, _ text: String) {
+        self.kind = .driver(kind)
+        self.node = node
+        self.text = text
+    }
 
-    package init(_ problem: Problem, node: String? = nil) { (kind, self.node, text) = (problem.kind.rawValue, node, problem.text) }
+    package init(_ problem: Problem, node: String? = nil) {
+        kind = .cluster(problem.kind)
+        self.node = node
+        text = problem.text
+    }
 
     package var sentence: String { "\(node.map { "\($0): " } ?? "")\(text)" }
 
-    package func isOf(_ kind: Kind) -> Bool { self.kind == kind.rawValue }
+    package func isOf(_ kind: DriverKind) -> Bool { self.kind == .driver(kind) }
 
-    func isOf(problem kinds: Problem.Kind...) -> Bool { kinds.contains { $0.rawValue == kind } }
+    func isOf(problem kinds: Problem.Kind...) -> Bool { kinds.contains { kind == .cluster($0) } }
+
+    /// Whether any switchover shows it.
+    var isPartOfTransition: Bool { isOf(problem: .pacemakerBusy) || isOf(.notMoved) && timeout == nil }
 
     /// The same, for something that waiting does not change.
     var final: Obstacle { lasting(0) }
 
     func lasting(_ seconds: Double) -> Obstacle {
         var obstacle = self
-        obstacle.patience = seconds
+        obstacle.timeout = seconds
         return obstacle
+    }
+
+    func on(_ node: String) -> Obstacle {
+        var obstacle = self
+        obstacle.node = node
+        return obstacle
+    }
+}
+
+extension [Obstacle] {
+    /// Several checks report the same silent node. This keeps one report, with the shortest timeout.
+    var distinct: [Obstacle] {
+        var result: [Obstacle] = []
+        var positions: [String: Int] = [:]
+        for obstacle in self {
+            if let index = positions[obstacle.sentence] {
+                result[index].timeout = [result[index].timeout, obstacle.timeout].compactMap(\.self).min()
+            } else {
+                positions[obstacle.sentence] = result.count
+                result.append(obstacle)
+            }
+        }
+        return result
     }
 }

@@ -1,8 +1,7 @@
-import Reporting
 import UpgradeModel
 
-/// A cluster with Pacemaker and one service, in memory and on a virtual clock. The demo and the tests run the real driver against it. It
-/// knows nothing of the gates: it does as it is told, and notes the harm.
+/// A cluster with Pacemaker and one service, in memory and on a virtual clock. The demo and the tests run the real
+/// driver against it. It knows nothing of the gates: it does as it is told, and notes the harm.
 package final class ModelCluster: UpgradeSite {
     package struct Node {
         package var name: String
@@ -33,12 +32,20 @@ package final class ModelCluster: UpgradeSite {
     /// Whether the service can run on a new system, where it may not, and what the new scheduler says.
     package var isServicePortable = true
     package var bans: Set<String> = []
-    package var scheduler = Finding.Severity.passed
+    package var scheduler = Verdict.passed
     /// Called before and after each entry of the journal. Throwing kills the driver.
     package var interruption: () throws -> Void = {}
     /// The result of a hook that does nothing; nil if it works.
     package var hookFault: (Hook) -> HookResult? = { _ in nil }
     package var listener: (DriverEvent) -> Void = { _ in }
+
+    /// Called before the gates of each step.
+    package var stepListener: (UpgradeStep) -> Void = { _ in }
+    /// Sees every exchange with a node, and may replace or drop the reply.
+    package var interceptor: (_ node: String, AgentRequest, AgentReply) -> AgentReply? = { $2 }
+    package private(set) var currentStep: StepStatus?
+    /// The times of the service's operations.
+    package var operations = ResourceCatalog.Primitive(timeout: 20, monitorInterval: 10)
 
     private var service: String?
     private var results: [String: HookResult] = [:]
@@ -61,24 +68,42 @@ package final class ModelCluster: UpgradeSite {
         for index in plan.nodes.indices { plan.nodes[index].files = [file("old")] }
         plan.system = Rollout.SystemChange(release: "linux-2", needsReboot: true)
         if method == .relay {
-            plan.relay = .init(files: [file("new"), file("copy", at: Rollout.oldConfigurationPath)], final: file("final"))
+            plan.relay = .init(
+                files: [file("new"), file("copy", at: Rollout.oldConfigurationPath)],
+                final: file("final")
+            )
         }
         if method == .reload {
-            (plan.system, plan.stages) = (nil, ["old", "between", "new"].map { Rollout.Stage($0, files: [file($0)]) })
+            plan.system = nil
+            plan.stages = ["old", "between", "new"].map { Rollout.Stage($0, files: [file($0)]) }
+            for index in plan.stages.indices { plan.stages[index].links = [0] }
         }
         return plan
     }
 
     package func sleep(_ seconds: Double) { now += seconds }
 
-    package func has(_ hook: Hook) -> Bool { hooks.contains(hook) }
+    package func checkHealth(of node: Rollout.Node, standby: String?, timeout: Double) -> HookResult {
+        hookRuns[.healthy, default: 0] += 1
+        return hookFault(.healthy) ?? .succeeded
+    }
 
-    package func call(_ hook: Hook, for node: Rollout.Node, run: String?, timeout: Double) -> HookResult {
-        if let known = run.flatMap({ results[$0] }) { return known }
+    package func state(ofRun run: String) -> HookRunState {
+        switch results[run] {
+        case nil: .notStarted
+        case .running: .running
+        case .succeeded, .failed: .ended
+        }
+    }
+
+    package func call(_ hook: Hook, for node: Rollout.Node, run: String, timeout: Double) -> HookResult {
+        if let known = results[run] { return known }
         hookRuns[hook, default: 0] += 1
         let fault = hookFault(hook)
-        if fault == nil, hook == .upgradeSystem || hook == .restoreSystem { install(on: node.name, isNew: hook == .upgradeSystem) }
-        if let run { results[run] = fault ?? .succeeded }
+        if fault == nil, hook == .upgradeSystem || hook == .restoreSystem {
+            install(on: node.name, isNew: hook == .upgradeSystem)
+        }
+        results[run] = fault ?? .succeeded
         return fault ?? .succeeded
     }
 
@@ -86,7 +111,9 @@ package final class ModelCluster: UpgradeSite {
     package func install(on name: String, isNew: Bool) {
         guard let index = nodes.firstIndex(where: { $0.name == name }) else { return }
         if nodes[index].runs(.corosync) { harm.append("\(name) was rebooted as a member") }
-        (nodes[index].hasNewSystem, nodes[index].active, nodes[index].isOn) = (isNew, [], true)
+        nodes[index].hasNewSystem = isNew
+        nodes[index].active = []
+        nodes[index].isOn = true
         nodes[index].boots += 1
         now += 300
     }
@@ -99,15 +126,24 @@ package final class ModelCluster: UpgradeSite {
 
     package func save(cib: String, as name: String) -> String { name }
 
-    package func tell(_ event: DriverEvent) { listener(event) }
+    package func save(_ step: StepStatus?) {
+        currentStep = step
+        if let step, step.state == .running { stepListener(step.step) }
+    }
 
-    package func ask(_ requests: [String: AgentRequest]) -> [String: AgentReply] {
+    package func report(_ event: DriverEvent) { listener(event) }
+
+    package func exchange(_ request: AgentRequest, with names: [String]) -> [String: AgentReply] {
         var replies: [String: AgentReply] = [:]
-        for index in nodes.indices {
-            guard let request = requests[nodes[index].name] else { continue }
+        for (index, node) in nodes.enumerated() where names.contains(node.name) {
             schedule()
-            replies[nodes[index].name] =
-                nodes[index].isOn ? answer(request, on: index) : AgentReply(failure: Obstacle(.unreachable, "is off"))
+            var reply = AgentReply.done
+            switch request {
+            case _ where !node.isOn: reply = .failure(Obstacle(.unreachable, "is off"))
+            case .query(let query): reply = answer(query, on: node)
+            case .change(let change): nodes[index] = applying(change, to: node)
+            }
+            replies[node.name] = interceptor(node.name, request, reply)
         }
         now += 0.25
         return replies
@@ -126,7 +162,9 @@ package final class ModelCluster: UpgradeSite {
 
     /// The nodes that the scheduler would choose from.
     private func able(besides name: String? = nil) -> [Node] {
-        managed.filter { isQuorate && settings[.standby(node: $0.name)] == nil && $0.name != name && !bans.contains($0.name) }
+        managed.filter {
+            isQuorate && settings[.standby(node: $0.name)] == nil && $0.name != name && !bans.contains($0.name)
+        }
     }
 
     private func schedule() {
@@ -136,46 +174,75 @@ package final class ModelCluster: UpgradeSite {
         if nodes.allSatisfy({ $0.hasRelay && $0.runs(.corosync) }) { isCommitted = true }
     }
 
-    private func answer(_ request: AgentRequest, on index: Int) -> AgentReply {
-        var (node, reply) = (nodes[index], AgentReply())
-        node.isLocked = node.isLocked || request.changesSomething
-        for file in request.changesSomething ? request.files : [] { node.digests[file.path] = file.digest }
-        switch request {
-        case .observe: reply.report = report(of: node)
-        case .readSetting(let setting): reply.text = settings[setting]
-        case .examine: reply.checks = [AgentReply.Check(Finding(scheduler, about: "scheduler", "its verdict"))]
+    private func answer(_ query: NodeQuery, on node: Node) -> AgentReply {
+        switch query {
+        case .observe: return .report(report(of: node))
+        case .readCIB, .readDefinition: return .text("<model/>")
+        case .readSetting(let setting): return .setting(CIBChange(setting, settings[setting]))
+        case .readStorage: return .storage(NodeStorage(freeMiB: ["/": 1024], hasCurrentCIB: true))
+        case .readCatalog:
+            var catalog = ResourceCatalog()
+            catalog.primitives["database"] = operations
+            catalog.members["shop"] = ["database"]
+            return .catalog(catalog)
+        case .examine:
+            return .verdicts([
+                .scheduler: scheduler, .agents: .passed, .resources: .passed, .schema: .passed,
+                .pacemakerVersion: .passed,
+            ])
         case .simulateStandby(let name):
-            reply.instances = able(besides: name).prefix(1).map { ResourceInstance("database", on: $0.name) }
-        case .change(let change):
-            if case .standby(let name) = change.setting, change.value == "on", nodes.contains(where: { $0.name != name && !$0.isOn }) {
+            return .instances(able(besides: name).prefix(1).map { ResourceInstance("database", on: $0.name) })
+        case .listen(let sources, _):
+            return .heard(Dictionary(uniqueKeysWithValues: (0..<sources).map { ("\($0)", .plain) }))
+        case .readFile, .readMembers, .check: return .failure(Obstacle(.stepFailed, "the model has no files"))
+        }
+    }
+
+    private func applying(_ change: NodeChange, to node: Node) -> Node {
+        var node = node
+        node.isLocked = true
+        for file in AgentRequest.change(change).files { node.digests[file.path] = file.digest }
+        switch change {
+        case .set(let change):
+            if case .standby(let name) = change.setting, change.value == "on",
+                nodes.contains(where: { $0.name != name && !$0.isOn })
+            {
                 harm.append("\(name) was put into standby while another node was down")
             }
             settings[change.setting] = change.value
         case .stop:
             if service == node.name { harm.append("\(node.name) was stopped with the service") }
-            if node.runs(.corosync), ring.count < nodes.count { harm.append("\(node.name) was stopped while another node was down") }
-            (node.active, node.enabled, node.isMasked) = ([], [], true)
-        case .install(_, _, let ports): (node.isMasked, node.hasRelay) = (false, node.hasRelay || ports != nil)
+            if node.runs(.corosync), ring.count < nodes.count {
+                harm.append("\(node.name) was stopped while another node was down")
+            }
+            node.active = []
+            node.enabled = []
+            node.isMasked = true
+        case .install(_, _, let ports):
+            node.isMasked = false
+            node.hasRelay = node.hasRelay || ports != nil
         case .start(let units):
             harm += faults(ofStarting: units, on: node)
             node.active.formUnion(units)
         case .enable(let units): node.enabled.formUnion(units)
-        case .listen(let sources, _): reply.heard = Dictionary(uniqueKeysWithValues: (0..<sources).map { ("\($0)", .plain) })
         case .reopen: isCommitted = false
         case .removeRelay:
-            if node.runs(.corosync), !isCommitted { harm.append("the relay of \(node.name) was removed while it carried the ring") }
+            if node.runs(.corosync), !isCommitted {
+                harm.append("the relay of \(node.name) was removed while it carried the ring")
+            }
             node.hasRelay = false
         case .delete(let paths): for path in paths { node.digests[path] = nil }
         case .release: node.isLocked = false
-        default: break
+        case .claim, .write, .suspendCopying, .setCIBAside, .reload, .renumber, .removeDropIns, .deleteRecordings: break
         }
-        nodes[index] = node
-        return reply
+        return node
     }
 
     private func faults(ofStarting units: [ServiceUnit], on node: Node) -> [String] {
         var faults = node.isMasked ? ["is masked"] : []
-        if units.contains(.corosync), !node.hasRelay, isCommitted, nodes.contains(where: \.hasRelay) { faults.append("is not listened to") }
+        if units.contains(.corosync), !node.hasRelay, isCommitted, nodes.contains(where: \.hasRelay) {
+            faults.append("is not listened to")
+        }
         if units.contains(.pacemaker), !node.hasNewSystem, isCIBNew { faults.append("is too old for the CIB") }
         if units.contains(.pacemaker), node.hasNewSystem, !isCIBNew, dc == nil { faults.append("makes itself the DC") }
         return faults.map { "\(node.name) was started, but \($0)" }
@@ -183,27 +250,43 @@ package final class ModelCluster: UpgradeSite {
 
     private func report(of node: Node) -> NodeReport {
         var report = NodeReport()
-        (report.system.host, report.system.bootID, report.digests) = (node.name, "\(node.boots)", node.digests)
-        (report.system.release, report.system.corosync) = node.hasNewSystem ? ("linux-2", "3.1.9") : ("linux-1", "3.1.7")
-        (report.system.pacemaker, report.system.featureSet) = node.hasNewSystem ? ("3.0.0", "3.20.0") : ("2.1.5", "3.16.1")
+        report.system.host = node.name
+        report.system.bootID = "\(node.boots)"
+        report.digests = node.digests
+        report.system.release = node.hasNewSystem ? "linux-2" : "linux-1"
+        report.system.corosync = node.hasNewSystem ? "3.1.9" : "3.1.7"
+        report.system.pacemaker = node.hasNewSystem ? "3.0.0" : "2.1.5"
+        report.system.featureSet = node.hasNewSystem ? "3.20.0" : "3.16.1"
+        report.links = [0: ring.map(\.id)]
         for unit in [ServiceUnit.corosync, .pacemaker] {
             var state = NodeReport.UnitState()
-            (state.isInstalled, state.isActive, state.isEnabled) = (true, node.runs(unit), node.enabled.contains(unit))
+            state.isInstalled = true
+            state.isActive = node.runs(unit)
+            state.isEnabled = node.enabled.contains(unit)
             report.units[unit] = state
         }
         guard node.runs(.corosync) else { return report }
         if node.hasRelay { report.relay = NodeReport.Relay(isBypassed: isCommitted, isCommitted: isCommitted) }
         var corosync = CorosyncState()
-        (corosync.cluster, corosync.node, corosync.pacemakerNodes) = ("shop", node.id, managed.map(\.id))
+        corosync.cluster = "shop"
+        corosync.node = node.id
+        corosync.pacemakerNodes = managed.map(\.id)
         corosync.nodes = nodes.map { .init(id: $0.id, name: $0.name, address: "", votes: 1) }
         corosync.members = ring.map { .init(id: $0.id, votes: 1) }
         corosync.quorumOptions = nodes.count == 2 ? ["two_node": "1"] : [:]
-        let (total, expected) = (UInt64(ring.count), UInt64(nodes.count))
-        corosync.quorum = QuorumMargin(total: total, expected: expected, needed: expected == 2 ? 1 : expected / 2 + 1, isQuorate: isQuorate)
+        let total = UInt64(ring.count)
+        let expected = UInt64(nodes.count)
+        corosync.quorum = QuorumMargin(
+            total: total,
+            expected: expected,
+            needed: expected == 2 ? 1 : expected / 2 + 1,
+            isQuorate: isQuorate
+        )
         report.observed.corosync = .running(corosync)
         guard node.runs(.pacemaker) else { return report }
         var pacemaker = PacemakerState()
-        (pacemaker.dc, pacemaker.isIdle) = (dc?.name, true)
+        pacemaker.dc = dc?.name
+        pacemaker.isIdle = true
         pacemaker.nodes = nodes.map {
             .init(
                 id: $0.id,
@@ -211,7 +294,8 @@ package final class ModelCluster: UpgradeSite {
                 state: !$0.runs(.pacemaker) ? .offline : settings[.standby(node: $0.name)] == nil ? .online : .standby
             )
         }
-        (report.observed.pacemaker, report.instances) = (.running(pacemaker), service.map { [ResourceInstance("database", on: $0)] } ?? [])
+        report.observed.pacemaker = .running(pacemaker)
+        report.instances = service.map { [ResourceInstance("database", on: $0)] } ?? []
         return report
     }
 }

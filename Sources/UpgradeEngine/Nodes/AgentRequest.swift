@@ -1,6 +1,3 @@
-import Reporting
-import UpgradeModel
-
 /// A value in the CIB that the driver changes for a while.
 package enum CIBSetting: Codable, Sendable, Hashable {
     case property(name: String)
@@ -14,15 +11,35 @@ package struct CIBChange: Codable, Sendable, Hashable {
     package var setting: CIBSetting
     package var value: String?
 
-    package init(_ setting: CIBSetting, _ value: String?) { (self.setting, self.value) = (setting, value) }
+    package init(_ setting: CIBSetting, _ value: String?) {
+        self.setting = setting
+        self.value = value
+    }
 }
 
-/// What the driver asks of a node. Each request can be repeated.
+/// A message from the driver to a node. Each request can be repeated.
 package enum AgentRequest: Codable, Sendable {
-    // These change nothing.
+    case query(NodeQuery)
+    case change(NodeChange)
+
+    /// The files whose content goes with it.
+    package var files: [Rollout.File] {
+        switch self {
+        case .query(.check(let old, let new, let key, _)): [old, new, key].compactMap(\.self)
+        case .query: []
+        case .change(let change):
+            change.operations.compactMap { if case .write(let file) = $0.effect { file } else { nil } }
+        }
+    }
+}
+
+/// A request that changes nothing.
+package enum NodeQuery: Codable, Sendable {
     case observe(paths: [String], links: Bool)
     case readFile(path: String)
     case readCIB
+    case readCatalog
+    case readStorage(withCIB: Bool)
     case readSetting(CIBSetting)
     /// The node's entry in the CIB, as XML.
     case readDefinition(node: String)
@@ -36,10 +53,12 @@ package enum AgentRequest: Codable, Sendable {
     case simulateStandby(node: String)
     /// Captures corosync's packets until `sources` addresses were heard, among them `addresses`.
     case listen(sources: Int, addresses: [String])
+}
 
-    // These need the node's lock.
+/// A request that needs the node's lock. `operations` lists what it does.
+package enum NodeChange: Codable, Sendable {
     case claim(takesOver: Bool)
-    case change(CIBChange)
+    case set(CIBChange)
     /// Stops the cluster stack, and keeps it from starting at boot.
     case stop
     case write([Rollout.File])
@@ -61,62 +80,4 @@ package enum AgentRequest: Codable, Sendable {
     case deleteRecordings
     /// Removes the lock, and the program if the driver has copied it.
     case release
-
-    /// The files whose content goes with it.
-    package var files: [Rollout.File] {
-        switch self {
-        case .write(let files), .install(let files, _, _): files
-        case .check(let old, let new, let key, _): [old, new] + (key.map { [$0] } ?? [])
-        default: []
-        }
-    }
-
-    package var changesSomething: Bool {
-        switch self {
-        case .observe, .readFile, .readCIB, .readSetting, .readDefinition, .readMembers, .check, .examine, .simulateStandby, .listen: false
-        default: true
-        }
-    }
-}
-
-/// A node's answer. At most one field is set.
-package struct AgentReply: Codable, Sendable {
-    /// How a node's packets look on the wire.
-    package enum Protection: String, Codable, Sendable {
-        case plain
-        case currentKey = "current-key"
-        case otherKey = "other-key"
-    }
-
-    /// A `Finding` on its way.
-    package struct Check: Codable, Sendable {
-        private var severity: String
-        private var subject: String
-        private var file: String?
-        private var line: Int?
-        private var summary: String
-        private var remedy: String?
-        private var details: [String]
-
-        package init(_ finding: Finding) {
-            (severity, subject, file, line) = (finding.severity.rawValue, finding.subject, finding.place?.file, finding.place?.line)
-            (summary, remedy, details) = (finding.summary, finding.remedy, finding.details)
-        }
-
-        package var finding: Finding {
-            let place = file.map { ConfigurationPlace(file: $0, line: line) }
-            return Finding(.init(rawValue: severity) ?? .critical, about: subject, at: place, summary, remedy: remedy, details: details)
-        }
-    }
-
-    package var failure: Obstacle?
-    package var report: NodeReport?
-    package var text: String?
-    package var bytes: [UInt8]?
-    package var checks: [Check]?
-    package var instances: [ResourceInstance]?
-    /// By source address.
-    package var heard: [String: Protection]?
-
-    package init(failure: Obstacle? = nil, text: String? = nil) { (self.failure, self.text) = (failure, text) }
 }

@@ -14,6 +14,8 @@ package enum ServiceUnit: String, Codable, Sendable, CaseIterable, CodingKeyRepr
 
     /// Those that it stops and starts, in the order of their start. sbd starts and stops with corosync.
     package static let stack: [ServiceUnit] = [.corosync, .quorumDevice, .dlm, .pacemaker, .pacemakerRemote]
+
+    var name: String { String(rawValue.prefix { $0 != "." }) }
 }
 
 /// What a node says of itself, and what its daemons say of the cluster.
@@ -38,14 +40,16 @@ package struct NodeReport: Codable, Sendable {
 
         /// Whether its Pacemaker has a later feature set than that of `other`; nil if either is unknown.
         func isNewer(than other: System) -> Bool? {
-            guard featureSet != nil, other.featureSet != nil else { return nil }
+            guard !Self.numbers(featureSet).isEmpty, !Self.numbers(other.featureSet).isEmpty else { return nil }
             return Self.numbers(other.featureSet).lexicographicallyPrecedes(Self.numbers(featureSet))
         }
 
         /// `sles-16` stands for `sles-16.0` too.
-        func isRelease(_ wanted: String) -> Bool { release == wanted || release.hasPrefix("\(wanted).") }
+        package func isRelease(_ wanted: String) -> Bool { release == wanted || release.hasPrefix("\(wanted).") }
 
-        private static func numbers(_ version: String?) -> [Int] { (version ?? "").split(separator: ".").compactMap { Int($0) } }
+        private static func numbers(_ version: String?) -> [Int] {
+            (version ?? "").split(separator: ".").compactMap { Int($0) }
+        }
     }
 
     package struct UnitState: Codable, Sendable {
@@ -63,7 +67,10 @@ package struct NodeReport: Codable, Sendable {
         package var isBypassed: Bool
         package var isCommitted: Bool
 
-        package init(isBypassed: Bool, isCommitted: Bool) { (self.isBypassed, self.isCommitted) = (isBypassed, isCommitted) }
+        package init(isBypassed: Bool, isCommitted: Bool) {
+            self.isBypassed = isBypassed
+            self.isCommitted = isCommitted
+        }
     }
 
     package var system = System()
@@ -74,6 +81,7 @@ package struct NodeReport: Codable, Sendable {
     package var observed = ClusterObservation(corosync: .absent)
     package var ringID: String?
     package var instances: [ResourceInstance] = []
+    package var pendingActions: [PendingAction] = []
     /// For each knet link, the other nodes that it is connected to.
     package var links: [Int: [UInt32]] = [:]
     package var relay: Relay?
@@ -81,6 +89,8 @@ package struct NodeReport: Codable, Sendable {
     package var relayProblems: [Obstacle] = []
     /// Whether a step is still running there, perhaps for a driver that is gone.
     package var isBusy = false
+    /// The host and directory of the plan that has locked the node.
+    package var lockedBy: String?
 
     package init() {}
 

@@ -17,11 +17,14 @@ package struct Rollout: Codable, Sendable {
         package var isSecret: Bool
 
         package init(name: String, path: String, digest: String, isSecret: Bool = false) {
-            (self.name, self.path, self.digest, self.isSecret) = (name, path, digest, isSecret)
+            self.name = name
+            self.path = path
+            self.digest = digest
+            self.isSecret = isSecret
         }
     }
 
-    package struct Node: Codable, Sendable {
+    package struct Node: Codable, Sendable, Equatable {
         package enum Kind: String, Codable, Sendable {
             case cluster, remote, guest
         }
@@ -47,7 +50,10 @@ package struct Rollout: Codable, Sendable {
         /// The unit that all else on it depends on.
         var base: ServiceUnit { kind == .cluster ? .corosync : .pacemakerRemote }
 
-        package init(name: String, destination: String) { (self.name, self.destination) = (name, destination) }
+        package init(name: String, destination: String) {
+            self.name = name
+            self.destination = destination
+        }
     }
 
     /// What the site does to each node's operating system.
@@ -56,7 +62,10 @@ package struct Rollout: Codable, Sendable {
         package var release: String?
         package var needsReboot: Bool
 
-        package init(release: String?, needsReboot: Bool) { (self.release, self.needsReboot) = (release, needsReboot) }
+        package init(release: String?, needsReboot: Bool) {
+            self.release = release
+            self.needsReboot = needsReboot
+        }
     }
 
     /// A configuration that all nodes take by a reload.
@@ -69,7 +78,10 @@ package struct Rollout: Codable, Sendable {
         /// Addresses that must be seen on the wire with it.
         package var addresses: [String] = []
 
-        package init(_ text: String, files: [File]) { (self.text, self.files) = (text, files) }
+        package init(_ text: String, files: [File]) {
+            self.text = text
+            self.files = files
+        }
     }
 
     /// The files and ports of the method `relay`.
@@ -82,7 +94,10 @@ package struct Rollout: Codable, Sendable {
         package var lastingPorts: [UInt16] = []
         package var temporaryPorts: [UInt16] = []
 
-        package init(files: [File], final: File) { (self.files, self.final) = (files, final) }
+        package init(files: [File], final: File) {
+            self.files = files
+            self.final = final
+        }
     }
 
     package static let configurationPath = "/etc/corosync/corosync.conf"
@@ -109,25 +124,36 @@ package struct Rollout: Codable, Sendable {
     package var fenceDelays: [CIBChange] = []
     /// The directory of the hooks.
     package var hooks: String?
+    /// The hooks that `plan` found there; nil in a plan of release 159edb5.
+    package var hookNames: [Hook]?
     package var sshConfiguration: String?
     /// The executable for nodes that lack one, if it is not the driver's own.
     package var program: String?
 
-    package init(id: String, method: Method) { (self.id, self.method) = (id, method) }
+    package init(id: String, method: Method) {
+        self.id = id
+        self.method = method
+    }
 
     package var clusterNodes: [Node] { nodes.filter { $0.kind == .cluster } }
+
+    /// The cluster nodes other than `node`.
+    func peers(of node: Node?) -> [Node] { clusterNodes.filter { $0.name != node?.name } }
 
     /// The node whose stop is the point of no return if the new systems have a newer Pacemaker.
     package var pointOfNoReturn: String? { hasPacemaker && system != nil ? clusterNodes.last?.name : nil }
 
     /// Every file that the plan's directory must hold.
-    package var files: Set<File> { Set(nodes.flatMap(\.files) + stages.flatMap(\.files) + (relay.map { $0.files + [$0.final] } ?? [])) }
+    package var files: Set<File> {
+        Set(nodes.flatMap(\.files) + stages.flatMap(\.files) + (relay.map { $0.files + [$0.final] } ?? []))
+    }
 
     /// Whether it has what the driver relies on. A file may have been edited.
     package var isConsistent: Bool {
         let stageCount = method == .reload ? max(stages.count, 2) : nodes.count { $0.newID != nil }
-        return !clusterNodes.isEmpty && Set(order).count == nodes.count && order == nodes.map(\.name) && stages.count == stageCount
-            && (relay != nil) == (method == .relay) && !files.contains { $0.name.contains("/") }
+        guard !clusterNodes.isEmpty, Set(order).count == nodes.count, order == nodes.map(\.name) else { return false }
+        guard stages.count == stageCount, (relay != nil) == (method == .relay) else { return false }
+        return !files.contains { $0.name.contains("/") }
     }
 
     package subscript(name: String) -> Node? { nodes.first { $0.name == name } }

@@ -20,9 +20,11 @@ public struct UpgradeReport: Sendable {
     }
 
     /// The same as one JSON object. Notes have a list of their own, so that `checks` keeps to its three verdicts.
-    public func json() throws -> String {
+    public func json() throws -> String { try JSON.line(document) }
+
+    package var document: some Encodable {
         let (notes, checks) = (results.filter { $0.severity == .notice }, results.filter { $0.severity != .notice })
-        return try JSON.line(Document(ready: !hasFailed, checks: checks.map(Entry.init), notes: notes.map(Entry.init)))
+        return Document(ready: !hasFailed, checks: checks.map(Entry.init), notes: notes.map(Entry.init))
     }
 
     private struct Document: Encodable {

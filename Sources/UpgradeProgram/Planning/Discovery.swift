@@ -1,5 +1,4 @@
 import Configuration
-import FoundationEssentials
 import LinuxRuntime
 import PacemakerPreflight
 import Reporting
@@ -16,13 +15,18 @@ extension Planner {
         // Not --ssh itself, which may be a service address that moves to another node.
         func destination(_ name: String) -> String { request.destinations[name] ?? user + name }
         plan.arrange(by: first, destination: destination)
+        guard !plan.nodes.isEmpty, Set(plan.order).count == plan.nodes.count else {
+            let summary = "corosync on \(request.ssh) lists no nodes, or one name twice"
+            return fail("nodes", summary, remedy: "check `corosync-cmapctl nodelist.` there")
+        }
         if plan.hasPacemaker {
-            let text = try ask(.readCIB, request.ssh).text ?? ""
+            let text = try ask(.readCIB, on: request.ssh, for: \.asText)
             cib = try PacemakerCIB(text: text, file: try site.save(cib: text, as: "cib.xml"))
         }
         for remote in request.changesConfiguration ? [] : cib?.remoteNodes ?? [] {
             var node = Rollout.Node(name: remote.name, destination: destination(remote.name))
-            (node.kind, node.resource) = (remote.isGuest ? .guest : .remote, remote.resource)
+            node.kind = remote.isGuest ? .guest : .remote
+            node.resource = remote.resource
             plan.nodes.append(node)
         }
         for name in Set(request.destinations.keys).union(request.addresses.keys).subtracting(plan.order).sorted() {
@@ -33,9 +37,7 @@ extension Planner {
         progress("asking \(plan.nodes.count) nodes")
         survey = site.survey(plan)
         // Pacemaker is often busy for a moment.
-        for _ in 0..<10
-        where survey.failures.isEmpty && plan.findings(in: survey).contains(where: { $0.subject == "cluster" && $0.severity == .critical })
-        {
+        for _ in 0..<10 where survey.failures.isEmpty && !plan.faults(in: survey).isEmpty {
             site.sleep(1)
             survey = site.survey(plan)
         }
@@ -50,12 +52,22 @@ extension Planner {
             plan.nodes[index].host = report.system.host
             if node.kind == .cluster, let id = report.observed.corosync.value?.node, id != node.id {
                 let remedy = "pass --ssh-node \(node.name)=DESTINATION"
-                fail("nodes", "`ssh \(node.destination)` reaches node id \(id), but \(node.name) has \(node.id)", remedy: remedy)
+                fail(
+                    "nodes",
+                    "`ssh \(node.destination)` reaches node id \(id), but \(node.name) has \(node.id)",
+                    remedy: remedy
+                )
             }
-            if report.relay != nil { fail("nodes", "a relay runs on \(node.name)", remedy: "complete or roll back that upgrade first") }
+            if report.relay != nil {
+                fail("nodes", "a relay runs on \(node.name)", remedy: "complete or roll back that upgrade first")
+            }
             let isThisHost = report.system.bootID == ThisHost.bootID && report.system.host == ThisHost.name
             if isThisHost, request.system != nil, plan.method != .reload {
-                fail("nodes", "this host is \(node.name), which will be upgraded", remedy: "run `ringbridge upgrade` outside the cluster")
+                fail(
+                    "nodes",
+                    "this host is \(node.name), which will be upgraded",
+                    remedy: "run `ringbridge upgrade` outside the cluster"
+                )
             }
             if node.kind == .cluster, report.system.corosyncMajor ?? 0 < 2 {
                 fail(
@@ -69,24 +81,37 @@ extension Planner {
 
     /// Keeps each node's corosync.conf and key, for a rollback and for a node that is reinstalled.
     private func saveFiles() throws {
-        let contents = try askAll(.readFile(path: Rollout.configurationPath)).map { $0.bytes ?? [] }
+        let contents = try askAll(.readFile(path: Rollout.configurationPath), for: \.asOptionalFile).compactMap(\.self)
+        guard contents.count == plan.clusterNodes.count else {
+            return fail("files", "not every node has \(Rollout.configurationPath)", remedy: "restore it")
+        }
         texts = contents.map { String(decoding: $0, as: UTF8.self) }
         let conf = try parse(texts[0])
         if let refusal = ConfigurationError(conf.inlineKeys) { throw refusal }
         plan.usesUDP = conf.transport != .knet
-        let keys = try askAll(.readFile(path: conf.keyPath)).map(\.bytes)
+        let keys = try askAll(.readFile(path: conf.keyPath), for: \.asOptionalFile)
         let listed = survey[plan.nodes[0].name]?.observed.corosync.value?.nodes ?? []
         for (index, node) in plan.clusterNodes.enumerated() {
-            plan.nodes[index].files = [try directory.store(contents[index], as: "original-\(node.id).conf", for: Rollout.configurationPath)]
+            plan.nodes[index].files = [
+                try directory.store(contents[index], as: "original-\(node.id).conf", for: Rollout.configurationPath)
+            ]
             if let key = keys[index] {
-                plan.nodes[index].files.append(try directory.store(key, as: "original-\(node.id).key", for: conf.keyPath, isSecret: true))
+                plan.nodes[index].files.append(
+                    try directory.store(key, as: "original-\(node.id).key", for: conf.keyPath, isSecret: true)
+                )
             }
-            let named = (conf.nodes.first { $0.id == node.id }?.addresses ?? []) + listed.filter { $0.id == node.id }.map(\.address)
+            let named =
+                (conf.nodes.first { $0.id == node.id }?.addresses ?? [])
+                + listed.filter { $0.id == node.id }.map(\.address)
             let own = Set(named.compactMap { IPAddress($0)?.description })
             plan.nodes[index].addresses = survey[node.name]?.addresses.filter(own.contains) ?? []
         }
-        if try askAll(.readFile(path: "/etc/pve/.version")).contains(where: { $0.bytes != nil }) {
-            fail("platform", "the nodes run Proxmox VE, whose pmxcfs owns corosync.conf", remedy: "follow its own upgrade guide")
+        if try askAll(.readFile(path: "/etc/pve/.version"), for: \.asOptionalFile).contains(where: { $0 != nil }) {
+            fail(
+                "platform",
+                "the nodes run Proxmox VE, whose pmxcfs owns corosync.conf",
+                remedy: "follow its own upgrade guide"
+            )
         }
     }
 
@@ -100,39 +125,30 @@ extension Planner {
         case .rolling: planRolling()
         case .reload: try planReload()
         }
-        if plan.method != .reload { checkHooks() }
+        if plan.method != .reload { try planHooks() }
     }
 
     /// One file is written for all nodes, which would lose what sets one of them apart.
     private func requireEqualFiles() {
         func meaning(_ text: String) -> [String] {
-            text.split(whereSeparator: \.isNewline).map { $0.filter { !$0.isWhitespace } }.filter { !$0.isEmpty && !$0.hasPrefix("#") }
+            text.split(whereSeparator: \.isNewline).map { $0.filter { !$0.isWhitespace } }.filter {
+                !$0.isEmpty && !$0.hasPrefix("#")
+            }
         }
         let nodes = plan.clusterNodes
         for (node, text) in zip(nodes, texts).dropFirst() where meaning(text) != meaning(texts[0]) {
-            fail("files", "corosync.conf differs between \(nodes[0].name) and \(node.name)", remedy: "give all nodes the same file")
+            fail(
+                "files",
+                "corosync.conf differs between \(nodes[0].name) and \(node.name)",
+                remedy: "give all nodes the same file"
+            )
         }
         if Set(nodes.map { $0.files.first(where: \.isSecret)?.digest }).count > 1 {
-            fail("key", "the nodes have different key files, or only some have one", remedy: "copy one authkey to all nodes")
-        }
-    }
-
-    private func checkHooks() {
-        let names = plan.hooks.map { (try? FileManager.default.contentsOfDirectory(atPath: $0)) ?? [] } ?? []
-        let found = Hook.allCases.map(\.rawValue).filter(names.contains)
-        for name in found where !FilePaths.isExecutable("\(plan.hooks ?? "")/\(name)") {
-            fail("hooks", "the hook \(name) is not an executable file", remedy: "run `chmod +x` on it")
-        }
-        if plan.hooks != nil, found.isEmpty {
-            let known = Hook.allCases.map(\.rawValue).joined(separator: ", ")
-            fail("hooks", "\(plan.hooks ?? "") contains no hooks", remedy: "name the files \(known)")
-        }
-        guard let system = plan.system else { return }
-        if !found.contains(Hook.upgradeSystem.rawValue) {
-            note("hooks", "without an upgrade-system hook, `apply` waits for you to upgrade each node")
-        }
-        if system.release == nil, plan.method == .relay {
-            note("release", "any release is accepted after the reboot", remedy: "pass --release, so that a failed upgrade is noticed")
+            fail(
+                "key",
+                "the nodes have different key files, or only some have one",
+                remedy: "copy one authkey to all nodes"
+            )
         }
     }
 
@@ -142,7 +158,12 @@ extension Planner {
         let members = plan.clusterNodes.map { PacemakerUpgrade.Member(id: $0.id, name: $0.name, place: cib.place) }
         let version = request.pacemaker ?? (plan.system == nil ? survey[plan.nodes[0].name]?.system.pacemaker : nil)
         let target = PacemakerTarget(version: version.flatMap { PacemakerVersion($0) })
-        var upgrade = PacemakerUpgrade(cib: cib, members: members, clusterName: plan.cluster.isEmpty ? nil : plan.cluster, target: target)
+        var upgrade = PacemakerUpgrade(
+            cib: cib,
+            members: members,
+            clusterName: plan.cluster.isEmpty ? nil : plan.cluster,
+            target: target
+        )
         upgrade.isTwoNode = survey[plan.nodes[0].name]?.observed.corosync.value?.quorumOptions["two_node"] == "1"
         return upgrade
     }
@@ -150,31 +171,46 @@ extension Planner {
     private func planRolling() {
         adopt(pacemakerUpgrade?.findings() ?? [], mayRaiseFeatureSet: request.pacemaker != nil)
         guard plan.usesUDP, plan.system != nil else { return }
-        note("transport", "the ring stays on udp or udpu, so the new systems need the same major version of corosync, built with them")
+        note(
+            "transport",
+            "the ring stays on udp or udpu, so the new systems need the same major version of corosync, built with them"
+        )
     }
 
     /// Takes the findings of `check`, less what `apply` does by itself.
     func adopt(_ found: [Finding], mayRaiseFeatureSet: Bool) {
-        let race = "two nodes: delay"
+        let race = PacemakerUpgrade.Subject.fenceRace.rawValue
         let isRaceRelevant = mayRaiseFeatureSet && plan.system != nil
         if isRaceRelevant, found.contains(where: { $0.subject == race && $0.severity == .warning }) {
             plan.fenceDelays = (pacemakerUpgrade?.fenceDelayChanges ?? []).map { change in
-                CIBChange(change.device.map { .parameter(resource: $0, name: change.name) } ?? .property(name: change.name), change.value)
+                CIBChange(
+                    change.device.map { .parameter(resource: $0, name: change.name) } ?? .property(name: change.name),
+                    change.value
+                )
             }
         }
         findings += found.compactMap { finding in
-            switch finding.subject {
-            case race where !plan.fenceDelays.isEmpty:
+            switch PacemakerUpgrade.Subject(rawValue: finding.subject) {
+            case .fenceRace where !plan.fenceDelays.isEmpty:
                 let text =
                     "`apply` changes the fence delays so that \(plan.clusterNodes[1].name) wins a fence race, and restores them at the end"
                 return Finding(.notice, about: race, text)
-            case race: return isRaceRelevant ? finding : nil
-            case "two nodes: guard": return nil
-            case "pacemaker" where !plan.hasPacemaker: return nil
-            case "scheduler" where finding.severity == .notice:
-                return Finding(.notice, about: "scheduler", "`apply` asks the new scheduler before the point of no return")
-            case "sbd" where finding.severity == .notice, "dlm" where finding.severity == .notice:
-                return Finding(.notice, about: finding.subject, finding.summary, remedy: "a reinstalled node needs its configuration")
+            case .fenceRace: return isRaceRelevant ? finding : nil
+            case nil where finding.subject == "two nodes: guard": return nil
+            case .pacemaker where !plan.hasPacemaker: return nil
+            case .scheduler where finding.severity == .notice:
+                return Finding(
+                    .notice,
+                    about: "scheduler",
+                    "`apply` asks the new scheduler before the point of no return"
+                )
+            case .sbd where finding.severity == .notice, .dlm where finding.severity == .notice:
+                return Finding(
+                    .notice,
+                    about: finding.subject,
+                    finding.summary,
+                    remedy: "a reinstalled node needs its configuration"
+                )
             default: return finding
             }
         }

@@ -9,7 +9,8 @@ import UpgradeEngine
 import UpgradeModel
 import UpgradePreparation
 
-/// `ringbridge upgrade plan`: finds the cluster from one node, chooses the method, and checks it. It leaves nothing on the nodes.
+/// `ringbridge upgrade plan`: finds the cluster from one node, chooses the method, and checks it. It leaves nothing on
+/// the nodes.
 package final class Planner {
     /// What the administrator has asked for.
     package struct Request: Sendable {
@@ -37,20 +38,24 @@ package final class Planner {
         package var changesConfiguration: Bool { encrypts || replacesKey || !addresses.isEmpty }
     }
 
-    package struct Result {
+    package struct Result: Encodable {
+        private enum CodingKeys: CodingKey {
+            case method, order, pointOfNoReturn, hooks
+        }
+
         package var plan: Rollout
         package var report: UpgradeReport
         /// The order of the nodes; empty if a check has failed.
         package var schedule: String
+        var pointOfNoReturn: String?
 
-        package var json: String {
-            get throws {
-                let head = [
-                    "\"method\":\(JSON.quoted(plan.method.rawValue))", "\"order\":[\(plan.order.map(JSON.quoted).joined(separator: ","))]",
-                ]
-                let last = plan.pointOfNoReturn.map { ["\"pointOfNoReturn\":\(JSON.quoted($0))"] } ?? []
-                return "{\((head + last).joined(separator: ",")),\(try report.json().dropFirst())"
-            }
+        package func encode(to encoder: any Encoder) throws {
+            try report.document.encode(to: encoder)
+            var container = encoder.container(keyedBy: CodingKeys.self)
+            try container.encode(plan.method, forKey: .method)
+            try container.encode(plan.order, forKey: .order)
+            try container.encodeIfPresent(pointOfNoReturn, forKey: .pointOfNoReturn)
+            try container.encodeIfPresent(plan.hookNames, forKey: .hooks)
         }
     }
 
@@ -72,10 +77,13 @@ package final class Planner {
             defer { free(resolved) }
             return String(cString: resolved)
         }
-        (self.request, self.progress) = (request, progress)
+        self.request = request
+        self.progress = progress
         plan = Rollout(id: AgentProtocol.digest(of: Self.randomBytes(16)), method: .rolling)
-        (plan.hooks, plan.program) = (try absolute(request.hooks), try absolute(request.program))
+        plan.hooks = try absolute(request.hooks)
+        plan.program = try absolute(request.program)
         plan.sshConfiguration = try absolute(request.sshConfiguration)
+        try plan.checkInputs()
         directory = try PlanDirectory.create(request.output)
         site = Workstation(for: plan, in: directory, version: version) { _ in }
     }
@@ -83,11 +91,14 @@ package final class Planner {
     /// Writes plan.json unless a check fails. Throws if the first node cannot be asked.
     package func run() throws -> Result {
         progress("asking \(request.ssh)")
-        defer { _ = site.ask(Dictionary(([request.ssh] + plan.order).map { ($0, .release) }) { first, _ in first }) }
-        let first = try ask(.observe(paths: [], links: false), request.ssh).report?.observed
-        guard let first, first.corosync.value != nil else {
-            let reason = first?.corosync.reason ?? "corosync does not run there"
-            throw ConfigurationError(ConfigurationPlace(file: request.ssh), reason, remedy: "name a node of the running cluster with --ssh")
+        let first = try ask(.observe(paths: [], links: false), on: request.ssh, for: \.asReport).observed
+        guard first.corosync.value != nil else {
+            let reason = first.corosync.reason ?? "corosync does not run there"
+            throw ConfigurationError(
+                ConfigurationPlace(file: request.ssh),
+                reason,
+                remedy: "name a node of the running cluster with --ssh"
+            )
         }
         do {
             try discover(from: first)
@@ -96,42 +107,53 @@ package final class Planner {
             findings += error.all.map { $0.finding.about("files") }
         }
         if !hasFailed { try directory.save(plan) }
-        return Result(plan: plan, report: UpgradeReport(of: findings), schedule: hasFailed ? "" : plan.text(in: survey))
+        let schedule = hasFailed ? "" : plan.text(in: survey, announcesVersion: announcesVersion)
+        return Result(
+            plan: plan,
+            report: UpgradeReport(of: findings),
+            schedule: schedule,
+            pointOfNoReturn: plan.pointOfNoReturn(in: survey)
+        )
+    }
+
+    /// Whether the request names a release or a Pacemaker that some node does not have.
+    private var announcesVersion: Bool {
+        plan.clusterNodes.compactMap { survey[$0.name]?.system }.contains { system in
+            let isOtherPacemaker = request.pacemaker.map { $0 != system.pacemaker } == true
+            return isOtherPacemaker || request.system?.release.map(system.isRelease) == false
+        }
     }
 
     var hasFailed: Bool { findings.contains { $0.severity == .critical } }
 
     /// The node's corosync.conf as its daemon reads it. No resolver is asked: the workstation's may differ.
     func parse(_ text: String, file: String = Rollout.configurationPath) throws(ConfigurationError) -> CorosyncConf {
-        let generation: TotemGeneration = survey[plan.nodes[0].name]?.system.corosyncMajor == 2 ? .corosync2 : .corosync3
+        let generation: TotemGeneration =
+            survey[plan.nodes[0].name]?.system.corosyncMajor == 2 ? .corosync2 : .corosync3
         return try CorosyncConf(tolerating: text, file: file, generation: generation, knownIDs: knownIDs)
     }
 
     /// The ids of the running nodes, by every name and address that corosync.conf may have for them.
     var knownIDs: [String: UInt32] {
         let listed = survey[plan.nodes[0].name]?.observed.corosync.value?.nodes ?? []
-        let pairs = listed.flatMap { [($0.name, $0.id), ($0.address, $0.id)] } + plan.clusterNodes.map { ($0.name, $0.id) }
+        let pairs =
+            listed.flatMap { [($0.name, $0.id), ($0.address, $0.id)] } + plan.clusterNodes.map { ($0.name, $0.id) }
         return Dictionary(pairs) { first, _ in first }
     }
 
-    @discardableResult
-    func ask(_ question: AgentRequest, _ name: String) throws -> AgentReply { try ask([name: question])[name] ?? AgentReply() }
-
-    func ask(_ questions: [String: AgentRequest]) throws -> [String: AgentReply] {
-        let replies = site.ask(questions)
-        for (name, reply) in replies.sorted(by: { $0.key < $1.key }) {
-            if let failure = reply.failure { throw PlanningFailure(description: "\(name): \(failure.text)".visible) }
-        }
-        return replies
+    func ask<Value>(_ query: NodeQuery, on name: String, for value: (AgentReply) -> Value?) throws -> Value {
+        try site.ask(query, on: [name], for: value)[0].result.mapError(PlanningFailure.init).get()
     }
 
-    /// The replies of all cluster nodes, in the order of the plan.
-    func askAll(_ question: AgentRequest) throws -> [AgentReply] {
-        let replies = try ask(Dictionary(plan.clusterNodes.map { ($0.name, question) }) { first, _ in first })
-        return plan.clusterNodes.map { replies[$0.name] ?? AgentReply() }
+    /// The answers of all cluster nodes, in the order of the plan.
+    func askAll<Value>(_ query: NodeQuery, for value: (AgentReply) -> Value?) throws -> [Value] {
+        let answers = site.ask(query, on: plan.clusterNodes.map(\.name), for: value)
+        return try answers.map { try $0.result.mapError(PlanningFailure.init).get() }
     }
 
-    func fail(_ subject: String, _ summary: String, remedy: String) { findings.append(.fail(summary, remedy: remedy, about: subject)) }
+    func fail(_ subject: String, _ summary: String, remedy: String) {
+        findings.append(.fail(summary, remedy: remedy, about: subject))
+    }
 
     func note(_ subject: String, _ summary: String, remedy: String? = nil) {
         findings.append(Finding(.notice, about: subject, summary, remedy: remedy))
@@ -144,4 +166,6 @@ package final class Planner {
 /// A node cannot be asked.
 struct PlanningFailure: Error, CustomStringConvertible {
     var description: String
+
+    init(_ obstacle: Obstacle) { description = obstacle.sentence.visible }
 }

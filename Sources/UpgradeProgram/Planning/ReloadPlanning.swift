@@ -17,7 +17,8 @@ extension Planner {
         }
         let conf = try parse(texts[0])
         var stage = Rollout.Stage("the configuration as it was", files: plan.nodes[0].files)
-        (stage.links, stage.isEncrypted) = (ConfigurationEdit.links(of: conf), conf.protection != nil)
+        stage.links = ConfigurationEdit.links(of: conf)
+        stage.isEncrypted = conf.protection != nil
         plan.stages = [stage]
         var text = texts[0]
         if request.encrypts || request.replacesKey { text = try planKey(text, conf) }
@@ -27,8 +28,13 @@ extension Planner {
     /// Adds a stage that differs from the last one in corosync.conf, and in whatever `change` sets.
     private func addStage(_ title: String, _ text: String, _ change: (inout Rollout.Stage) -> Void = { _ in }) throws {
         var stage = plan.stages[plan.stages.count - 1]
-        let file = try directory.store(Array(text.utf8), as: "reload-\(plan.stages.count).conf", for: Rollout.configurationPath)
-        (stage.text, stage.files) = (title, [file] + stage.files.filter(\.isSecret))
+        let file = try directory.store(
+            Array(text.utf8),
+            as: "reload-\(plan.stages.count).conf",
+            for: Rollout.configurationPath
+        )
+        stage.text = title
+        stage.files = [file] + stage.files.filter(\.isSecret)
         stage.links = ConfigurationEdit.links(of: try parse(text))
         change(&stage)
         plan.stages.append(stage)
@@ -38,7 +44,11 @@ extension Planner {
         let versions = Set(plan.clusterNodes.map { survey[$0.name]?.system.corosync ?? "unknown" }).sorted()
         if versions.count > 1 || versions[0].hasPrefix("3.0.") {
             let remedy = "update all nodes to the same version, 3.1.0 or later"
-            fail("corosync", "a change of key or cipher is not safe with corosync \(Problem.list(versions))", remedy: remedy)
+            fail(
+                "corosync",
+                "a change of key or cipher is not safe with corosync \(Problem.list(versions))",
+                remedy: remedy
+            )
         }
         let isEncrypted = conf.protection != nil
         if isEncrypted ? !request.replacesKey : !request.encrypts {
@@ -47,31 +57,52 @@ extension Planner {
         }
         let changed = request.encrypts ? ConfigurationEdit.encrypting(text, conf) : text
         let key = try directory.store(Self.randomBytes(256), as: "authkey", for: conf.keyPath, isSecret: true)
-        try addStage(isEncrypted ? "replace the key" : "enable encryption (aes256, sha256) with a new key", changed) { stage in
-            (stage.files, stage.isEncrypted) = (stage.files.filter { !$0.isSecret } + [key], true)
+        try addStage(isEncrypted ? "replace the key" : "enable encryption (aes256, sha256) with a new key", changed) {
+            stage in
+            stage.files = stage.files.filter { !$0.isSecret } + [key]
+            stage.isEncrypted = true
         }
         return changed
     }
 
-    /// corosync cannot change a link's addresses, but it can add and delete links. A spare link carries the ring meanwhile.
+    /// corosync cannot change a link's addresses, but it can add and delete links. A spare link carries the ring
+    /// meanwhile.
     private func planAddresses(_ text: String) throws {
-        let (conf, link, nodes) = (try parse(text), request.link, plan.clusterNodes)
+        let conf = try parse(text)
+        let link = request.link
+        let nodes = plan.clusterNodes
         let links = ConfigurationEdit.links(of: conf)
         guard links.contains(link), let spare = (0..<8).first(where: { !links.contains($0) }) else {
-            return fail("links", "link \(link) does not exist, or no link number is free", remedy: "pass --link with one of \(links)")
+            return fail(
+                "links",
+                "link \(link) does not exist, or no link number is free",
+                remedy: "pass --link with one of \(links)"
+            )
         }
         if cib?.whereDLMIs != nil || nodes.contains(where: { survey[$0.name]?.observed.dlm != .absent }) {
-            return fail("dlm", "the DLM keeps the addresses that it started with", remedy: "stop its lockspaces, or schedule downtime")
+            return fail(
+                "dlm",
+                "the DLM keeps the addresses that it started with",
+                remedy: "stop its lockspaces, or schedule downtime"
+            )
         }
         var wanted: [UInt32: (address: String, name: String)] = [:]
         for node in nodes {
             guard let given = request.addresses[node.name], let address = IPAddress(given) else {
-                fail("addresses", "\(node.name) has no new IP address", remedy: "pass --address \(node.name)=ADDRESS for every node")
+                fail(
+                    "addresses",
+                    "\(node.name) has no new IP address",
+                    remedy: "pass --address \(node.name)=ADDRESS for every node"
+                )
                 continue
             }
             // knet binds to an address that the node lacks, and the link then never connects.
             if survey[node.name]?.addresses.contains(address.description) != true {
-                fail("addresses", "\(node.name) does not have the address \(address)", remedy: "configure it there first, permanently")
+                fail(
+                    "addresses",
+                    "\(node.name) does not have the address \(address)",
+                    remedy: "configure it there first, permanently"
+                )
             }
             if let version = conf["totem.ip_version"]?.value, version == (address.family == .ipv4 ? "ipv6" : "ipv4") {
                 fail(
@@ -94,7 +125,11 @@ extension Planner {
         try addStage("delete link \(link)", layout([spare: wanted, link: nil]))
         try addStage("add link \(link) with the new addresses", layout([spare: wanted, link: wanted]))
         try addStage("delete link \(spare)", layout([link: wanted]))
-        note("firewall", "link \(spare) uses UDP port \(5405 + spare) meanwhile", remedy: "open it between the new addresses")
+        note(
+            "firewall",
+            "link \(spare) uses UDP port \(5405 + spare) meanwhile",
+            remedy: "open it between the new addresses"
+        )
         noteOtherUsers(of: conf)
     }
 

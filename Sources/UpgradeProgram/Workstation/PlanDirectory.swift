@@ -6,8 +6,17 @@ import Reporting
 import UpgradeAgent
 import UpgradeEngine
 
-/// The directory of one upgrade: plan.json, the files for the nodes, saved CIBs, the journal and the hooks' output. It holds keys.
+/// The directory of one upgrade: plan.json, the files for the nodes, saved CIBs, the journal and the hooks' output. It
+/// holds keys.
 package final class PlanDirectory {
+    static let commandLog = "commands.ndjson"
+
+    /// Shell patterns for all that the directory can hold before its journal begins.
+    private static let plannedNames = [
+        "lock", "pause*", "plan.json*", "cib.xml*", "original-*", "corosync-*.conf*", "authkey*", "conversion.txt*",
+        "members.txt*", "renumbered-*", "reload-*", "rehearsal.html*", "current-step.json*", commandLog,
+    ]
+
     /// Absolute, and without links.
     package let path: String
     /// Kept open while this process is the driver.
@@ -16,33 +25,47 @@ package final class PlanDirectory {
     private var planPath: String { "\(path)/plan.json" }
     private var journalPath: String { "\(path)/journal.ndjson" }
     private var lockPath: String { "\(path)/lock" }
+    private var stepPath: String { "\(path)/current-step.json" }
     private var pausePath: String { "\(path)/pause" }
 
-    package init(_ given: String) throws(ConfigurationError) {
+    package init(_ given: String) throws {
         guard let resolved = realpath(given, nil) else {
-            throw Self.error(given, String(cString: strerror(errno)), "name the directory that `ringbridge upgrade plan` has written")
+            throw Self.error(
+                given,
+                String(cString: strerror(errno)),
+                "name the directory that `ringbridge upgrade plan` has written"
+            )
         }
         defer { free(resolved) }
         path = String(cString: resolved)
-        var status = stat()
         // Whoever can write here chooses the hooks and the program that root runs on the nodes.
-        guard stat(path, &status) == 0, status.st_mode & 0o022 == 0 else {
-            throw Self.error(given, "can be written by other users", "run `chmod 700` on it")
-        }
+        try StrictModes().checkWithEntries(given)
     }
 
-    /// Creates a new one. One that a failed `plan` has left behind is used again.
+    /// Creates a new one, or uses an empty directory or one that only `plan` has written to. It never changes the mode
+    /// of an existing directory: the files are private anyway.
     static func create(_ path: String) throws -> PlanDirectory {
-        guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw SystemCallError("create \(path)", code: errno) }
+        let isNew = mkdir(path, 0o700) == 0
+        guard isNew || errno == EEXIST else { throw SystemCallError("create \(path)", code: errno) }
+        // This removes only a directory that was refused, because any other has its lock file by then.
+        defer { if isNew { rmdir(path) } }
         let names = try FileManager.default.contentsOfDirectory(atPath: path)
-        guard names.isEmpty || (names.contains("lock") && !names.contains("journal.ndjson")) else {
-            let what = names.contains("journal.ndjson") ? "contains an upgrade that has already started" : "is not empty"
-            throw error(path, what, "pass a new directory with --output")
+        guard !names.contains("journal.ndjson") else {
+            let remedy =
+                "continue it with `ringbridge upgrade apply`; if it has ended, pass a new directory with --output"
+            throw error(path, "contains an upgrade that has already started", remedy)
         }
-        guard chmod(path, 0o700) == 0 else { throw SystemCallError("protect \(path)", code: errno) }
+        let hasOurLock =
+            (try? FileManager.default.attributesOfItem(atPath: "\(path)/lock")[.type]) as? FileAttributeType
+            == .typeRegular
+        let hasOnlyOurFiles = names.allSatisfy { name in plannedNames.contains { fnmatch($0, name, 0) == 0 } }
+        guard names.isEmpty || hasOurLock && hasOnlyOurFiles else {
+            throw error(path, "is not empty", "pass a new directory with --output")
+        }
         let directory = try PlanDirectory(path)
         try directory.acquire()
         unlink(directory.planPath)
+        unlink(directory.stepPath)
         return directory
     }
 
@@ -52,7 +75,8 @@ package final class PlanDirectory {
         ConfigurationError(ConfigurationPlace(file: file), problem, remedy: remedy)
     }
 
-    /// Makes this process the only driver of the plan. The kernel releases the lock when the process ends, however that happens.
+    /// Makes this process the only driver of the plan. The kernel releases the lock when the process ends, however that
+    /// happens.
     package func acquire() throws {
         let number = open(lockPath, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard number >= 0 else { throw SystemCallError("open \(lockPath)", code: errno) }
@@ -62,7 +86,11 @@ package final class PlanDirectory {
         }
         guard lock != nil else {
             close(number)
-            throw Self.error(path, "another driver is working on this plan", "wait for it, or run `ringbridge upgrade pause`")
+            throw Self.error(
+                path,
+                "another driver is working on this plan",
+                "wait for it, or run `ringbridge upgrade pause`"
+            )
         }
         unlink(pausePath)
     }
@@ -100,23 +128,37 @@ package final class PlanDirectory {
 
     func save(_ plan: Rollout) throws { try write(Array(try JSON.line(plan).utf8), as: "plan.json") }
 
+    /// Nil if no run has stopped at a step. The file is not durable, so a crash may also have emptied it.
+    package var currentStep: StepStatus? { try? JSON.read(StepStatus.self, from: SmallFile.read(stepPath)) }
+
+    func save(_ step: StepStatus?) throws {
+        if let step { try SmallFile.replace(stepPath, with: Array(try JSON.line(step).utf8)) } else { unlink(stepPath) }
+    }
+
     /// Stores a file that belongs at `path` on the nodes.
     func store(_ bytes: [UInt8], as name: String, for path: String, isSecret: Bool = false) throws -> Rollout.File {
         try write(bytes, as: name)
         return Rollout.File(name: name, path: path, digest: AgentProtocol.digest(of: bytes), isSecret: isSecret)
     }
 
-    func write(_ bytes: [UInt8], as name: String) throws { try SmallFile.replace("\(path)/\(name)", with: bytes, isDurable: true) }
+    func write(_ bytes: [UInt8], as name: String) throws {
+        try SmallFile.replace("\(path)/\(name)", with: bytes, isDurable: true)
+    }
 
     func content(of file: Rollout.File) throws -> [UInt8] {
         let bytes = try SmallFile.read("\(path)/\(file.name)")
         guard AgentProtocol.digest(of: bytes) == file.digest else {
-            throw Self.error("\(path)/\(file.name)", "has changed since it was planned and checked", "undo the change, or plan again")
+            throw Self.error(
+                "\(path)/\(file.name)",
+                "has changed since it was planned and checked",
+                "undo the change, or plan again"
+            )
         }
         return bytes
     }
 
-    /// What the journal says. A last line that a crash has cut short records nothing that was acted on, and the driver removes it.
+    /// What the journal says. A last line that a crash has cut short records nothing that was acted on, and the driver
+    /// removes it.
     package func progress() throws -> RolloutProgress {
         guard access(journalPath, F_OK) == 0 else { return RolloutProgress() }
         let bytes = try SmallFile.read(journalPath)
@@ -126,7 +168,11 @@ package final class PlanDirectory {
         }
         let entries = try whole.split(separator: UInt8(ascii: "\n")).enumerated().map { index, line in
             guard let entry = try? JSON.read(JournalEntry.self, from: line) else {
-                throw ConfigurationError(ConfigurationPlace(file: journalPath, line: index + 1), "is damaged", remedy: "restore the line")
+                throw ConfigurationError(
+                    ConfigurationPlace(file: journalPath, line: index + 1),
+                    "is damaged",
+                    remedy: "restore the line"
+                )
             }
             return entry
         }

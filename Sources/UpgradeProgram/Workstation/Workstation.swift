@@ -10,25 +10,37 @@ import UpgradeEngine
 /// The real surroundings of the driver: nodes over ssh, hooks, and the plan's directory.
 package final class Workstation: UpgradeSite {
     private final class Replies: Sendable {
-        let byNode = Mutex<[String: AgentReply]>([:])
+        let byNode = Mutex<[String: AgentProtocol.Response]>([:])
     }
 
     private let directory: PlanDirectory
     private let settings: SSHSession.Settings
     private let owner: AgentProtocol.Owner
-    private let hooks: Hooks
+    package let hooks: Set<Hook>
+    private let hookRunner: Hooks
     private let listener: (DriverEvent) -> Void
     private var nodes: [String: Rollout.Node] = [:]
     private var sessions: [String: SSHSession] = [:]
 
     /// `version` is what `ringbridge --version` prints.
-    package init(for plan: Rollout, in directory: PlanDirectory, version: String, listener: @escaping (DriverEvent) -> Void) {
+    package init(
+        for plan: Rollout,
+        in directory: PlanDirectory,
+        version: String,
+        listener: @escaping (DriverEvent) -> Void
+    ) {
         // A handler, because hooks would inherit an ignored signal.
         signal(SIGPIPE) { _ in }
-        (self.directory, self.listener) = (directory, listener)
+        self.directory = directory
+        self.listener = listener
         settings = SSHSession.Settings(version: version, configuration: plan.sshConfiguration, program: plan.program)
         owner = AgentProtocol.Owner(plan: plan.id, driver: "\(ThisHost.name):\(directory.path)")
-        hooks = Hooks(directory: plan.hooks, planDirectory: directory.path, sshConfiguration: plan.sshConfiguration)
+        hooks = Set(Hooks.expected(by: plan))
+        hookRunner = Hooks(
+            directory: plan.hooks,
+            planDirectory: directory.path,
+            sshConfiguration: plan.sshConfiguration
+        )
         learn(plan.nodes)
     }
 
@@ -40,41 +52,74 @@ package final class Workstation: UpgradeSite {
 
     package func sleep(_ seconds: Double) { usleep(UInt32(seconds * 1e6)) }
 
-    package func ask(_ requests: [String: AgentRequest]) -> [String: AgentReply] {
-        let (replies, group) = (Replies(), DispatchGroup())
-        for (name, request) in requests {
-            let destination = nodes[name]?.destination ?? name
-            let session = sessions[name] ?? SSHSession(to: destination, settings)
+    package func exchange(_ request: AgentRequest, with names: [String]) -> [String: AgentReply] {
+        let replies = Replies()
+        let group = DispatchGroup()
+        for name in Set(names) {
+            let session = sessions[name] ?? SSHSession(to: nodes[name]?.destination ?? name, settings)
             sessions[name] = session
             group.enter()
             do {
-                let contents = try Dictionary(request.files.map { ($0.name, try directory.content(of: $0)) }) { first, _ in first }
-                let line = Array(
-                    try JSON.line(AgentProtocol.Envelope(request, owner: owner, host: nodes[name]?.host, contents: contents)).utf8
-                )
+                let line = try line(request, for: name)
                 try BackgroundThread.start {
-                    let reply = session.ask(line, isRepeatable: request.isRepeatable, timeout: request.timeout)
-                    replies.byNode.withLock { $0[name] = reply }
+                    let response = session.ask(line, isRepeatable: request.isRepeatable, timeout: request.timeout)
+                    replies.byNode.withLock { $0[name] = response }
                     group.leave()
                 }
             } catch {
-                replies.byNode.withLock { $0[name] = AgentReply(failure: Obstacle(.stepFailed, "\(error)")) }
+                replies.byNode.withLock { $0[name] = .init(.failure(Obstacle(.stepFailed, "\(error)")), log: []) }
                 group.leave()
             }
         }
         group.wait()
-        return replies.byNode.withLock { $0 }
+        var responses = replies.byNode.withLock { $0 }
+        if case .change(let change) = request {
+            for name in names {
+                do { try log(responses[name]?.log, of: change, on: name) } catch {
+                    responses[name]?.reply = .failure(Obstacle(.stepFailed, "on the workstation: \(error)"))
+                }
+            }
+        }
+        return responses.mapValues(\.reply)
     }
 
-    package func has(_ hook: Hook) -> Bool { hooks.has(hook) }
+    private func line(_ request: AgentRequest, for name: String) throws -> [UInt8] {
+        let contents = try Dictionary(request.files.map { ($0.name, try directory.content(of: $0)) }) { first, _ in
+            first
+        }
+        let envelope = AgentProtocol.Envelope(
+            request,
+            owner: owner,
+            node: name,
+            host: nodes[name]?.host,
+            contents: contents
+        )
+        return Array(try JSON.line(envelope).utf8)
+    }
 
-    package func call(_ hook: Hook, for node: Rollout.Node, run: String?, timeout: Double) -> HookResult {
-        let limit = Interval.milliseconds(Int64(timeout * 1000))
-        guard let run else { return hooks.ask(hook, about: node, timeout: limit) }
+    /// Without `records` from the node, any of the change's commands may have run.
+    private func log(_ records: [CommandRecord]?, of change: NodeChange, on node: String) throws {
+        let note = "no reply: \(NodePaths.commandLog) on the node shows whether it ran"
+        let unconfirmed = change.operations.map { CommandRecord(node: node, command: $0.text, status: nil, note: note) }
+        for var record in records ?? unconfirmed {
+            record.node = node
+            try record.append(to: "\(directory.path)/\(PlanDirectory.commandLog)")
+        }
+    }
+
+    package func call(_ hook: Hook, for node: Rollout.Node, run: String, timeout: Double) -> HookResult {
         // The hook may reboot the node, and a dead connection takes long to notice.
         sessions[node.name] = nil
-        return hooks.run(hook, for: node, named: run, timeout: limit)
+        return hookRunner.run(hook, for: node, named: run, timeout: .seconds(Int64(timeout)))
     }
+
+    package func state(ofRun run: String) -> HookRunState { hookRunner.state(ofRun: run) }
+
+    package func checkHealth(of node: Rollout.Node, standby: String?, timeout: Double) -> HookResult {
+        hookRunner.ask(.healthy, about: node, standby: standby, timeout: .seconds(Int64(timeout)))
+    }
+
+    package func save(_ step: StepStatus?) throws { try directory.save(step) }
 
     package func record(_ entry: JournalEntry) throws { try directory.append(entry) }
 
@@ -83,19 +128,24 @@ package final class Workstation: UpgradeSite {
         return "\(directory.path)/\(name)"
     }
 
-    package func tell(_ event: DriverEvent) { listener(event) }
+    package func report(_ event: DriverEvent) { listener(event) }
 }
 
 extension AgentRequest {
     /// Whether it may be sent again without a gate in between.
-    fileprivate var isRepeatable: Bool { if case .claim = self { true } else { !changesSomething } }
+    fileprivate var isRepeatable: Bool {
+        switch self {
+        case .query, .change(.claim): true
+        case .change: false
+        }
+    }
 
     /// ssh notices a dead connection by itself. This is for an agent that hangs.
     fileprivate var timeout: Interval {
         switch self {
-        case .observe: .seconds(60)
-        case .stop, .start, .removeRelay, .claim: .seconds(2000)
-        default: .seconds(600)
+        case .query(.observe): .seconds(60)
+        case .change(.stop), .change(.start), .change(.removeRelay), .change(.claim): .seconds(2000)
+        case .query, .change: .seconds(600)
         }
     }
 }

@@ -25,6 +25,7 @@ struct Corpus {
         for (number, seed) in TotemNodeTarget().seeds().enumerated() { try write(seed, "totem-node", "\(number)") }
         try write(GatewayTarget.seed, "gateway", "constructed")
         try write(DLMSeed.bytes, "dlm", "constructed")
+        for (number, seed) in AgentTarget.seeds.enumerated() { try write(Array(seed.utf8), "agent", "\(number)") }
         for (ring, pacemaker) in [
             ("2.4.6-whole", "2.1.5-failed-action"), ("3.1.7-whole", "3.0.0-healthy"), ("3.1.7-device-voting", "3.0.0-unclean"),
         ] {

@@ -1,0 +1,139 @@
+import EngineKit
+import UpgradeModel
+
+/// One wait for one gate.
+struct GateWait {
+    /// How many seconds daemons may need after a step. A remedy would mislead during that time.
+    private static let ordinaryWait = 15.0
+    /// How many seconds a monitor operation gets to report its result.
+    private static let monitorMargin = 5.0
+    private static let pollInterval = 0.5...3.0
+    private static let lifetime = Double(ClusterObservation.lifetime.milliseconds) / 1000
+
+    private let driver: Driver
+    private let gate: GateDefinition
+    private let checks: [Check]
+    private var timer: GateTimer
+    private var catalog: ResourceCatalog?
+    /// When the probes last passed; nil if they have to be asked.
+    private var probedAt: Double?
+    private var lastEvent: DriverEvent?
+
+    private var site: any UpgradeSite { driver.site }
+
+    init(for gate: GateDefinition, driver: Driver) {
+        self.driver = driver
+        self.gate = gate
+        checks = gate.checks.filter { !driver.options.accepted.contains($0) }
+        timer = GateTimer(start: driver.site.now, timeout: driver.options.timeout)
+        timer.duration = gate.duration == nil ? 0 : driver.options.settle
+        // The steps up to the standby share a gate, and need not repeat its probes within seconds.
+        if let last = driver.lastOpening, last.gate == gate { probedAt = last.probedAt }
+    }
+
+    /// Returns the snapshot on which the gate opened, or on which its own or the step's condition no longer held.
+    mutating func run(while condition: Condition?) throws -> ClusterSnapshot {
+        while true {
+            let snapshot = driver.surveyCluster()
+            guard [condition, gate.condition].allSatisfy({ snapshot.holds($0, for: gate.node) }) else {
+                return snapshot
+            }
+            let evaluation = GateEvaluation(gate, on: snapshot, site: site, options: driver.options)
+            var obstacles = surveyObstacles(evaluation)
+            let isDue = timer.remaining(at: snapshot.survey.time) <= 0
+            if obstacles.isEmpty, needsProbes(at: snapshot.survey.time, isDue: isDue) {
+                obstacles = evaluation.obstacles(to: checks.filter { $0.phase == .probe })
+                probedAt = site.now
+                // The cluster may have changed during a slow probe.
+                if obstacles.isEmpty, !driver.hasFreshSurvey { continue }
+            }
+            timer.note(obstacles, at: site.now)
+            if obstacles.isEmpty, isDue { return open(on: snapshot) }
+            if !obstacles.isEmpty { try handle(obstacles, on: snapshot) }
+            report(obstacles, on: snapshot)
+            var backoff = min((site.now - timer.start) / 10, Self.pollInterval.upperBound)
+            if obstacles.isEmpty { backoff = min(backoff, timer.remaining(at: site.now)) }
+            driver.sleep(max(backoff, Self.pollInterval.lowerBound))
+        }
+    }
+
+    private mutating func surveyObstacles(_ evaluation: GateEvaluation) -> [Obstacle] {
+        let snapshot = evaluation.snapshot
+        let obstacles = evaluation.obstacles(to: checks.filter { $0.phase != .probe })
+        guard obstacles.isEmpty else { return obstacles }
+        if gate.duration == .trial {
+            do { try setTrialDuration(on: snapshot) } catch { return [error] }
+        }
+        guard site.now - snapshot.survey.time > Self.lifetime else { return [] }
+        let text = "the nodes took more than \(Int(Self.lifetime)) s to answer: check their load and ssh"
+        return [Obstacle(Problem(.unknown, text))]
+    }
+
+    private mutating func setTrialDuration(on snapshot: ClusterSnapshot) throws(Obstacle) {
+        guard let instances = snapshot.instances else { throw ClusterSnapshot.noDC }
+        if catalog == nil { catalog = try driver.readCatalog(on: snapshot) }
+        let intervals = instances.filter { !$0.isFenceDevice }.compactMap {
+            catalog?.primitives[$0.resource]?.monitorInterval
+        }
+        if let longest = intervals.max() { timer.duration = max(driver.options.settle, longest + Self.monitorMargin) }
+    }
+
+    private func needsProbes(at time: Double, isDue: Bool) -> Bool {
+        guard let probedAt else { return true }
+        let predatesEndOfTrial = gate.duration == .trial && timer.remaining(at: probedAt) > 0
+        return isDue && (time - probedAt > Self.lifetime || predatesEndOfTrial)
+    }
+
+    private func open(on snapshot: ClusterSnapshot) -> ClusterSnapshot {
+        driver.lastOpening = Driver.Opening(gate: gate, snapshot: snapshot, time: site.now, probedAt: probedAt)
+        var event = DriverEvent(event: .gate, time: site.now, node: gate.node?.name, text: "", gate: gate.name)
+        event.checks = checks
+        site.report(event)
+        return snapshot
+    }
+
+    /// Throws if the gate must not wait any longer.
+    private mutating func handle(_ obstacles: [Obstacle], on snapshot: ClusterSnapshot) throws {
+        probedAt = nil
+        if let node = gate.node, obstacles.contains(where: { $0.check == .consent && $0.isOf(.pointOfNoReturn) }) {
+            throw DriverOutcome.pointOfNoReturn(node, hasPassed: snapshot.isLockedOut(node))
+        }
+        if obstacles.allSatisfy(\.isPartOfTransition), let actions = snapshot.transition {
+            var known = catalog
+            timer.noteTransition(actions, at: site.now) { [driver] in
+                known = known ?? (try? driver.readCatalog(on: snapshot))
+                return known
+            }
+            catalog = known
+        }
+        if timer.hasExpired(at: site.now) { throw driver.failure(at: gate.name, gate.node, obstacles, on: snapshot) }
+    }
+
+    private mutating func report(_ obstacles: [Obstacle], on snapshot: ClusterSnapshot) {
+        let text = text(for: obstacles, on: snapshot)
+        guard text != lastEvent?.text || obstacles != lastEvent?.seen else { return }
+        var event = DriverEvent(event: .waiting, time: site.now, node: gate.node?.name, text: text, gate: gate.name)
+        event.seen = obstacles
+        event.since = timer.start
+        site.report(event)
+        lastEvent = event
+    }
+
+    private func text(for obstacles: [Obstacle], on snapshot: ClusterSnapshot) -> String {
+        guard let first = obstacles.first(where: { !$0.isPartOfTransition }) ?? obstacles.last else {
+            let subject =
+                gate.duration == .trial ? "the services have run on the new system" : "the cluster has been healthy"
+            return "waiting until \(subject) for \(Int(timer.duration)) s"
+        }
+        let isRebooting = first.check == .system && (first.isOf(.unreachable) || first.isOf(.wrongBoot))
+        if isRebooting, snapshot.expectsReboot { return "waiting for the node to reboot" }
+        let lead = first.check.map { "waiting until \($0.requirement)" } ?? "waiting \(gate.name.purpose)"
+        if first.isPartOfTransition, let actions = snapshot.transition {
+            return actions.isEmpty ? lead : "waiting for Pacemaker: \(Problem.list(actions.map(\.text)))"
+        }
+        // Pacemaker writes the CIB a moment after each change, so a wait for that is ordinary at any gate.
+        let isUnexpected = gate.name == .leave && first.check != .storage
+        guard isUnexpected || site.now - timer.start >= Self.ordinaryWait else { return lead }
+        return "\(lead): \(first.node == gate.node?.name ? first.text : first.sentence)"
+    }
+}

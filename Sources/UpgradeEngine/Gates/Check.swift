@@ -1,0 +1,94 @@
+/// One requirement of a gate. The raw values appear in JSON and in `--accept`.
+package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresentable {
+    case consent, storage, scheduler, agents, resources, schema, disconnected, system, prerequisites, links, wire
+    case clusterHealthy = "cluster-healthy"
+    case clusterRecovered = "cluster-recovered"
+    case othersHealthy = "others-healthy"
+    case nodeAnswers = "node-answers"
+    case othersAnswer = "others-answer"
+    case filesUnchanged = "files-unchanged"
+    case canRejoin = "can-rejoin"
+    case quorumMargin = "quorum-margin"
+    case takeover = "standby"
+    case application = "healthy"
+    case applicationOnNewSystem = "healthy-in-standby"
+    case resourcesMoved = "resources-moved"
+    case servicesSurvive = "services-survive"
+    case lockspacesReleased = "lockspaces-released"
+    case stackStopped = "stack-stopped"
+    case pacemakerVersion = "pacemaker-version"
+    case joinedRing = "joined-ring"
+    case joinedPacemaker = "joined-pacemaker"
+    case standbyEnded = "standby-ended"
+    case relaysBypassed = "relays-bypassed"
+    case relaysReopened = "relays-reopened"
+    case remainingLinks = "remaining-links"
+    case dcKnown = "dc-known"
+
+    /// When a gate evaluates a check.
+    enum Phase {
+        /// On every survey.
+        case always
+        /// Once the checks before it have passed. Until then its answer would mislead.
+        case dependent
+        /// Last, because it sends requests of its own, which may take long.
+        case probe
+    }
+
+    /// The checks that the administrator may override.
+    package static let acceptable: [Check] = [.scheduler, .agents, .takeover, .storage, .applicationOnNewSystem]
+
+    var phase: Phase {
+        switch self {
+        case .clusterHealthy, .clusterRecovered, .othersHealthy, .nodeAnswers, .othersAnswer, .filesUnchanged,
+            .resourcesMoved, .servicesSurvive, .disconnected, .stackStopped, .system, .joinedRing, .joinedPacemaker,
+            .relaysReopened, .links, .dcKnown:
+            .always
+        case .consent, .canRejoin, .quorumMargin, .lockspacesReleased, .prerequisites, .relaysBypassed, .remainingLinks:
+            .dependent
+        case .storage, .takeover, .application, .applicationOnNewSystem, .scheduler, .agents, .resources, .schema,
+            .pacemakerVersion, .standbyEnded, .wire:
+            .probe
+        }
+    }
+
+    /// Completes "waiting until".
+    var requirement: String {
+        switch self {
+        case .clusterHealthy: "the cluster is healthy and idle"
+        case .clusterRecovered: "the cluster is healthy and idle again"
+        case .othersHealthy: "the other nodes are healthy and idle"
+        case .nodeAnswers: "the node answers, and no earlier step runs there"
+        case .othersAnswer: "the cluster nodes answer"
+        case .filesUnchanged: "corosync.conf and the key are as planned"
+        case .consent: "the node is not the last with the old Pacemaker, or --past-point-of-no-return is given"
+        case .canRejoin: "another node has a Pacemaker as old as this node's"
+        case .quorumMargin: "the other nodes keep quorum and can run resources"
+        case .storage: "the cluster nodes have free space, and the current CIB on disk"
+        case .takeover: "crm_simulate finds another node for every resource"
+        case .application: "the hook healthy succeeds"
+        case .applicationOnNewSystem: "the hook healthy succeeds on the new system"
+        case .scheduler: "the new scheduler would stop and move nothing"
+        case .agents: "the new system has the resource and fence agents that may run there"
+        case .resources: "the new Pacemaker supports every resource"
+        case .schema: "the new Pacemaker accepts the CIB's schema"
+        case .pacemakerVersion: "the new Pacemaker can share a cluster with the DC"
+        case .resourcesMoved: "the resources run on other nodes"
+        case .servicesSurvive: "no resource has failed on the new system"
+        case .lockspacesReleased: "the node has no DLM lockspace"
+        case .disconnected: "the cluster has disconnected from the node"
+        case .stackStopped: "the node is out of the cluster"
+        case .system: "the node is up with the expected system"
+        case .prerequisites: "the node has its host name, addresses, cluster packages and SBD device"
+        case .joinedRing: "the node has joined the ring"
+        case .joinedPacemaker: "the node has joined Pacemaker"
+        case .standbyEnded: "the node's standby attribute is restored"
+        case .relaysBypassed: "all relays are bypassed"
+        case .relaysReopened: "all relays listen to old nodes"
+        case .remainingLinks: "the links that stay connect all nodes"
+        case .links: "every link connects all nodes"
+        case .wire: "the packets have the planned key and addresses"
+        case .dcKnown: "the DC's version is known"
+        }
+    }
+}

@@ -1,0 +1,117 @@
+import UpgradeModel
+
+/// The checks that send requests of their own.
+extension GateEvaluation {
+    /// Room for the CIB, its backups and the scheduler's inputs. Pacemaker stops writing the CIB after one failure.
+    private static let requiredMiB: UInt64 = 32
+    /// For how many seconds `healthy` may fail while a node waits in standby, and could take the service back.
+    private static let standbyHealthTimeout = 60.0
+
+    func storage() -> [Obstacle] {
+        let plan = snapshot.plan
+        let excused = snapshot.lockedOut.map(\.name)
+        let names = plan.clusterNodes.map(\.name).filter { !excused.contains($0) }
+        return site.ask(.readStorage(withCIB: plan.hasPacemaker), on: names, for: \.asStorage).obstacles { storage in
+            var faults = storage.freeMiB.sorted { $0.key < $1.key }.filter { $0.value < Self.requiredMiB }.map {
+                "\($0.key) has \($0.value) MiB free, and needs \(Self.requiredMiB): free some space"
+            }
+            if storage.freeMiB.isEmpty { faults.append("its free space is unknown: check its file systems") }
+            if plan.hasPacemaker, !storage.hasCurrentCIB {
+                faults.append(
+                    "cib.xml is missing or older than the live CIB: read Pacemaker's log there, "
+                        + "and if it has disabled disk writes, fix the cause and restart it"
+                )
+            }
+            return faults.map { Obstacle(.storage, $0) }
+        }
+    }
+
+    /// The resources that would run nowhere with `node` in standby, according to the DC's scheduler.
+    func takeover(from node: Rollout.Node) throws(Obstacle) -> [Obstacle] {
+        guard let instances = snapshot.instances, let dc = snapshot.dc else { throw ClusterSnapshot.noDC }
+        guard instances.contains(where: { $0.node == node.name && !$0.isFenceDevice }) else { return [] }
+        let before = instances.filter { $0.isRunning && !options.expendable.contains($0.resource) }
+        let after = try site.ask(.simulateStandby(node: node.name), on: dc.name, for: \.asInstances)
+        let down = node.stranded(before, now: after)
+        let remedy = "check bans and promotion scores; pass --allow-stop for a resource that belongs to this node"
+        let text = "no other node would take over \(Problem.list(down)): \(remedy)"
+        return down.isEmpty ? [] : [Obstacle(.notMoved, node: node.name, text)]
+    }
+
+    func application(on node: Rollout.Node) -> [Obstacle] {
+        let standby = snapshot.progress.visit.flatMap { $0.hasStarted(.standby) && !$0.hasDone(.stop) ? $0.node : nil }
+        switch site.checkHealth(of: node, standby: standby, timeout: options.timeout) {
+        case .succeeded: return []
+        case .failed(let text), .running(let text):
+            let obstacle = Obstacle(.hookFailed, node: node.name, text)
+            return [standby == nil ? obstacle : obstacle.lasting(max(Self.standbyHealthTimeout, options.settle))]
+        }
+    }
+
+    /// Asks `healthy` about the upgraded nodes that run the services now.
+    func applicationOnNewSystem() throws(Obstacle) -> [Obstacle] {
+        guard let instances = snapshot.instances else { throw ClusterSnapshot.noDC }
+        let peers = snapshot.plan.peers(of: gate.node)
+        let hosts = peers.filter { peer in instances.contains { $0.node == peer.name && $0.isService } }
+        var obstacles = (hosts.isEmpty ? peers : hosts).flatMap(application)
+        for index in obstacles.indices {
+            obstacles[index].text +=
+                "; if it cannot succeed while a node is in standby, pass --accept healthy-in-standby"
+        }
+        return obstacles
+    }
+
+    /// A check that a new Pacemaker runs with its own tools.
+    func preflight(_ check: Check, for node: Rollout.Node) throws(Obstacle) -> [Obstacle] {
+        let answers = if let examinations { examinations } else { try examine(for: node) }
+        examinations = answers
+        let override = Check.acceptable.contains(check) ? "; to override this, pass --accept \(check.rawValue)" : ""
+        return answers.obstacles { verdicts in
+            switch verdicts[check] {
+            case .passed: []
+            case .failed(let texts), .unknown(let texts):
+                [Obstacle(.preflight, "\(check.rawValue): \(texts.joined(separator: "; "))\(override)").final]
+            case nil: [Obstacle(.preflight, "\(check.rawValue): no result; run `ringbridge check` there").final]
+            }
+        }
+    }
+
+    private func examine(for node: Rollout.Node) throws(Obstacle) -> [NodeAnswer<[Check: Verdict]>] {
+        let peers = snapshot.plan.peers(of: node).map(\.name)
+        if gate.name == .pointOfNoReturn { return site.ask(.examine(cib: nil), on: peers, for: \.asVerdicts) }
+        // Quorum is not needed for this: the peers may be waiting for this node's vote.
+        guard let holder = peers.last(where: { snapshot.survey[$0]?.observed.pacemaker.value != nil }) else {
+            let text = "needs the CIB from one of \(Problem.list(peers)): start Pacemaker there"
+            throw Obstacle(.noOldNode, node: node.name, text)
+        }
+        let cib = try site.ask(.readCIB, on: holder, for: \.asText)
+        return site.ask(.examine(cib: cib), on: [node.name], for: \.asVerdicts)
+    }
+
+    /// If the node left standby while it was alone, a returning peer's CIB can replace that change.
+    func leftoverStandby(of node: Rollout.Node) throws(Obstacle) -> [Obstacle] {
+        let setting = CIBSetting.standby(node: node.name)
+        guard let original = snapshot.progress.original(of: setting) else { return [] }
+        guard let dc = snapshot.dc else { throw ClusterSnapshot.noDC }
+        let current = try site.ask(.readSetting(setting), on: dc.name, for: \.asSetting)
+        guard current.value == "on", original.value != "on" else { return [] }
+        return [Obstacle(.stepFailed, node: node.name, "is in standby again: repeat the command to end it").final]
+    }
+
+    /// Compares the packets that arrive at each node with `stage`.
+    func wire(in stage: Rollout.Stage) -> [Obstacle] {
+        let names = snapshot.plan.clusterNodes.map(\.name)
+        let peers = names.count - 1
+        let wanted: AgentReply.Protection = stage.isEncrypted ? .currentKey : .plain
+        let remedy = "read corosync's log on all nodes"
+        return site.ask(.listen(sources: peers, addresses: stage.addresses), on: names, for: \.asHeard).obstacles {
+            heard in
+            let wrong = heard.filter { $0.value != wanted }.map { "\($0.key) (\($0.value.rawValue))" }.sorted()
+            guard wrong.isEmpty else {
+                return [Obstacle(.wire, "packets from \(Problem.list(wrong)) are not \(wanted.rawValue): \(remedy)")]
+            }
+            let found = stage.addresses.isEmpty ? heard.count : stage.addresses.count { heard[$0] != nil }
+            return found >= peers ? [] : [Obstacle(.wire, "hears \(found) of the \(peers) other nodes: \(remedy)")]
+        }
+    }
+}

@@ -1,0 +1,71 @@
+import UpgradeModel
+
+/// The point of no return, decided by comparing the nodes' Pacemakers with each other.
+///
+/// The oldest Pacemaker wins the DC election, and a newer DC lets no older one join.
+extension ClusterSnapshot {
+    /// The system that `node` has; for a node that does not answer, the one that the journal last saw.
+    func knownSystem(of node: Rollout.Node) -> NodeReport.System? {
+        if let report = survey[node.name] { return report.system }
+        let isUpgraded = progress.upgraded.contains(node.name)
+        return isUpgraded ? progress.newSystems[node.name] : progress.originals[node.name]?.system
+    }
+
+    /// Whether the DC is newer than the system that some node would be rolled back to.
+    var isPastPointOfNoReturn: Bool {
+        plan.clusterNodes.contains { isDCNewer(than: progress.originals[$0.name]?.system ?? knownSystem(of: $0)) }
+    }
+
+    /// Whether `node` has left a cluster that it cannot rejoin before it is upgraded.
+    func isLockedOut(_ node: Rollout.Node) -> Bool {
+        node.kind == .cluster && isDCNewer(than: knownSystem(of: node)) && isOut(node)
+    }
+
+    /// The locked-out nodes that answer, and whose visit is still to come.
+    var lockedOut: [Rollout.Node] {
+        let waiting = plan.clusterNodes.filter {
+            !progress.upgraded.contains($0.name) && progress.visit?.node != $0.name
+        }
+        return waiting.filter { survey[$0.name] != nil && isLockedOut($0) }
+    }
+
+    /// Whether every other node has, or may have, a newer Pacemaker than `node`.
+    func isLastOldNode(_ node: Rollout.Node) -> Bool {
+        let peers = plan.peers(of: node)
+        guard plan.hasPacemaker, node.kind == .cluster, !peers.isEmpty else { return false }
+        guard let installed = knownSystem(of: node) else { return true }
+        // Packages that were installed by hand do not replace the running daemons, so the earlier version counts too.
+        let earlier = progress.upgraded.contains(node.name) ? nil : progress.originals[node.name]?.system
+        return [installed, earlier].compactMap(\.self).contains { own in
+            peers.allSatisfy { knownSystem(of: $0)?.isNewer(than: own) != false }
+        }
+    }
+
+    /// Why the stop of `node` might lock it out.
+    func lockout(of node: Rollout.Node, remedy: String) -> [Obstacle] {
+        let silent = silence(among: plan.clusterNodes)
+        guard silent.isEmpty, isLastOldNode(node) else { return silent }
+        let text = "is the last node with the old Pacemaker, and could not rejoin: \(remedy)"
+        return [Obstacle(.pointOfNoReturn, node: node.name, text).final]
+    }
+
+    /// Why it is unknown whether the point of no return has passed.
+    func unknownDC(besides node: Rollout.Node) -> [Obstacle] {
+        guard activity(on: node).isEmpty else { return activity(on: node) }
+        guard let dc else {
+            // A node that does not answer might be a newer DC.
+            let mayBeNewer = plan.peers(of: node).contains { progress.upgraded.contains($0.name) }
+            // Otherwise one answer is enough: the rollback may be what restores quorum.
+            let isBlind = plan.peers(of: node).allSatisfy { survey[$0.name] == nil }
+            return mayBeNewer || isBlind ? health(excusing: node) : []
+        }
+        guard let report = survey[dc.name] else { return [silence(of: dc)] }
+        let problem = Problem(.unknown, "Pacemaker's feature set is unknown: run `pacemakerd --features` there")
+        return report.system.featureSet == nil ? [Obstacle(problem, node: dc.name)] : []
+    }
+
+    func isDCNewer(than system: NodeReport.System?) -> Bool {
+        guard let system, let dc else { return false }
+        return survey[dc.name]?.system.isNewer(than: system) == true
+    }
+}

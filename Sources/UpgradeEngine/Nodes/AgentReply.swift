@@ -1,0 +1,90 @@
+import Reporting
+import UpgradeModel
+
+/// A node's answer to one request.
+package enum AgentReply: Codable, Sendable {
+    /// How a node's packets look on the wire.
+    package enum Protection: String, Codable, Sendable {
+        case plain
+        case currentKey = "current-key"
+        case otherKey = "other-key"
+    }
+
+    case done
+    case failure(Obstacle)
+    case report(NodeReport)
+    case text(String)
+    case file([UInt8])
+    case noSuchFile
+    case setting(CIBChange)
+    case findings([CodableFinding])
+    case verdicts([Check: Verdict])
+    case instances([ResourceInstance])
+    case catalog(ResourceCatalog)
+    case storage(NodeStorage)
+    /// By source address.
+    case heard([String: Protection])
+
+    // For `UpgradeSite.ask`, which turns a reply of another kind into a failure.
+    var asDone: Void? { if case .done = self { () } else { nil } }
+    package var asReport: NodeReport? { if case .report(let value) = self { value } else { nil } }
+    package var asText: String? { if case .text(let value) = self, !value.isEmpty { value } else { nil } }
+    package var asFile: [UInt8]? { if case .file(let value) = self { value } else { nil } }
+    package var asOptionalFile: [UInt8]?? { if case .noSuchFile = self { .some(nil) } else { asFile.map { $0 } } }
+    var asSetting: CIBChange? { if case .setting(let value) = self { value } else { nil } }
+    var asVerdicts: [Check: Verdict]? { if case .verdicts(let value) = self { value } else { nil } }
+    var asInstances: [ResourceInstance]? { if case .instances(let value) = self { value } else { nil } }
+    var asCatalog: ResourceCatalog? { if case .catalog(let value) = self, value.isPlausible { value } else { nil } }
+    var asStorage: NodeStorage? { if case .storage(let value) = self { value } else { nil } }
+    var asHeard: [String: Protection]? { if case .heard(let value) = self { value } else { nil } }
+
+    package var asFindings: [Finding]? {
+        if case .findings(let value) = self, !value.isEmpty { value.map(\.finding) } else { nil }
+    }
+}
+
+/// The result of a check that runs on a node.
+package enum Verdict: Codable, Sendable, Equatable {
+    case passed
+    case failed([String])
+    case unknown([String])
+}
+
+package struct NodeStorage: Codable, Sendable {
+    /// By directory.
+    package var freeMiB: [String: UInt64]
+    /// Whether cib.xml is as recent as the live CIB.
+    package var hasCurrentCIB: Bool
+
+    package init(freeMiB: [String: UInt64], hasCurrentCIB: Bool) {
+        self.freeMiB = freeMiB
+        self.hasCurrentCIB = hasCurrentCIB
+    }
+}
+
+/// The Codable form of `Finding`, for the agent's reply.
+package struct CodableFinding: Codable, Sendable {
+    private var severity: String
+    private var subject: String
+    private var file: String?
+    private var line: Int?
+    private var summary: String
+    private var remedy: String?
+    private var details: [String]
+
+    package init(_ finding: Finding) {
+        severity = finding.severity.rawValue
+        subject = finding.subject
+        file = finding.place?.file
+        line = finding.place?.line
+        summary = finding.summary
+        remedy = finding.remedy
+        details = finding.details
+    }
+
+    var finding: Finding {
+        let place = file.map { ConfigurationPlace(file: $0, line: line) }
+        let severity = Finding.Severity(rawValue: severity) ?? .critical
+        return Finding(severity, about: subject, at: place, summary, remedy: remedy, details: details)
+    }
+}

@@ -1,0 +1,31 @@
+/// An executable that the site provides. Its file has this name.
+package enum Hook: String, Codable, Sendable, CaseIterable {
+    case snapshot, healthy
+    case upgradeSystem = "upgrade-system"
+    case restoreSystem = "restore-system"
+    case afterNode = "after-node"
+
+    /// Nil for the hook that only answers a question.
+    var step: UpgradeStep? { UpgradeStep(rawValue: rawValue) }
+
+    package func command(in directory: String?, for node: Rollout.Node) -> [String] {
+        ["\(directory ?? "")/\(rawValue)", node.name, node.destination]
+    }
+}
+
+extension UpgradeStep {
+    package var hook: Hook? { Hook(rawValue: rawValue) }
+}
+
+/// The result of one run of a hook.
+package enum HookResult: Sendable {
+    case succeeded
+    /// With the cause, and where its output is.
+    case failed(String)
+    /// The time is up. The hook goes on, because the upgrade of a system must not be interrupted.
+    case running(String)
+}
+
+package enum HookRunState: Sendable {
+    case notStarted, running, ended
+}

@@ -1,0 +1,83 @@
+import UpgradeModel
+
+/// Why a node leaves the cluster.
+package enum VisitPurpose: String, Codable, Sendable {
+    case upgrade, rollback, renumber, restart
+}
+
+/// A line of the journal. It holds intentions, and what can no longer be observed afterwards.
+package struct JournalEntry: Codable, Sendable {
+    package enum State: String, Codable, Sendable {
+        case started, done, failed
+    }
+
+    /// Seconds since 1970.
+    package var time: Double
+    package var step: UpgradeStep
+    package var state: State
+    package var node: String?
+    /// With `begin`, `restore` and `release`.
+    var purpose: VisitPurpose?
+    /// With `begin`: the node before it left; nil if it did not answer.
+    var departure: Departure?
+    /// With `remember`: a setting of the CIB before the driver changed it.
+    var original: CIBChange?
+    /// With `renumber`: the node's entry in the CIB.
+    var definition: String?
+    /// With `prepare`: every node while the cluster was whole, and the nodes on which csync2 was listening.
+    var originals: [String: Departure]?
+    var names: [String]?
+    /// With `write`, `reload` and `verify`: the index of the stage.
+    var stage: Int?
+    /// With `end`: for how many seconds services may have been down while they moved back.
+    var failback: Double?
+    /// With `end`: the system with which the node has returned.
+    var system: NodeReport.System?
+}
+
+/// A node just before it left the cluster.
+struct Departure: Codable, Sendable {
+    var system: NodeReport.System
+    var active: [ServiceUnit]
+    var enabled: [ServiceUnit]
+    /// What ran anywhere in the cluster.
+    var instances: [ResourceInstance]
+
+    init(_ report: NodeReport, instances: [ResourceInstance]) {
+        system = report.system
+        self.instances = instances
+        active = ServiceUnit.stack.filter { report[$0].isActive }
+        enabled = (ServiceUnit.stack + [.sbd]).filter { report[$0].isEnabled }
+    }
+}
+
+/// One absence of one node.
+struct Visit: Sendable {
+    /// Counts the visits of the plan from 1.
+    var number: Int
+    var node: String
+    var purpose: VisitPurpose
+    var departure: Departure?
+    var entries: [JournalEntry]
+    /// When the driver stopped the node; nil before that, and once it has rejoined.
+    var absentSince: Double?
+
+    /// The node's entry in the CIB before it was renumbered.
+    var definition: String? { entries.lazy.compactMap(\.definition).first }
+
+    func time(of step: UpgradeStep, _ state: JournalEntry.State) -> Double? {
+        entries.first { $0.step == step && $0.state == state }?.time
+    }
+
+    func hasStarted(_ step: UpgradeStep) -> Bool { entries.contains { $0.step == step } }
+
+    func hasDone(_ step: UpgradeStep) -> Bool { time(of: step, .done) != nil }
+
+    /// Whether `step` has started, and its result is not known.
+    func isUnderWay(_ step: UpgradeStep) -> Bool { entries.last { $0.step == step }?.state == .started }
+
+    /// Names the present run of a hook. A run that has failed is not looked at again.
+    func run(of hook: Hook) -> String {
+        "\(number)-\(hook.rawValue)-\(entries.count { $0.step == hook.step && $0.state == .failed } + 1)"
+    }
+}

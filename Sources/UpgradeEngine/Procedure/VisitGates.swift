@@ -1,0 +1,67 @@
+/// The checks of each gate of a visit.
+extension VisitProcedure {
+    /// Whether it does is decided from the nodes' versions, when its turn comes.
+    var mayPassPointOfNoReturn: Bool { runsPacemaker && purpose == .upgrade && plan.system != nil }
+
+    var firstGate: GateDefinition { leaveGate(if: purpose == .rollback ? .isNotYetOut : nil) }
+
+    func leaveGate(if condition: Condition? = nil) -> GateDefinition {
+        // The node's own faults may be the reason for its rollback.
+        guard purpose != .rollback else {
+            return gate(.leave, [.othersHealthy, .nodeAnswers, .filesUnchanged] + quorum, if: condition)
+        }
+        var checks: [Check] = [.clusterHealthy, .filesUnchanged]
+        if runsPacemaker { checks.append(mayPassPointOfNoReturn ? .consent : .canRejoin) }
+        checks += quorum + [.storage]
+        if plan.hasPacemaker { checks.append(.takeover) }
+        return gate(.leave, checks + healthyHook(.application), if: condition)
+    }
+
+    /// The new scheduler takes over when the last old node stops, so it is asked first.
+    var schedulerGate: GateDefinition {
+        gate(.pointOfNoReturn, [.clusterHealthy, .consent, .scheduler, .agents, .resources, .schema])
+    }
+
+    func stopGate(if condition: Condition) -> GateDefinition { gate(.stop, stopChecks, if: condition) }
+
+    /// The services have to prove themselves on the new system while the last old node can still take them back.
+    var trialGate: GateDefinition {
+        let checks = [.servicesSurvive] + stopChecks + [.consent] + healthyHook(.applicationOnNewSystem)
+        return gate(.pointOfNoReturn, checks, if: .isLastOldMember, duration: .trial)
+    }
+
+    var absenceGate: GateDefinition { gate(.stop, [.stackStopped]) }
+
+    var corosyncGate: GateDefinition {
+        let compatibility: [Check] = mayPassPointOfNoReturn ? [.pacemakerVersion, .schema, .agents] : []
+        return gate(.corosync, [.system, .prerequisites] + compatibility)
+    }
+
+    var nextGate: GateDefinition {
+        var checks: [Check] = [.clusterRecovered]
+        if plan.hasPacemaker { checks.append(.standbyEnded) }
+        if purpose != .rollback { checks += [.storage] + healthyHook(.application) }
+        return gate(.next, checks, duration: .settle)
+    }
+
+    func gate(
+        _ name: Gate,
+        _ checks: [Check],
+        if condition: Condition? = nil,
+        duration: GateDefinition.Duration? = nil
+    ) -> GateDefinition {
+        let subject = GateDefinition.Subject.node(node, purpose)
+        return GateDefinition(name: name, checks: checks, subject: subject, condition: condition, duration: duration)
+    }
+
+    private var runsPacemaker: Bool { plan.hasPacemaker && node.kind == .cluster }
+
+    private var quorum: [Check] { node.kind == .cluster ? [.quorumMargin] : [] }
+
+    private var stopChecks: [Check] {
+        let moved: [Check] = plan.hasPacemaker ? [.resourcesMoved] : []
+        return [.nodeAnswers, .othersHealthy] + moved + [.lockspacesReleased] + quorum
+    }
+
+    private func healthyHook(_ check: Check) -> [Check] { hooks.contains(.healthy) ? [check] : [] }
+}

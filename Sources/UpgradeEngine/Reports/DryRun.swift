@@ -1,0 +1,59 @@
+import Reporting
+
+/// The output of `ringbridge upgrade apply --dry-run`.
+package struct DryRun: Encodable, Sendable {
+    private enum CodingKeys: CodingKey {
+        case event, steps
+    }
+
+    let event = "dry-run"
+    var steps: [StepListing]
+    var holdsAfterFirstNode: Bool
+
+    package var text: String {
+        guard !steps.isEmpty else { return "No step remains.\n" }
+        var lines = [
+            "Dry run: nothing is changed. Before its first change to a node, `apply` writes \(NodePaths.lockOwner),",
+            "and without the package \(NodePaths.program(digest: "SHA256")). It logs to \(NodePaths.commandLog).",
+            "",
+        ]
+        let firstUpgrade = steps.firstIndex { $0.step == .end && $0.purpose == .upgrade }
+        for (index, step) in steps.enumerated() {
+            if step.step == .detach {
+                lines += ["`apply` ends here. The rest is for `ringbridge upgrade finish`.", ""]
+            }
+            lines += step.lines
+            if step.step == .end { lines.append("") }
+            if holdsAfterFirstNode, index == firstUpgrade { lines += ["`apply` holds here, for your tests.", ""] }
+        }
+        let checks = Set(steps.flatMap(\.gates).flatMap(\.checks)).sorted { $0.rawValue < $1.rawValue }
+        if !checks.isEmpty {
+            lines += [""] + TextTable.lines([["check", "passes when"]] + checks.map { [$0.rawValue, $0.requirement] })
+        }
+        return (lines + [""]).joined(separator: "\n")
+    }
+}
+
+extension Driver {
+    /// Lists the remaining steps. It only reads from the nodes, and throws a `DriverOutcome` if they cannot answer.
+    package func dryRun() throws -> DryRun {
+        guard !progress.hasEnded else { return DryRun(steps: [], holdsAfterFirstNode: false) }
+        do {
+            try refuseDuringRollback()
+            try resolveExpendable()
+            let snapshot = surveyCluster()
+            // The commands depend on the units that each node runs.
+            let silent = snapshot.silence(among: plan.nodes.filter { progress.originals[$0.name] == nil })
+            guard silent.isEmpty else { throw failure(at: .leave, nil, silent) }
+            let projection = try Projection(procedure, on: snapshot) { [self] setting in
+                try require {
+                    try site.ask(.readSetting(setting), on: snapshot.cibNode(besides: nil), for: \.asSetting)
+                }.value
+            }
+            let steps = projection.steps.map { StepListing($0, in: plan, accepted: options.accepted) }
+            return DryRun(steps: steps, holdsAfterFirstNode: !progress.hasDone(.hold) && progress.upgraded.isEmpty)
+        } catch let lost as LostConnection {
+            throw lost.outcome
+        }
+    }
+}

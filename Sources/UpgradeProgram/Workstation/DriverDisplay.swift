@@ -1,0 +1,121 @@
+import Glibc
+import LinuxRuntime
+import Reporting
+import Synchronization
+import UpgradeEngine
+
+/// Shows the driver's progress. In a terminal the last line is live; in a pipe each event is a plain line.
+package final class DriverDisplay: Sendable {
+    /// What the driver is waiting for.
+    private struct Wait {
+        var text: String
+        var since: Double
+        var shownAt: Double
+    }
+
+    private struct State {
+        var wait: Wait?
+        /// Whether the cursor is on a line that the next one replaces.
+        var isLineOpen = false
+    }
+
+    /// After how many seconds a pipe gets the waiting line again.
+    private static let reminderInterval = 60.0
+
+    private let json: Bool
+    private let width: @Sendable () -> Int
+    private let isTerminal = isatty(STDOUT_FILENO) == 1
+    private let state = Mutex(State())
+
+    /// `width` returns that of the terminal.
+    package init(json: Bool, width: @escaping @Sendable () -> Int) {
+        self.json = json
+        self.width = width
+    }
+
+    /// Keeps the waiting line's clock running. At SIGINT or SIGTERM it prints `notice`, and the signal ends the
+    /// process. Call it before any other thread starts.
+    package func start(notice: @escaping @Sendable () -> String) throws {
+        var signals = sigset_t()
+        for number in [SIGINT, SIGTERM] {
+            // A shell starts a background job with SIGINT ignored.
+            let inherited = signal(number, SIG_DFL)
+            if inherited == nil { sigaddset(&signals, number) } else { signal(number, inherited) }
+        }
+        pthread_sigmask(SIG_BLOCK, &signals, nil)
+        try BackgroundThread.start { [self, signals] in
+            var signals = signals
+            var second = timespec(tv_sec: 1, tv_nsec: 0)
+            while true {
+                let number = sigtimedwait(&signals, nil, &second)
+                guard number > 0 else {
+                    tick()
+                    continue
+                }
+                // A second signal ends the process at once, even if its output is blocked.
+                pthread_sigmask(SIG_UNBLOCK, &signals, nil)
+                // The driver reports each step before it acts, so the lock keeps the notice true.
+                state.withLock { _ in
+                    _ = SmallFile.write("\nInterrupted. \(notice().visible)\n".utf8, to: STDERR_FILENO)
+                    raise(number)
+                }
+            }
+        }
+    }
+
+    package func show(_ event: DriverEvent) {
+        state.withLock { state in
+            if json { return put((try? JSON.line(event)) ?? "", &state) }
+            if event.event == .waiting {
+                guard event.line != state.wait?.text else { return }
+                state.wait = Wait(text: event.line, since: event.since ?? event.time, shownAt: event.time)
+                return showWait(at: event.time, &state)
+            }
+            state.wait = nil
+            // A step is shown when it starts. These two are only ever done.
+            guard event.state == .started || event.step == .begin || event.step == .end else { return }
+            put("\(Self.clock(event.time))  \(event.line)\n", &state)
+            guard event.state == .started else { return }
+            state.wait = Wait(text: "\(event.line): still running", since: event.time, shownAt: event.time)
+        }
+    }
+
+    package func show(_ outcome: DriverOutcome) {
+        state.withLock { state in
+            state.wait = nil
+            put(json ? (try? JSON.line(outcome)) ?? "" : outcome.text, &state)
+        }
+    }
+
+    private func tick() {
+        let now = Double(WallClock.now()) / 1e9
+        state.withLock { state in
+            guard let wait = state.wait, now - wait.shownAt >= (isTerminal ? 1 : Self.reminderInterval) else { return }
+            showWait(at: now, &state)
+        }
+    }
+
+    private func showWait(at now: Double, _ state: inout State) {
+        guard let wait = state.wait else { return }
+        let line = "\(Self.clock(now))  \(wait.text)"
+        let elapsed = " (\(elapsedTime(now - wait.since)))"
+        put(isTerminal ? line.prefix(max(0, width() - elapsed.count - 1)) + elapsed : "\(line)\(elapsed)\n", &state)
+        state.isLineOpen = isTerminal
+        state.wait?.shownAt = now
+    }
+
+    private func put(_ text: String, _ state: inout State) {
+        _ = SmallFile.write(((state.isLineOpen ? "\r\u{1B}[K" : "") + text).utf8, to: STDOUT_FILENO)
+        state.isLineOpen = false
+    }
+
+    /// Seconds since 1970 in local time, with a format of strftime(3).
+    package static func clock(_ seconds: Double, format: String = "%T") -> String {
+        var time = time_t(exactly: seconds.rounded(.down)) ?? 0
+        var parts = tm()
+        localtime_r(&time, &parts)
+        var text = [UInt8](repeating: 0, count: 64)
+        let count = strftime(&text, text.count, format, &parts)
+        return String(decoding: text[..<count], as: UTF8.self)
+    }
+}

@@ -1,0 +1,67 @@
+import Testing
+import UpgradeModel
+
+@testable import UpgradeEngine
+
+/// How long gates wait, and what the administrator sees meanwhile.
+@Suite struct WaitingTests {
+    @Test(arguments: [500.0, 5000], [true, false]) func aStopGetsItsOwnTimeout(duration: Double, isNamed: Bool) throws {
+        let admin = Administrator(size: 2)
+        admin.cluster.operations.timeout = 600
+        admin.editReports { report in
+            guard let seconds = admin.secondsInStandby, seconds < duration else { return }
+            report.editPacemaker { $0.isIdle = false }
+            report.pendingActions = isNamed ? [PendingAction(.stopping, "database", on: "node2")] : []
+        }
+        var texts: [String] = []
+        admin.cluster.listener = { if $0.event == .waiting { texts.append($0.text) } }
+        let outcome = try admin.apply()
+        #expect(duration < 600 ? outcome.reason == .firstNode : outcome.gate == .stop && admin.cluster.now < 630)
+        #expect(texts.contains("waiting for Pacemaker: stopping database on node2") == isNamed)
+        #expect(!texts.joined().contains("crm_resource"))
+    }
+
+    @Test func aFailedStartEndsTheStandbyAtOnce() throws {
+        let admin = Administrator(size: 2)
+        admin.editReports { report in
+            guard admin.secondsInStandby != nil else { return }
+            report.instances = []
+            report.editPacemaker { $0.failures = ["database_start_0 on node1"] }
+        }
+        #expect(try admin.apply().gate == .stop && admin.cluster.settings.isEmpty && admin.cluster.now < 6)
+    }
+
+    @Test func aRebootIsNoFailureOfSSH() throws {
+        let admin = Administrator(size: 2)
+        var texts: [String] = []
+        admin.cluster.listener = { if $0.event == .waiting { texts.append($0.text) } }
+        admin.cluster.interceptor = { node, _, reply in
+            node == "node2" && (300...360).contains(admin.cluster.now) ? .failure(Obstacle(.unreachable, "ssh")) : reply
+        }
+        #expect(try admin.apply().reason == .firstNode && texts == ["waiting for the node to reboot"])
+    }
+
+    @Test func statusTellsAFailedStepFromAnInterruptedOne() throws {
+        let admin = Administrator(size: 2)
+        func current(isRunning: Bool = false) throws -> [String] {
+            let steps = try admin.driver().status(isRunning: isRunning, current: admin.cluster.currentStep).steps
+            return steps.filter { $0.state != .done && $0.state != .pending }.map { "\($0.step.rawValue) \($0.state)" }
+        }
+        let listed = try admin.driver().status(isRunning: false).steps.map(\.step)
+        #expect(try listed == admin.driver().dryRun().steps.map(\.step))
+        admin.kill(after: .standby)
+        _ = try? admin.apply()
+        #expect(try current() == ["standby interrupted"] && current(isRunning: true) == ["standby running"])
+        #expect(
+            RolloutProgress(admin.cluster.journal).interruptionNotice(hooks: []).hasPrefix("node2 stays in standby")
+        )
+        admin.cluster.hookFault = { _ in .failed("no mirror") }
+        try admin.apply()
+        let text = try admin.statusText()
+        #expect(try current() == ["upgrade-system failed"])
+        #expect(text.contains("no mirror") && text.contains("node2 has been out of the cluster since"))
+        admin.cluster.hookFault = { _ in nil }
+        try admin.apply()
+        #expect(try current().isEmpty && !admin.statusText().contains("out of the cluster since"))
+    }
+}
