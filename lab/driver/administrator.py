@@ -1,6 +1,7 @@
 """The administrator, who types only `ringbridge upgrade`, does what it says, and repairs a fault once it has stopped the driver."""
 
 import itertools
+import json
 import shlex
 import threading
 import time
@@ -16,6 +17,7 @@ from lab.driver.plan import Ending, Fault, Mishap
 from lab.driver.site import Site
 
 DIRECTORY = f"{WORKING_DIRECTORY}/upgrade"
+NODE_LOG = "/var/log/ringbridge-upgrade.log"
 PATIENT, IMPATIENT = 180, 40
 """--timeout: the short one is for a gate that a fault will keep closed."""
 HOOK_TIMEOUT = 5
@@ -40,6 +42,7 @@ class Administrator:
         self._driver: Command | None = None
         self._moments: set[tuple[object, ...]] = set()
         self._visits = 0
+        self._dry_run: Line | None = None
         self._timers: list[threading.Timer] = []
 
     def plan_arguments(self) -> list[str]:
@@ -68,8 +71,28 @@ class Administrator:
         return words
 
     def make_plan(self) -> bool:
-        """Whether `plan` has succeeded."""
-        return self._call(*self.plan_arguments())[0] == 0
+        """Whether `plan` has succeeded. The dry run and `status` follow it, because they must change nothing either."""
+        if self._call(*self.plan_arguments())[0] != 0:
+            return False
+        plan = self._plan
+        if plan.ending is Ending.FINISH and not (plan.faults or plan.kill_everywhere or plan.restart):
+            line = f"ringbridge upgrade apply {DIRECTORY} --dry-run --json"
+            command = Command(self._site.workstation, line, self._directory / "dry-run")
+            self._dry_run = command.lines[-1] if command.follow() == 0 else {"steps": []}
+            self._call("status", DIRECTORY)
+        return True
+
+    def _record_logs(self, dry_run: Line) -> None:
+        def read(path: Path) -> list[Line]:
+            return [json.loads(line) for line in path.read_text().splitlines()] if path.exists() else []
+
+        site = self._site
+        site.journal.record(
+            "command-logs",
+            steps=dry_run["steps"],
+            plan=read(site.workstation.path(f"{DIRECTORY}/commands.ndjson")),
+            nodes={node.host.name: read(node.host.path(NODE_LOG)) for node in site.servers.values()},
+        )
 
     def upgrade(self) -> str:
         """Returns the last outcome."""
@@ -111,6 +134,8 @@ class Administrator:
         self.faults.pending = []
         self._repair(waits_for_hook=False)
         self._call("status", DIRECTORY)
+        if self._dry_run and outcome == "finished":
+            self._record_logs(self._dry_run)
         return outcome
 
     def _is_hasty(self) -> bool:

@@ -3,7 +3,19 @@
 import re
 from pathlib import Path
 
-from lab.judge import answers, availability, claims, database, fencing, leftovers, messages, outcomes, upgrade, wire
+from lab.judge import (
+    answers,
+    availability,
+    claims,
+    commands,
+    database,
+    fencing,
+    leftovers,
+    messages,
+    outcomes,
+    upgrade,
+    wire,
+)
 from lab.judge.evidence import Evidence, Finding, Kind, Verdict, read
 
 __all__ = ["Finding", "Kind", "Verdict", "judge"]
@@ -19,7 +31,9 @@ def judge(directory: Path) -> Verdict:
         finding for checks in (messages, fencing, availability, database, claims) for finding in checks.check(evidence)
     ]
     if is_driven := bool(evidence.events("command")):
-        findings += [finding for checks in (upgrade, outcomes, leftovers) for finding in checks.check(evidence)]
+        findings += [
+            finding for checks in (upgrade, outcomes, leftovers, commands) for finding in checks.check(evidence)
+        ]
         findings += wire.check(evidence, directory)
     first: dict[tuple[str, tuple[str, ...], int], Finding] = {}
     for finding in sorted(findings, key=lambda finding: finding.time):

@@ -7,6 +7,7 @@ from lab.judge.evidence import Event, Evidence, Finding, Kind
 
 EXIT_STATUS = {"held": 0, "upgraded": 0, "finished": 0, "rolled-back": 0, "failed": 1, "unusable": 2, "waiting": 3}
 DRIVERS = ("apply", "rollback", "finish")
+CONSENT = {"--past-point-of-no-return", "--no-way-back"}
 LINGERING = 15
 """For how many seconds after a repair the daemons may still report the fault."""
 CONSEQUENCES = (
@@ -191,7 +192,7 @@ def _suffering(evidence: Evidence, mishap: str, start: float, end: float) -> set
 
 
 def _passed_without_consent(evidence: Evidence) -> Iterator[Finding]:
-    """The last old Pacemaker stops only with --no-way-back."""
+    """The last old Pacemaker stops only with consent."""
     for stop in evidence.events("taken-down"):
         if (
             "pacemaker" in stop["units"]
@@ -199,7 +200,7 @@ def _passed_without_consent(evidence: Evidence) -> Iterator[Finding]:
             and _old_nodes(evidence, stop["time"]) == [stop["node"]]
         ):
             earlier = [command for command in evidence.events("command") if command["started"] < stop["time"]]
-            if not any("--no-way-back" in command["words"] for command in earlier):
+            if not any(CONSENT.intersection(command["words"]) for command in earlier):
                 yield evidence.finding(
                     "no-consent", Kind.HARM, stop["time"], f"the driver stopped node{stop['node']}, the last old node"
                 )
