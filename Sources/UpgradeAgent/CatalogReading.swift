@@ -68,8 +68,8 @@ extension ResourceCatalog {
 
 extension PendingAction {
     /// From the XML of crm_mon, which shows a pending operation as the role or in `pending`.
-    static func list(crmMon text: String) throws -> [PendingAction] {
-        let sections = try CIBElement(text).children.filter { $0.name == "resources" }
+    static func list(in status: CIBElement) -> [PendingAction] {
+        let sections = status.children.filter { $0.name == "resources" }
         return sections.flatMap { $0.descendants("resource") }.compactMap { resource in
             let kinds = [resource["role"], resource["pending"]].compactMap {
                 $0.flatMap { Kind(rawValue: $0.lowercased()) }

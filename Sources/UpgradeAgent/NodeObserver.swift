@@ -37,7 +37,9 @@ final class NodeObserver {
         let printed = outputs.byTool.withLock { $0 }
         if report.observed.pacemaker.value != nil {
             report.instances = try ToolOutput.instances(crmMon: printed["crm_mon"] ?? "")
-            report.pendingActions = try PendingAction.list(crmMon: printed["crm_mon"] ?? "")
+            let status = try CIBElement(printed["crm_mon"] ?? "")
+            report.pendingActions = PendingAction.list(in: status)
+            report.dcVersion = Self.dcVersion(in: status)
         }
         report.ringID = ToolOutput.ringID(quorumtool: printed["corosync-quorumtool"] ?? "")
         if withLinks, let own = report.observed.corosync.value?.node {
@@ -64,6 +66,12 @@ final class NodeObserver {
             report.relay = NodeReport.Relay(isBypassed: isBypassed, isCommitted: relay.completion == .committed)
         }
         report.relayProblems = problems.filter { $0.kind == .relay || $0.kind == .guard }.map { Obstacle($0) }
+    }
+
+    /// From the XML of crm_mon, without the build that follows the numbers.
+    static func dcVersion(in status: CIBElement) -> String? {
+        let version = status.first { $0.name == "current_dc" }?["version"]
+        return version.map { String($0.prefix { $0.isNumber || $0 == "." }) }
     }
 
     static var hostName: String {

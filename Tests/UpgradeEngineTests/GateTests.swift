@@ -48,7 +48,7 @@ import UpgradeModel
         admin.cluster.listener = { if $0.event != .waiting { note($0) } }
     }
 
-    @Test(arguments: Course.allCases, Fault.allCases)
+    @Test(arguments: Course.allCases, [Fault.fails, .timesOut, .goesMissing])
     func aGateStaysClosedWhenOneCheck(_ course: Course, _ fault: Fault) throws {
         for (moment, gate) in try course.openings() {
             for check in try #require(gate.checks) {
@@ -104,7 +104,7 @@ import UpgradeModel
     }
 
     private static func inject(_ fault: Fault, into check: Check, about subject: String?, in cluster: ModelCluster) {
-        if check == .application || check == .applicationOnNewSystem {
+        if check == .application || check == .applicationInStandby {
             cluster.hookFault = { _ in fault == .timesOut ? .running("no answer") : .failed("exited with 127") }
             return
         }

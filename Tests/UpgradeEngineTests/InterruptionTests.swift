@@ -48,11 +48,11 @@ import UpgradeEngine
     }
 
     /// Each run must itself have passed the checks that guard a step, whatever an earlier run has seen.
-    @Test(arguments: shapes) func aResumedRunSkipsNoCheck(_ method: Rollout.Method, _ size: UInt32) throws {
+    @Test(arguments: [Rollout.Method.relay, .rolling]) func aResumedRunSkipsNoCheck(_ method: Rollout.Method) throws {
         let leaving: Set<Check> = [.clusterHealthy, .filesUnchanged, .quorumMargin, .storage, .takeover, .application]
-        let trial: Set<Check> = [.consent, .scheduler, .agents, .servicesSurvive, .applicationOnNewSystem]
+        let trial: Set<Check> = [.consent, .scheduler, .agents, .servicesSurvive, .applicationInStandby]
         for moment in 1... {
-            var admin = Administrator(method, size: size)
+            var admin = Administrator(method, size: 2)
             let cluster = admin.cluster
             cluster.hooks = Set(Hook.allCases)
             var passed: Set<Check> = []

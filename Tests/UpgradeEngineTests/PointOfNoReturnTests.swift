@@ -22,6 +22,46 @@ import UpgradeModel
         admin.expectRestored(isUpgraded: true)
     }
 
+    /// The DC has the new packages, but has not restarted.
+    @Test(arguments: [true, false]) func theRunningPacemakerCounts(isNewPlan: Bool) throws {
+        let admin = Administrator(.rolling, size: 2)
+        if isNewPlan { admin.cluster.nodes[0].hasNewSystem = true } else { try admin.apply() }
+        admin.editReports { report in
+            report.system.pacemaker = "3.0.0"
+            report.system.featureSet = "3.20.0"
+            report.dcVersion = "2.1.5"
+        }
+        #expect(try admin.apply().reason == .pointOfNoReturn)
+        #expect(try admin.driver().rollBack(nil).outcome == .rolledBack)
+    }
+
+    @Test func noRollbackIsPromisedAfterTheFirstNodeWasTheLastOldOne() throws {
+        let admin = Administrator(.rolling, size: 2)
+        admin.cluster.nodes[0].hasNewSystem = true
+        let outcome = try admin.apply(noWayBack: true)
+        #expect(outcome.reason == .firstNode && !outcome.text.contains("rollback"))
+    }
+
+    /// Some agents write a node attribute at each monitor, which starts a transition.
+    @Test func emptyTransitionsDoNotRestartTheTrial() throws {
+        let admin = Administrator(size: 2)
+        admin.cluster.operations.monitorInterval = 60
+        try admin.apply()
+        admin.editReports { $0.editPacemaker { $0.isIdle = Int(admin.secondsInStandby ?? 0) % 20 < 15 } }
+        let outcome = try admin.apply(noWayBack: true)
+        try #require(outcome.outcome == .upgraded)
+        #expect(outcome.report[1].total > 365 && outcome.report[1].interruption < 5)
+    }
+
+    @Test func aDailyMonitorNeedNotBeAwaited() throws {
+        let admin = Administrator(size: 2)
+        admin.cluster.operations.monitorInterval = 86_400
+        try admin.apply()
+        let driver = try admin.driver { $0.accepted = [.servicesSurvive] }
+        driver.options.passesPointOfNoReturn = true
+        #expect(try driver.apply().outcome == .upgraded && admin.cluster.now < 1000)
+    }
+
     @Test func theLastOldNodeIsNeverJustRestarted() throws {
         var admin = Administrator(.rolling, size: 2)
         admin.plan.system = nil
@@ -37,7 +77,7 @@ import UpgradeModel
         #expect(try admin.apply().reason == .pointOfNoReturn && admin.cluster.settings.isEmpty)
     }
 
-    @Test(arguments: [(0.0, 120.0, 119.0), (300, 10, 299)], [Check.servicesSurvive, .applicationOnNewSystem])
+    @Test(arguments: [(0.0, 120.0, 119.0), (300, 10, 299)], [Check.servicesSurvive, .applicationInStandby])
     func aLateFailureLeavesTheRollbackOpen(times: (settle: Double, monitor: Double, failure: Double), check: Check)
         throws
     {

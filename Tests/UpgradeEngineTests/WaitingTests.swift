@@ -21,14 +21,25 @@ import UpgradeModel
         #expect(!texts.joined().contains("crm_resource"))
     }
 
-    @Test func aFailedStartEndsTheStandbyAtOnce() throws {
+    @Test(arguments: [false, true]) func aFailedStartEndsTheStandbyAtOnce(isResumed: Bool) throws {
         let admin = Administrator(size: 2)
+        if isResumed { admin.kill(after: .standby) }
         admin.editReports { report in
             guard admin.secondsInStandby != nil else { return }
             report.instances = []
             report.editPacemaker { $0.failures = ["database_start_0 on node1"] }
         }
-        #expect(try admin.apply().gate == .stop && admin.cluster.settings.isEmpty && admin.cluster.now < 6)
+        #expect(try admin.complete().outcome == .failed && admin.cluster.settings.isEmpty && admin.cluster.now < 8)
+    }
+
+    @Test(arguments: [false, true]) func aResumedStandbyAsksTheApplicationUnlessToldNotTo(isAccepted: Bool) throws {
+        let admin = Administrator(size: 2)
+        admin.cluster.hooks.insert(.healthy)
+        admin.cluster.hookFault = { _ in admin.secondsInStandby == nil ? nil : .failed("no replica") }
+        admin.kill(after: .standby)
+        _ = try? admin.apply()
+        let outcome = try admin.driver { $0.accepted = isAccepted ? [.applicationInStandby] : [] }.apply()
+        #expect(isAccepted ? outcome.reason == .firstNode : outcome.seen.map(\.node) == ["node1"])
     }
 
     @Test func aRebootIsNoFailureOfSSH() throws {

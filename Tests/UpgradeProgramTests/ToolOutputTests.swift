@@ -11,10 +11,12 @@ import UpgradeModel
     private static let crmMon = """
         <pacemaker-result><resources>
         <resource id="fence" resource_agent="stonith:fence_sbd" role="Started"><node name="a"/></resource>
-        <group id="g"><resource id="ip" role="Started" pending="Starting"><node name="b"/></resource><resource id="web" role="Stopped"/></group>
+        <group id="g"><resource id="ip" role="Started" pending="Starting"><node name="b"/></resource>
+        <resource id="web" role="Stopped"/></group>
         <clone id="c"><resource id="db:0" role="Master"><node name="a"/></resource>
         <resource id="db:1" role="Unpromoted" failed="true"><node name="b"/></resource></clone>
-        </resources><node_history><node name="a"><resource id="x" role="Started"><node name="a"/></resource></node></node_history></pacemaker-result>
+        </resources><node_history><node name="a">
+        <resource id="x" role="Started"><node name="a"/></resource></node></node_history></pacemaker-result>
         """
 
     @Test func instancesHaveTheirNodeAndRole() throws {
@@ -32,7 +34,12 @@ import UpgradeModel
     @Test func aPendingActionIsARoleOrAnAttribute() throws {
         let text = Self.crmMon.replacing("Master", with: "Demoting")
         let expected = [PendingAction(.starting, "ip", on: "b"), PendingAction(.demoting, "db", on: "a")]
-        #expect(try PendingAction.list(crmMon: text) == expected)
+        #expect(try PendingAction.list(in: CIBElement(text)) == expected)
+    }
+
+    @Test func theDCsVersionLacksItsBuild() throws {
+        let text = "<crm_mon><summary><current_dc version='2.1.7+20231219.0f7f88312-1.1'/></summary></crm_mon>"
+        #expect(try NodeObserver.dcVersion(in: CIBElement(text)) == "2.1.7")
     }
 
     @Test func versionsLinksAndRings() {
@@ -71,7 +78,8 @@ import UpgradeModel
         let resources = try CIBElement(
             """
             <resources><group id="g"><meta_attributes><nvpair name="target-role" value="Started"/></meta_attributes>
-            <primitive id="r"><instance_attributes><nvpair name="delay" value="5"/></instance_attributes></primitive></group></resources>
+            <primitive id="r"><instance_attributes><nvpair name="delay" value="5"/></instance_attributes>
+            </primitive></group></resources>
             """
         )
         #expect(CIBTools.value(of: .parameter(resource: "r", name: "delay"), in: resources) == "5")

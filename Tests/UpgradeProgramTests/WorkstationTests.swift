@@ -27,7 +27,8 @@ import UpgradeEngine
 
     @Test func aHookOutlivesItsCallerAndRunsOnce() throws {
         let script =
-            #"printf '%s|%s\n' "$1" "$RINGBRIDGE_SSH" >>"$RINGBRIDGE_PLAN/runs"; until [ -e "$RINGBRIDGE_PLAN/go" ]; do sleep 0.05; done"#
+            #"printf '%s|%s\n' "$1" "$RINGBRIDGE_SSH" >>"$RINGBRIDGE_PLAN/runs"; "#
+            + #"until [ -e "$RINGBRIDGE_PLAN/go" ]; do sleep 0.05; done"#
         try folder.writeScript("a=b/upgrade-system", script)
         for _ in 1...2 {
             let result = hooks.run(.upgradeSystem, for: node, named: "1", timeout: .zero)

@@ -106,7 +106,9 @@ extension Driver {
             try record(JournalEntry(time: site.now, step: .hold, state: .done))
             let isNew = progress.mayHaveChanged(\.release) || progress.mayHaveChanged(\.featureSet)
             let test = isNew ? "Move your services to \(first) and test them" : "Check \(first)"
-            if !surveyCluster().isLockedOut(node) { return held(.firstNode, "\(test), while a rollback is easy. ") }
+            let snapshot = surveyCluster()
+            let advice = snapshot.isPastPointOfNoReturn ? "\(test). " : "\(test), while a rollback is easy. "
+            if !snapshot.isLockedOut(node) { return held(.firstNode, advice) }
         }
         if let chosen = options.node, progress.upgraded.contains(chosen) { return held(.limit) }
         // A partition between the old and the upgraded half would leave no majority.

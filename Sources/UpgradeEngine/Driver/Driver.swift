@@ -30,6 +30,7 @@ package final class Driver {
         var gate: GateDefinition
         var snapshot: ClusterSnapshot
         var time: Double
+        var passingSince: Double?
         var probedAt: Double?
     }
 

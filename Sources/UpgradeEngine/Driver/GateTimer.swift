@@ -16,7 +16,8 @@ struct GateTimer {
     private let timeout: Double
     /// For how long the checks must keep passing.
     var duration = 0.0
-    private var passingSince: Double?
+    private(set) var passingSince: Double?
+    private var placement: Set<ResourceInstance>?
     private var obstacleSince: [ObstacleKey: Double] = [:]
     /// Nil stands for an action that Pacemaker does not name, as without `record-pending`.
     private var actionSince: [PendingAction?: Double] = [:]
@@ -29,8 +30,17 @@ struct GateTimer {
 
     private var deadline: Double { max(start + timeout + duration, extendedDeadline) }
 
+    /// A trial starts over when a resource moves or changes its role.
+    mutating func notePlacement(_ instances: [ResourceInstance]?) {
+        let current = instances.map(Set.init)
+        if current != placement { passingSince = nil }
+        placement = current
+    }
+
     mutating func note(_ obstacles: [Obstacle], at now: Double) {
-        passingSince = obstacles.isEmpty ? passingSince ?? now : nil
+        // An agent that writes a node attribute at each monitor starts a transition during every trial.
+        let isHarmless = placement != nil && obstacles.allSatisfy { $0.isOf(problem: .pacemakerBusy) }
+        if obstacles.isEmpty { passingSince = passingSince ?? now } else if !isHarmless { passingSince = nil }
         let keys = obstacles.compactMap { obstacle in
             obstacle.timeout.map {
                 ObstacleKey(kind: obstacle.kind, node: obstacle.node, check: obstacle.check, timeout: $0)
@@ -57,7 +67,8 @@ struct GateTimer {
     /// How much longer the checks must keep passing.
     func remaining(at now: Double) -> Double { duration - max(0, now - (passingSince ?? now)) }
 
+    /// Whether a gate that has obstacles now must fail.
     func hasExpired(at now: Double) -> Bool {
-        passingSince == nil && now >= deadline || obstacleSince.contains { now - $0.value >= $0.key.timeout }
+        now >= deadline || obstacleSince.contains { now - $0.value >= $0.key.timeout }
     }
 }

@@ -40,6 +40,7 @@ struct GateWait {
             }
             let evaluation = GateEvaluation(gate, on: snapshot, site: site, options: driver.options)
             var obstacles = surveyObstacles(evaluation)
+            if gate.duration == .trial { timer.notePlacement(snapshot.instances) }
             let isDue = timer.remaining(at: snapshot.survey.time) <= 0
             if obstacles.isEmpty, needsProbes(at: snapshot.survey.time, isDue: isDue) {
                 obstacles = evaluation.obstacles(to: checks.filter { $0.phase == .probe })
@@ -61,7 +62,7 @@ struct GateWait {
         let snapshot = evaluation.snapshot
         let obstacles = evaluation.obstacles(to: checks.filter { $0.phase != .probe })
         guard obstacles.isEmpty else { return obstacles }
-        if gate.duration == .trial {
+        if checks.contains(.servicesSurvive) {
             do { try setTrialDuration(on: snapshot) } catch { return [error] }
         }
         guard site.now - snapshot.survey.time > Self.lifetime else { return [] }
@@ -85,7 +86,13 @@ struct GateWait {
     }
 
     private func open(on snapshot: ClusterSnapshot) -> ClusterSnapshot {
-        driver.lastOpening = Driver.Opening(gate: gate, snapshot: snapshot, time: site.now, probedAt: probedAt)
+        driver.lastOpening = Driver.Opening(
+            gate: gate,
+            snapshot: snapshot,
+            time: site.now,
+            passingSince: timer.passingSince,
+            probedAt: probedAt
+        )
         var event = DriverEvent(event: .gate, time: site.now, node: gate.node?.name, text: "", gate: gate.name)
         event.checks = checks
         site.report(event)

@@ -60,6 +60,7 @@ extension Driver {
         }
         var entry = step.entry(.started, at: site.now)
         snapshot?.addObservations(to: &entry)
+        if step.id == .stop, lastOpening?.gate.duration == .trial { entry.moved = lastOpening?.passingSince }
         if step.id == .end { addResult(to: &entry) }
         if step.id == .renumber, plan.hasPacemaker, let node = step.node {
             entry.definition =

@@ -11,7 +11,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     case quorumMargin = "quorum-margin"
     case takeover = "standby"
     case application = "healthy"
-    case applicationOnNewSystem = "healthy-in-standby"
+    case applicationInStandby = "healthy-in-standby"
     case resourcesMoved = "resources-moved"
     case servicesSurvive = "services-survive"
     case lockspacesReleased = "lockspaces-released"
@@ -36,7 +36,9 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     }
 
     /// The checks that the administrator may override.
-    package static let acceptable: [Check] = [.scheduler, .agents, .takeover, .storage, .applicationOnNewSystem]
+    package static let acceptable: [Check] = [
+        .scheduler, .agents, .takeover, .storage, .applicationInStandby, .servicesSurvive,
+    ]
 
     var phase: Phase {
         switch self {
@@ -46,7 +48,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
             .always
         case .consent, .canRejoin, .quorumMargin, .lockspacesReleased, .prerequisites, .relaysBypassed, .remainingLinks:
             .dependent
-        case .storage, .takeover, .application, .applicationOnNewSystem, .scheduler, .agents, .resources, .schema,
+        case .storage, .takeover, .application, .applicationInStandby, .scheduler, .agents, .resources, .schema,
             .pacemakerVersion, .standbyEnded, .wire:
             .probe
         }
@@ -67,14 +69,14 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .storage: "the cluster nodes have free space, and the current CIB on disk"
         case .takeover: "crm_simulate finds another node for every resource"
         case .application: "the hook healthy succeeds"
-        case .applicationOnNewSystem: "the hook healthy succeeds on the new system"
+        case .applicationInStandby: "the hook healthy succeeds on the new system"
         case .scheduler: "the new scheduler would stop and move nothing"
         case .agents: "the new system has the resource and fence agents that may run there"
         case .resources: "the new Pacemaker supports every resource"
         case .schema: "the new Pacemaker accepts the CIB's schema"
         case .pacemakerVersion: "the new Pacemaker can share a cluster with the DC"
         case .resourcesMoved: "the resources run on other nodes"
-        case .servicesSurvive: "no resource has failed on the new system"
+        case .servicesSurvive: "every resource survives a monitor interval on the new system"
         case .lockspacesReleased: "the node has no DLM lockspace"
         case .disconnected: "the cluster has disconnected from the node"
         case .stackStopped: "the node is out of the cluster"

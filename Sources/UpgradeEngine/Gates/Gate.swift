@@ -5,7 +5,7 @@ package enum Gate: String, Codable, Sendable {
 
     var purpose: String {
         switch self {
-        case .leave: "before anything changes"
+        case .leave: "before anything is stopped or reloaded"
         case .stop: "before the cluster stack stops"
         case .corosync: "before corosync starts"
         case .pacemaker: "before Pacemaker starts"

@@ -61,8 +61,8 @@ final class GateEvaluation {
         case .storage: storage()
         // A node that is locked out runs nothing, and the application cannot recover until it is upgraded.
         case .takeover: isLockedOut ? [] : try takeover(from: node)
-        case .application: isLockedOut ? [] : application(on: try node)
-        case .applicationOnNewSystem: try applicationOnNewSystem()
+        case .application: isLockedOut ? [] : try application(on: node)
+        case .applicationInStandby: try applicationInStandby()
         case .scheduler, .agents, .resources, .schema, .pacemakerVersion: try preflight(check, for: node)
         case .standbyEnded: try leftoverStandby(of: node)
         case .wire: wire(in: try stage)

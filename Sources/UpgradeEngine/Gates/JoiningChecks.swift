@@ -140,7 +140,8 @@ extension ClusterSnapshot {
             state(of: node) ?? survey[node.name]?.observed.pacemaker.value?.nodes.first { $0.name == node.name }?.state
         guard state != .standby, state != .online else { return [] }
         let text =
-            "Pacemaker reports \(node.name) as \(state?.rawValue ?? "unknown"): read its log there and on the DC if that persists"
+            "Pacemaker reports \(node.name) as \(state?.rawValue ?? "unknown"): "
+            + "read its log there and on the DC if that persists"
         return [Obstacle(Problem(.pacemakerNode, text), node: node.name)]
     }
 }

@@ -36,7 +36,11 @@ extension ClusterSnapshot {
 
     func healthBeforeLeaving(_ node: Rollout.Node) -> [Obstacle] {
         if isLockedOut(node) { return silence(among: [node]) + health(excusing: node, toleratingFailures: true) }
-        return progress.visit == nil ? health() : others(sparing: node, toleratingFailures: false) + health()
+        guard progress.visit != nil else { return health() }
+        let faults = others(sparing: node, toleratingFailures: false) + health()
+        guard progress.nodeInStandby != nil, transition == nil else { return faults }
+        // A resumed run may find that the service has failed elsewhere, and is down until the standby ends.
+        return faults.map { $0.isOf(problem: .pacemakerFailure) ? $0.lasting(Self.failureTimeout) : $0 }
     }
 
     /// Why the other nodes cannot do without `node`. If one is lost during a visit, `node` is needed back at once.
@@ -104,7 +108,8 @@ extension ClusterSnapshot {
             text = "still runs \(Problem.list(left))"
         } else if !down.isEmpty {
             let remedy =
-                "see `crm_simulate --live-check --show-scores`, or pass --allow-stop for a resource that belongs to this node"
+                "see `crm_simulate --live-check --show-scores`, "
+                + "or pass --allow-stop for a resource that belongs to this node"
             text = "no other node has taken over \(Problem.list(down)): \(remedy)"
         } else {
             return []

@@ -38,27 +38,28 @@ extension GateEvaluation {
         return down.isEmpty ? [] : [Obstacle(.notMoved, node: node.name, text)]
     }
 
-    func application(on node: Rollout.Node) -> [Obstacle] {
-        let standby = snapshot.progress.visit.flatMap { $0.hasStarted(.standby) && !$0.hasDone(.stop) ? $0.node : nil }
-        switch site.checkHealth(of: node, standby: standby, timeout: options.timeout) {
-        case .succeeded: return []
-        case .failed(let text), .running(let text):
-            let obstacle = Obstacle(.hookFailed, node: node.name, text)
-            return [standby == nil ? obstacle : obstacle.lasting(max(Self.standbyHealthTimeout, options.settle))]
-        }
+    func application(on node: Rollout.Node) throws(Obstacle) -> [Obstacle] {
+        guard snapshot.progress.nodeInStandby != nil else { return askHook(about: node) }
+        return options.accepted.contains(.applicationInStandby) ? [] : try applicationInStandby()
     }
 
-    /// Asks `healthy` about the upgraded nodes that run the services now.
-    func applicationOnNewSystem() throws(Obstacle) -> [Obstacle] {
+    /// Asks `healthy` about the nodes that have taken over from the one in standby.
+    func applicationInStandby() throws(Obstacle) -> [Obstacle] {
         guard let instances = snapshot.instances else { throw ClusterSnapshot.noDC }
         let peers = snapshot.plan.peers(of: gate.node)
         let hosts = peers.filter { peer in instances.contains { $0.node == peer.name && $0.isService } }
-        var obstacles = (hosts.isEmpty ? peers : hosts).flatMap(application)
-        for index in obstacles.indices {
-            obstacles[index].text +=
-                "; if it cannot succeed while a node is in standby, pass --accept healthy-in-standby"
+        return (hosts.isEmpty ? peers : hosts).flatMap(askHook).map { failure in
+            var failure = failure.lasting(max(Self.standbyHealthTimeout, options.settle))
+            failure.text += "; if it cannot succeed while a node is in standby, pass --accept healthy-in-standby"
+            return failure
         }
-        return obstacles
+    }
+
+    private func askHook(about node: Rollout.Node) -> [Obstacle] {
+        switch site.checkHealth(of: node, standby: snapshot.progress.nodeInStandby, timeout: options.timeout) {
+        case .succeeded: []
+        case .failed(let text), .running(let text): [Obstacle(.hookFailed, node: node.name, text)]
+        }
     }
 
     /// A check that a new Pacemaker runs with its own tools.

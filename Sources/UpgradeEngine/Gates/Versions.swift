@@ -34,11 +34,15 @@ extension ClusterSnapshot {
         let peers = plan.peers(of: node)
         guard plan.hasPacemaker, node.kind == .cluster, !peers.isEmpty else { return false }
         guard let installed = knownSystem(of: node) else { return true }
-        // Packages that were installed by hand do not replace the running daemons, so the earlier version counts too.
-        let earlier = progress.upgraded.contains(node.name) ? nil : progress.originals[node.name]?.system
-        return [installed, earlier].compactMap(\.self).contains { own in
-            peers.allSatisfy { knownSystem(of: $0)?.isNewer(than: own) != false }
-        }
+        if peers.allSatisfy({ knownSystem(of: $0)?.isNewer(than: installed) != false }) { return true }
+        guard node == dc, let running = outdatedDCVersion else { return false }
+        return peers.allSatisfy { knownSystem(of: $0)?.hasPacemaker(after: running) != false }
+    }
+
+    /// The version that the DC still runs, if it got newer packages outside the plan and has not restarted.
+    private var outdatedDCVersion: String? {
+        guard let dc, !progress.changedSystems.contains(dc.name), let report = survey[dc.name] else { return nil }
+        return report.dcVersion.flatMap { report.system.hasPacemaker(after: $0) == true ? $0 : nil }
     }
 
     /// Why the stop of `node` might lock it out.
@@ -64,8 +68,10 @@ extension ClusterSnapshot {
         return report.system.featureSet == nil ? [Obstacle(problem, node: dc.name)] : []
     }
 
-    func isDCNewer(than system: NodeReport.System?) -> Bool {
+    private func isDCNewer(than system: NodeReport.System?) -> Bool {
         guard let system, let dc else { return false }
+        // A new DC publishes its version only after the election, so the value counts once it is idle.
+        if let running = outdatedDCVersion, running == system.pacemaker, transition == nil { return false }
         return survey[dc.name]?.system.isNewer(than: system) == true
     }
 }

@@ -44,6 +44,12 @@ package struct NodeReport: Codable, Sendable {
             return Self.numbers(other.featureSet).lexicographicallyPrecedes(Self.numbers(featureSet))
         }
 
+        /// Whether its Pacemaker is later than `version`; nil if either is unknown.
+        func hasPacemaker(after version: String) -> Bool? {
+            guard !Self.numbers(pacemaker).isEmpty, !Self.numbers(version).isEmpty else { return nil }
+            return Self.numbers(version).lexicographicallyPrecedes(Self.numbers(pacemaker))
+        }
+
         /// `sles-16` stands for `sles-16.0` too.
         package func isRelease(_ wanted: String) -> Bool { release == wanted || release.hasPrefix("\(wanted).") }
 
@@ -82,6 +88,8 @@ package struct NodeReport: Codable, Sendable {
     package var ringID: String?
     package var instances: [ResourceInstance] = []
     package var pendingActions: [PendingAction] = []
+    /// The version of the Pacemaker that runs on the DC. `system` has the installed one.
+    package var dcVersion: String?
     /// For each knet link, the other nodes that it is connected to.
     package var links: [Int: [UInt32]] = [:]
     package var relay: Relay?

@@ -29,6 +29,8 @@ package struct JournalEntry: Codable, Sendable {
     var names: [String]?
     /// With `write`, `reload` and `verify`: the index of the stage.
     var stage: Int?
+    /// With `stop`: since when the services had been running on other nodes.
+    var moved: Double?
     /// With `end`: for how many seconds services may have been down while they moved back.
     var failback: Double?
     /// With `end`: the system with which the node has returned.

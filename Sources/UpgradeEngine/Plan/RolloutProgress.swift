@@ -43,6 +43,9 @@ package struct RolloutProgress: Sendable {
         return isNew ? node.newID ?? node.id : node.id
     }
 
+    /// The node that the driver has put into standby, and has yet to stop.
+    var nodeInStandby: String? { visit.flatMap { $0.hasStarted(.standby) && !$0.hasDone(.stop) ? $0.node : nil } }
+
     /// The value that `setting` had before the driver changed it; nil if it is unchanged.
     func original(of setting: CIBSetting) -> CIBChange? { settings.first { $0.setting == setting } }
 

@@ -26,7 +26,7 @@ extension VisitProcedure {
 
     /// The services have to prove themselves on the new system while the last old node can still take them back.
     var trialGate: GateDefinition {
-        let checks = [.servicesSurvive] + stopChecks + [.consent] + healthyHook(.applicationOnNewSystem)
+        let checks = [.servicesSurvive] + stopChecks + [.consent] + healthyHook(.applicationInStandby)
         return gate(.pointOfNoReturn, checks, if: .isLastOldMember, duration: .trial)
     }
 

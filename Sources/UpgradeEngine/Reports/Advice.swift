@@ -111,7 +111,8 @@ extension RolloutProgress {
             return "The nodes may have different configurations, so do not restart any. \(resume)."
         }
         var state = "is in service"
-        if visit.hasStarted(.standby), !visit.hasDone(.online) { state = "stays in standby, and cannot take over" }
+        let hasSetStandby = original(of: .standby(node: visit.node)) != nil
+        if hasSetStandby, !visit.hasDone(.online) { state = "stays in standby, and cannot take over" }
         if visit.absentSince != nil { state = "stays out of the cluster" }
         let hook = hooks.first { $0.step.map(visit.isUnderWay) == true }
         let running = hook.map { " The hook \($0.rawValue) keeps running." } ?? ""

@@ -85,13 +85,15 @@ extension DriverOutcome.Row {
             return max(0, end - start)
         }
         let hasMoved = visit.departure?.instances.contains { $0.node == visit.node && $0.isService } == true
+        let stop = visit.entries.first { $0.step == .stop }
+        let trial = stop.flatMap { stop in stop.moved.map { stop.time - $0 } } ?? 0
         self.init(
             node: visit.node,
             purpose: visit.purpose,
             total: span(.begin, .end),
             outOfRing: span(.stop, .startCorosync),
             hooks: Hook.allCases.compactMap(\.step).reduce(0) { $0 + span($1, $1) },
-            interruption: (hasMoved ? span(.standby, .stop, .started) : 0) + (visit.entries.last?.failback ?? 0)
+            interruption: (hasMoved ? span(.standby, .stop, .started) - trial : 0) + (visit.entries.last?.failback ?? 0)
         )
     }
 }

@@ -15,6 +15,7 @@ package struct DryRun: Encodable, Sendable {
         var lines = [
             "Dry run: nothing is changed. Before its first change to a node, `apply` writes \(NodePaths.lockOwner),",
             "and without the package \(NodePaths.program(digest: "SHA256")). It logs to \(NodePaths.commandLog).",
+            "All remaining steps follow. A run also holds at --limit or --node, and if the check `consent` fails.",
             "",
         ]
         let firstUpgrade = steps.firstIndex { $0.step == .end && $0.purpose == .upgrade }

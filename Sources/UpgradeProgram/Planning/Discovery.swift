@@ -193,7 +193,8 @@ extension Planner {
             switch PacemakerUpgrade.Subject(rawValue: finding.subject) {
             case .fenceRace where !plan.fenceDelays.isEmpty:
                 let text =
-                    "`apply` changes the fence delays so that \(plan.clusterNodes[1].name) wins a fence race, and restores them at the end"
+                    "`apply` changes the fence delays so that \(plan.clusterNodes[1].name) wins a fence race, "
+                    + "and restores them at the end"
                 return Finding(.notice, about: race, text)
             case .fenceRace: return isRaceRelevant ? finding : nil
             case nil where finding.subject == "two nodes: guard": return nil

@@ -172,7 +172,8 @@ extension Planner {
         try directory.write(Array(report.page.utf8), as: "rehearsal.html")
         let failures = report.findings.map(\.finding).filter { $0.severity == .critical }.map { $0.about("rehearsal") }
         let success =
-            "the simulated upgrade and rollback passed\(seeds == 0 ? "" : ", even with injected faults"); see rehearsal.html"
+            "the simulated upgrade and rollback passed\(seeds == 0 ? "" : ", even with injected faults"); "
+            + "see rehearsal.html"
         findings += failures.isEmpty ? [.ok(success, about: "rehearsal")] : failures
     }
 
@@ -186,7 +187,8 @@ extension Planner {
             )
         } else if plan.hasPacemaker, cib?.whereDLMIs == nil, cib?.remoteNodes.isEmpty == true {
             let text =
-                "Pacemaker's maintenance-mode would do this more simply, if services may go without failover for some minutes"
+                "Pacemaker's maintenance-mode would do this more simply, "
+                + "if services may go without failover for some minutes"
             note("method", text, remedy: "see docs/overview.md")
         }
     }

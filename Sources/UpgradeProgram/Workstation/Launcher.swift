@@ -44,7 +44,8 @@ enum Launcher {
         return script(
             "p=\(Shell.word(path))",
             #"trust "$p""#,
-            #"[ -x "$p" ] && \#(matches("$p")) && \#(has(version, "$p")) && \#(say(.ready)) && exec "$p" upgrade step "$p""#,
+            #"[ -x "$p" ] && \#(matches("$p")) && \#(has(version, "$p")) && "#
+                + #"\#(say(.ready)) && exec "$p" upgrade step "$p""#,
             #"d=\#(Shell.word(directory)); [ -d "$d" ] || d="#,
             reception.joined(separator: " && "),
             say(.refused)
