@@ -212,13 +212,15 @@ let package = Package(
         module("Laboratory"),
         .executableTarget(name: "ringbridge-lab", dependencies: ["Laboratory"], swiftSettings: settings),
 
-        // Whether two builds of corosync can share a cluster: the cases, and what runs them.
+        // Whether two builds of corosync can share a cluster: the cases, the wire diff, and what runs them.
         module("CompatCases"),
+        hotModule("CompatWire", ["Dissection", "TotemSecurity", "TotemWire", "WireFormat"]),
         .target(name: "CCompat"),
         .target(
             name: "Compat",
             dependencies: [
-                "CompatCases", "CCompat", "Laboratory", "Captures", "Dissection", "Fixtures", "LinuxRuntime", "Reporting", "WireFormat",
+                "CompatCases", "CompatWire", "CCompat", "Laboratory", "Captures", "Dissection", "Fixtures",
+                "LinuxRuntime", "Reporting", "TotemWire", "WireFormat",
             ],
             resources: [.embedInCode("Report/compat.css")],
             swiftSettings: settings
@@ -319,7 +321,13 @@ let package = Package(
             swiftSettings: settings
         ),
         tests("Laboratory", ["ringbridge-lab", "Laboratory", "LaboratorySupport", "TestSupport", "EngineKit"]),
-        tests("Compat", ["Compat", "CompatCases", "Dissection", "EngineKit", "Fixtures", "TestSupport"]),
+        tests(
+            "Compat",
+            [
+                "Captures", "Compat", "CompatCases", "CompatWire", "Dissection", "EngineKit", "Fixtures", "TestSupport",
+                "WireFormat",
+            ]
+        ),
         tests("WireFormat", ["WireFormat"]),
         tests("EngineKit", ["EngineKit", "WireFormat"]),
         tests("CmanWire", ["CmanWire", "TestSupport", "Captures", "WireFormat"]),

@@ -36,6 +36,11 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
     case burst(Int, bytes: Int)
     /// An administrator sets the expected votes on a node.
     case expect(Int, by: Int)
+    case request(NodeRequest, on: Int)
+    /// Every node gets a new authkey, and node 1 asks for a reload.
+    case changeKey
+    /// Every node sends a message in parts, as libcpg does when a message exceeds its IPC buffer.
+    case sendInParts
     /// Nothing happens, but these nodes must report this quorum.
     case quorum(RingQuorum, of: [Int])
 
@@ -56,14 +61,29 @@ package enum ClusterStep: Sendable, Hashable, CustomStringConvertible {
         case .lose: "lose packets"
         case .burst(let count, let bytes): "send \(count) messages of \(bytes) bytes"
         case .expect(let votes, let node): "set expected votes to \(votes) on node \(node)"
+        case .request(let request, let node): "\(request) on node \(node)"
+        case .changeKey: "change the key"
+        case .sendInParts: "send messages in parts"
         case .quorum(_, let nodes): "check the quorum of \(nodes)"
+        }
+    }
+
+    static func quorum(_ needed: Int, of expected: Int, _ isQuorate: Bool, _ nodes: [Int]) -> ClusterStep {
+        .quorum(RingQuorum(expectedVotes: expected, neededVotes: needed, isQuorate: isQuorate), of: nodes)
+    }
+
+    /// The node whose daemon the step ends.
+    private var stoppedNode: Int? {
+        switch self {
+        case .leave(let node), .kill(let node), .request(.kill(let node), _), .request(.shutDown, let node): node
+        default: nil
         }
     }
 
     /// The nodes that run from the beginning: all but those whose first step starts them.
     package static func initialNodes(of steps: [ClusterStep], nodes: Int) -> [Int] {
         (1...nodes).filter { node in
-            steps.first { [.start(node), .leave(node), .kill(node)].contains($0) } != .start(node)
+            steps.first { $0 == .start(node) || $0.stoppedNode == node } != .start(node)
         }
     }
 }

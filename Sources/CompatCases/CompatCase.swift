@@ -18,12 +18,20 @@ package enum CompatCase: String, Sendable, CaseIterable {
     case lastManStanding = "last-man-standing"
     case allowDownscale = "allow-downscale"
     case autoTieBreaker = "auto-tie-breaker"
+    case cfgKill = "cfg-kill"
+    case cfgShutdown = "cfg-shutdown"
+    case keyChange = "key-change"
+    case votes
+    case cancelWait = "cancel-wait"
+    case quorumDevice = "quorum-device"
+    case groupLeave = "group-leave"
+    case partialMessages = "partial-messages"
 
     /// The votequorum option that the case exercises.
     package var rule: QuorumRule? {
         switch self {
         case .twoNode: .twoNode
-        case .waitForAll: .waitForAll
+        case .waitForAll, .cancelWait: .waitForAll
         case .lastManStanding: .lastManStanding
         case .allowDownscale: .allowDownscale
         case .autoTieBreaker: .tieBreaker
@@ -35,7 +43,7 @@ package enum CompatCase: String, Sendable, CaseIterable {
     package var nodes: Int { rule?.nodes ?? (self == .staleConfig ? 5 : 3) }
 
     /// Whether corosync.conf needs a `config_version`.
-    package var usesConfigVersion: Bool { self == .staleConfig || self == .reload }
+    package var usesConfigVersion: Bool { [.staleConfig, .reload, .keyChange].contains(self) }
 
     /// What happens, and the ids in docs/protocol/requirements.md that this tests.
     package var purpose: (summary: String, requirements: [String]) {
@@ -58,6 +66,14 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .lastManStanding: ("last_man_standing: expected votes follow failures", ["SVC-7.3-1", "SVC-7.3-2"])
         case .allowDownscale: ("allow_downscale: expected votes follow clean stops", ["SVC-7.3-1", "SVC-7.3-3"])
         case .autoTieBreaker: ("auto_tie_breaker: the lowest id wins an even split", ["SVC-7.3-1", "SVC-7.3-2"])
+        case .cfgKill: ("each build kills the other with corosync-cfgtool -k", ["SVC-7.4-1"])
+        case .cfgShutdown: ("each build shuts down with corosync-cfgtool -H", ["SRP-8-1", "SVC-7.0-2"])
+        case .keyChange: ("a new authkey is reloaded, and a node restarts with it", ["SVC-7.0-2"])
+        case .votes: ("corosync-quorumtool sets votes and expected votes", ["SVC-7.3-1"])
+        case .cancelWait: ("wait_for_all is cancelled while a node is missing", ["SVC-7.3-2"])
+        case .quorumDevice: ("a quorum device registers, votes, is renamed and leaves", ["SVC-7.3-1"])
+        case .groupLeave: ("CPG clients exit and return", ["SVC-7.2-1", "SVC-7.2-2"])
+        case .partialMessages: ("CPG messages are sent in parts", ["SVC-7.2-6"])
         }
     }
 
@@ -93,11 +109,44 @@ package enum CompatCase: String, Sendable, CaseIterable {
         case .largeMessages: return [.burst(3, bytes: 60_000), .burst(1, bytes: 300_000)]
         case .linkFailure: return [.fail(network: 0), .restoreLink]
         case .twoNode, .waitForAll, .lastManStanding, .allowDownscale, .autoTieBreaker: return rule?.steps ?? []
+        // Nodes 1 and 2 run different builds, so each build both sends and receives these requests.
+        case .cfgKill: return [.request(.kill(2), on: 1), .start(2), .request(.kill(1), on: 2)]
+        case .cfgShutdown: return [.request(.shutDown, on: 2), .start(2), .request(.shutDown, on: 1)]
+        case .groupLeave: return [1, 2].flatMap { [.request(.leaveGroup, on: $0), .request(.joinGroup, on: $0)] }
+        case .votes:
+            return [
+                .request(.setVotes(3), on: 2), .request(.setVotes(2), on: 1), .quorum(4, of: 6, true, all),
+                .expect(9, by: 1), .quorum(5, of: 9, true, all), .expect(7, by: 2), .quorum(4, of: 7, true, all),
+            ]
+        case .quorumDevice: return Self.deviceSteps(on: 1, name: "first") + Self.deviceSteps(on: 2, name: "second")
+        case .cancelWait:
+            return [
+                .quorum(2, of: 3, false, [1, 2]), .request(.cancelWaitForAll, on: 1),
+                .quorum(2, of: 3, true, [1, 2]), .start(3),
+            ]
+        // The restarted node knows only the new key, so it can join only if all other nodes use that key.
+        case .keyChange: return [.changeKey, .leave(last), .start(last)]
+        case .partialMessages: return [.sendInParts]
         }
     }
 
+    private static func deviceSteps(on node: Int, name: String) -> [ClusterStep] {
+        let newName = "renamed-" + name
+        let requests: [NodeRequest] = [
+            .device(.register, name: name), .device(.castVote, name: name),
+            .device(.rename(to: newName), name: name), .device(.unregister, name: newName),
+        ]
+        return requests.map { .request($0, on: node) }
+    }
+
     /// The profiles that the case can run with.
-    package var profiles: [CompatProfile] { self == .linkFailure ? [.twoLinks] : CompatProfile.allCases }
+    package var profiles: [CompatProfile] {
+        switch self {
+        case .linkFailure: [.twoLinks]
+        case .keyChange: [.hashed, .encrypted, .twoLinks]
+        default: CompatProfile.allCases
+        }
+    }
 
     /// The profiles of the default set. Encryption is the one setting that every corosync accepts.
     package var defaultProfiles: [CompatProfile] { [.form, .largeMessages, .linkFailure].contains(self) ? profiles : [.encrypted] }

@@ -38,36 +38,36 @@ package enum QuorumRule: String, Sendable, CaseIterable {
 
     /// Failures that exercise the option, each with the quorum that must result.
     package var steps: [ClusterStep] {
-        func quorum(_ needed: Int, of expected: Int, _ isQuorate: Bool, _ nodes: [Int]) -> ClusterStep {
-            .quorum(RingQuorum(expectedVotes: expected, neededVotes: needed, isQuorate: isQuorate), of: nodes)
-        }
-        return switch self {
+        switch self {
         case .twoNode:
             [
-                quorum(1, of: 2, true, [1, 2]), .kill(2), quorum(1, of: 2, true, [1]), .start(2), quorum(1, of: 2, true, [1, 2]),
+                .quorum(1, of: 2, true, [1, 2]), .kill(2), .quorum(1, of: 2, true, [1]),
+                .start(2), .quorum(1, of: 2, true, [1, 2]),
                 // Who starts alone waits for the other.
-                .leave(1), .leave(2), .start(1), quorum(1, of: 2, false, [1]), .start(2), quorum(1, of: 2, true, [1, 2]),
+                .leave(1), .leave(2), .start(1), .quorum(1, of: 2, false, [1]),
+                .start(2), .quorum(1, of: 2, true, [1, 2]),
             ]
         case .waitForAll:
             [
-                quorum(2, of: 3, false, [1, 2]), .start(3), quorum(2, of: 3, true, [1, 2, 3]), .kill(3), quorum(2, of: 3, true, [1, 2]),
-                .expect(2, by: 1), quorum(2, of: 2, true, [1, 2]), .expect(3, by: 2), quorum(2, of: 3, true, [1, 2]),
+                .quorum(2, of: 3, false, [1, 2]), .start(3), .quorum(2, of: 3, true, [1, 2, 3]),
+                .kill(3), .quorum(2, of: 3, true, [1, 2]),
+                .expect(2, by: 1), .quorum(2, of: 2, true, [1, 2]), .expect(3, by: 2), .quorum(2, of: 3, true, [1, 2]),
             ]
         case .lastManStanding:
             [
-                quorum(3, of: 4, true, [1, 2, 3, 4]), .kill(4), quorum(2, of: 3, true, [1, 2, 3]),
-                .kill(1), quorum(2, of: 2, true, [2, 3]), .start(1), quorum(2, of: 3, true, [1, 2, 3]),
+                .quorum(3, of: 4, true, [1, 2, 3, 4]), .kill(4), .quorum(2, of: 3, true, [1, 2, 3]),
+                .kill(1), .quorum(2, of: 2, true, [2, 3]), .start(1), .quorum(2, of: 3, true, [1, 2, 3]),
             ]
         case .allowDownscale:
             [
-                quorum(3, of: 4, true, [1, 2, 3, 4]), .leave(4), quorum(3, of: 3, true, [1, 2, 3]),
+                .quorum(3, of: 4, true, [1, 2, 3, 4]), .leave(4), .quorum(3, of: 3, true, [1, 2, 3]),
                 // What was seen stays the least, but nodes that leave may go below it.
-                .expect(3, by: 1), quorum(3, of: 4, true, [1, 2, 3]), .leave(3), quorum(2, of: 2, true, [1, 2]),
+                .expect(3, by: 1), .quorum(3, of: 4, true, [1, 2, 3]), .leave(3), .quorum(2, of: 2, true, [1, 2]),
             ]
         case .tieBreaker:
             [
-                quorum(3, of: 4, true, [1, 2, 3, 4]), .part([[1, 2], [3, 4]]), quorum(3, of: 4, true, [1, 2]),
-                quorum(3, of: 4, false, [3, 4]), .heal, quorum(3, of: 4, true, [1, 2, 3, 4]),
+                .quorum(3, of: 4, true, [1, 2, 3, 4]), .part([[1, 2], [3, 4]]), .quorum(3, of: 4, true, [1, 2]),
+                .quorum(3, of: 4, false, [3, 4]), .heal, .quorum(3, of: 4, true, [1, 2, 3, 4]),
             ]
         }
     }

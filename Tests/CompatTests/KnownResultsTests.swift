@@ -1,3 +1,4 @@
+import CompatCases
 import EngineKit
 import Fixtures
 import Testing
@@ -15,6 +16,20 @@ import Testing
         #expect(fixed.text.contains("changed: a+b/kill/encrypted/old: pass; expected defect of b"))
         let moved = try Samples.run { $0.has("a") ? RunFailure(.failed, "ghost") : nil }.results
         #expect(try Samples.report(moved, known: known).exitStatus == 1)
+    }
+
+    @Test func aFileWithoutAFormatToleratesTheCasesThatItPredates() throws {
+        func status(_ yaml: String, _ outcome: (Schedule.Task) -> RunFailure?) throws -> Int32 {
+            let known = try KnownResults(yaml: yaml, file: "known.yaml")
+            return try Samples.report(Samples.run([.form, .votes], outcome).results, known: known).exitStatus
+        }
+        let failure = RunFailure(.failed, "no ring")
+        let refusal = RunFailure(.unsupported, "too old")
+        #expect(try status("cells:\n  a+b/form/encrypted/old: incompatible\n") { $0.isMixed ? failure : nil } == 0)
+        #expect(try status("cells: {}\n") { $0.trial.scenario == .votes ? refusal : nil } == 0)
+        #expect(try status("cells: {}\n") { $0.trial.scenario == .votes ? failure : nil } == 1)
+        #expect(try status(KnownResults([]).yaml) { $0.trial.scenario == .votes ? refusal : nil } == 1)
+        #expect(throws: FixtureError.self) { try status("format: 3\ncells: {}\n") { _ in nil } }
     }
 
     @Test func theFirstPatternThatMatchesCounts() throws {

@@ -51,18 +51,19 @@ import Testing
     }
 
     @Test(arguments: 0..<4 as Range<UInt64>)
-    func eventsAreReadWholeOrNotAtAll(seed: UInt64) {
+    func eventsAreReadWholeOrNotAtAll(seed: UInt64) throws {
+        var group = CPGGroup(ownProcess: 7)
         var random = RandomSource(seed: seed)
         let head = [UInt8](repeating: 0, count: 152)
         for _ in 0..<100 {
             let nodes = (0..<Int.random(in: 1...5, using: &random)).map { _ in UInt32.random(in: 1...UInt32.max, using: &random) }
             let view = [UInt8](aligned: [4]) + head + [UInt8](aligned: [UInt32(nodes.count), 0, 0] + nodes.flatMap { [$0, 7, 1] })
-            #expect(CPGConnection.entry(of: view) == .view(nodes.sorted()))
+            #expect(try group.read(view) == .view(nodes.sorted()))
             let load = Load(tag: "t", count: 1, size: Int.random(in: 1...600, using: &random))
             let message = [UInt8](aligned: [5]) + head + [UInt8](aligned: [UInt32(load.size), nodes[0], 7]) + load.contents[0]
-            #expect(CPGConnection.entry(of: message) == .message(load.messages(of: nodes[0])[0]))
+            #expect(try group.read(message) == .message(load.messages(of: nodes[0])[0]))
             for event in [view, message] {
-                #expect(CPGConnection.entry(of: Array(event.prefix(Int.random(in: 0..<event.count, using: &random)))) == nil)
+                #expect(try group.read(Array(event.prefix(Int.random(in: 0..<event.count, using: &random)))) == nil)
             }
         }
     }
@@ -76,6 +77,43 @@ import Testing
         #expect(report.members == nodes)
         #expect(report.quorum == RingQuorum(expectedVotes: 12, neededVotes: 7, isQuorate: false))
         #expect(QuorumReport(quorumtool: ["Cannot initialize QUORUM service"]) == QuorumReport())
+    }
+
+    @Test(arguments: 0..<4 as Range<UInt64>)
+    func partsAreReassembledAndChecked(seed: UInt64) throws {
+        var random = RandomSource(seed: seed)
+        let load = Load(tag: "t", count: 1, size: Int.random(in: 2...600, using: &random))
+        let split = Int.random(in: 1..<load.size, using: &random)
+        func event(_ id: UInt32, _ fields: [UInt32]) -> [UInt8] {
+            [UInt8](aligned: [id]) + [UInt8](repeating: 0, count: 152) + [UInt8](aligned: fields)
+        }
+        func part(_ range: Range<Int>, _ type: CPGGroup.Part, process: UInt32 = 7) -> [UInt8] {
+            event(17, [UInt32(load.size), UInt32(range.count), 2, process, type.rawValue]) + load.contents[0][range]
+        }
+        var group = CPGGroup(ownProcess: 7)
+        #expect(try group.read(event(4, [1, 0, 1, 2, 7, 0, 3, 8, 5])) == .view([2]))
+        #expect(group.leaveReason == CPGGroup.processDown)
+        #expect(try group.read(part(0..<split, .first)) == nil)
+        #expect(try group.read(part(split..<load.size, .last)) == .message(load.messages(of: 2)[0]))
+        #expect(throws: RunFailure.self) { try group.read(part(0..<split, .last)) }
+        #expect(throws: RunFailure.self) { try group.read(part(0..<split, .first, process: 8)) }
+    }
+
+    @Test(arguments: ["1.1a", "1/26"])
+    func votesAndDevicesAreCheckedForEveryMember(ring: String) {
+        let table = ["Nodeid Votes Qdevice Name", "1 1 A,V,NMW node1 (local)", "2 3 NR node2", "0 2 first"]
+        let report = QuorumReport(quorumtool: ["Ring ID: \(ring)", "Total votes: 6"] + table)
+        #expect(report.ring == QuorumReport.Ring(representative: 1, sequence: 26))
+        var ledger = VoteLedger()
+        var problem: String? { ledger.problem(in: report, of: 1, part: [1, 2]) }
+        ledger.record(.device(.register, name: "first"), on: 1)
+        #expect(problem == "lists the quorum device of node 1 as voting, not registered")
+        ledger.record(.device(.castVote, name: "first"), on: 1)
+        #expect(problem == "has 3 as the votes of node 2; expected 1")
+        ledger.record(.setVotes(3), on: 2)
+        #expect(problem == nil)
+        ledger.record(.device(.rename(to: "second"), name: "first"), on: 1)
+        #expect(problem == "calls the quorum device 'first'; expected 'second'")
     }
 
     @Test func logsContradictEachOtherByOrderOrWithinAMembership() {

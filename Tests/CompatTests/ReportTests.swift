@@ -21,6 +21,49 @@ import Testing
         )
     }
 
+    @Test func junitHasTimesAndLogsAndTellsErrorsFromFailures() throws {
+        var results = try Samples.run { _ in RunFailure(.laboratory, "no namespace") }.results
+        results[0].runs[0].seconds = 4.5
+        results[0].runs[0].log = ["step: form the ring", "]]></system-out>\u{0}"]
+        let junit = try Samples.report(results).junit
+        #expect(junit.contains(#"failures="0" errors="1""#) && junit.contains(#"/old" time="4.5">"#))
+        #expect(junit.contains(#"<error message="laboratory failure: no namespace">"#))
+        #expect(junit.contains("<system-out>step: form the ring\n]]&gt;&lt;/system-out&gt;[U+0]</system-out>"))
+    }
+
+    @Test func aFailedCellLeadsWithTheFirstDifferenceAsText() throws {
+        let stock = try AlteredCapture()
+        let keyOffset = 56
+        let altered = stock.changing(.cmapMcast) { $0[keyOffset..<keyOffset + 4] = ArraySlice("<i>\u{1B}".utf8) }
+        var results = try Samples.run { $0.isMixed ? RunFailure(.failed, "no ring") : nil }.results
+        results[0].controls[0].runs[0].traffic = ["a": stock.traffic]
+        results[0].controls[1].runs[0].traffic = ["b": altered.traffic]
+        let report = try Samples.report(results)
+        #expect(report.text.contains("incompatible\n    cmap.mcast: items.key.value is '<i>"))
+        #expect(report.junit.contains(#"<failure message="incompatible: cmap.mcast: "#))
+        for text in [report.html, report.junit] { #expect(!text.contains("<i>")) }
+        for text in [report.html, report.junit, report.text, try report.json] {
+            #expect(text.contains("3c 69 3e 1b") && !text.contains("\u{1B}"))
+        }
+    }
+
+    @Test func aToleratedAppendedFieldIsANote() throws {
+        let stock = try AlteredCapture()
+        var results = try Samples.run { _ in nil }.results
+        results[0].runs[0].traffic = ["a": stock.traffic, "b": stock.changing(.nodeinfo) { $0 += [0, 0] }.traffic]
+        let report = try Samples.report(results)
+        #expect(report.exitStatus == 0)
+        #expect(report.text.contains("note: votequorum.nodeinfo is 2 bytes longer from b"))
+    }
+
+    @Test func theCoverageNamesWhatWasNotSent() throws {
+        var results = try Samples.run { _ in nil }.results
+        results[0].runs[0].wire = ["a": try survey("corosync-3/3.1.7-udp-kill")]
+        let coverage = Coverage(try #require(try Samples.report(results).sections.first))
+        #expect(Set(coverage.exercised).isSuperset(of: ["token", "votequorum.nodeinfo"]))
+        #expect(coverage.text.contains("cfg.killnode") && !coverage.text.contains("cman"))
+    }
+
     private func survey(_ name: String) throws -> WireSurvey {
         var survey = WireSurvey()
         try CaptureReading.forEachPacket(of: try FixtureCatalogue(folder: TestSupport.folder + "/..").fixture(name)) { packet in

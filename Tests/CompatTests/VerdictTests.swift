@@ -41,6 +41,22 @@ import Testing
         #expect(try Samples.report(results, known: KnownResults(results)).exitStatus == 2)
     }
 
+    @Test func oneLaboratoryFailureDoesNotVoidAVerdict() throws {
+        let broken = RunFailure(.laboratory, "not scheduled")
+        #expect(try verdict { $0.directory.hasSuffix("run-2") ? broken : $0.isMixed ? failure : nil } == .incompatible)
+        #expect(try verdict { $0.isRepeat ? broken : $0.isMixed ? failure : nil } == .laboratoryFailure)
+        var result = try #require(try Samples.run { _ in nil }.results.first)
+        result.runs += [RunRecord(), RunRecord(failure: broken)]
+        #expect(result.verdict == .laboratoryFailure)
+    }
+
+    @Test func aDelayAtStartUpIsNoStarvation() {
+        let lines = ["[MAIN  ] starting up", "[MAIN  ] Corosync main process was not scheduled", "[QUORUM] Members"]
+        #expect(DaemonLog(lines: lines, startupLines: 1).showsStarvation)
+        #expect(!DaemonLog(lines: lines, startupLines: 2).showsStarvation)
+        #expect(!DaemonLog(lines: lines, startupLines: nil).showsStarvation)
+    }
+
     @Test func aPairThatFormsNoRingRunsNothingElse() throws {
         let (results, tasks) = try Samples.run([.form, .kill]) { $0.isMixed ? failure : nil }
         #expect(results.map(\.verdict) == [.incompatible, .incompatible])

@@ -6,6 +6,19 @@ import Testing
 /// `ringbridge compat` as a maintainer runs it, with this machine's corosync and our own member.
 @Suite(.enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct CompatInteropTests {
+    @Test func theAdministrativeCasesSendTheirMessages() throws {
+        let folder = try TemporaryFolder()
+        let known = folder.path + "/known.yaml"
+        try "format: 2\ncells:\n  '*': flaky\n".write(toFile: known, atomically: true, encoding: .utf8)
+        let cases = ["cfg-kill", "cfg-shutdown", "key-change", "votes", "quorum-device", "partial-messages"]
+        let options = ["--build", "/", "--timeout", "90", "--jobs", "3", "--expect", known]
+        let text = try Ringbridge.run(["compat"] + cases + options + ["--output", folder.path + "/out"])
+        let missing = try #require(text.split(separator: "\n").first { $0.contains("Not exercised:") })
+        for message in ["killnode", "shutdown", "reconfig", "qdevice-reg", "partial-mcast"] {
+            #expect(!missing.contains(message))
+        }
+    }
+
     @Test func aMatrixPassesAndItsRunsBecomeFixtures() throws {
         let folder = try TemporaryFolder()
         let output = folder.path + "/out"

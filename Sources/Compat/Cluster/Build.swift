@@ -53,6 +53,15 @@ package struct Build: Sendable, Hashable {
     /// The major version; nil for our member, which speaks either.
     var generation: Int? { kind == .ours ? nil : Int(version.prefix { $0 != "." }) }
 
+    /// Whether it is this release of corosync or a later one. Our member counts as the latest.
+    func isAtLeast(_ release: [Int]) -> Bool {
+        let numbers = version.split(separator: ".").map { Int($0.prefix(while: \.isNumber)) ?? 0 }
+        return kind == .ours || !numbers.lexicographicallyPrecedes(release)
+    }
+
+    /// Whether it is known to send its new `config_version` after a reload (docs/known-defects.md).
+    var announcesReloads: Bool { kind != .ours && isAtLeast([2, 4]) }
+
     /// What `ringbridge node --dialect` calls its packets.
     var dialect: String {
         guard generation == 2 else { return "corosync-3" }

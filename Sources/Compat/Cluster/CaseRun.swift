@@ -14,6 +14,9 @@ final class CaseRun {
     private var partition: [[Int]]?
     private var configVersion = 2
     private var loads = 0
+    private var ledger = VoteLedger()
+    /// The running nodes whose CPG client has left the group.
+    private var clientless: Set<Int> = []
     /// Where each node's log stood after the last step.
     private var marks: [Int: (node: Cluster.Node, position: Int)] = [:]
 
@@ -27,24 +30,35 @@ final class CaseRun {
     /// The groups of running nodes that can reach each other.
     private var parts: [[Int]] { (partition ?? [allNodes]).map { $0.filter { cluster.nodes[$0] != nil } }.filter { !$0.isEmpty } }
 
+    private func clients(in part: [Int]) -> [Int] { part.filter { !clientless.contains($0) } }
+
     /// Runs every step, and throws at the first that fails.
     func run() throws {
         let steps = trial.scenario.steps(nodes: trial.scenario.nodes, representative: trial.representative)
         try step("form the ring") { try start(ClusterStep.initialNodes(of: steps, nodes: trial.scenario.nodes)) }
         for next in steps { try step(next.description) { try perform(next) } }
+        for node in allNodes {
+            guard let complaint = cluster.log(of: node).rejectedPacket else { continue }
+            throw RunFailure(.failed, "\(cluster.name(node)) has dropped a packet: \(complaint)")
+        }
     }
 
     private func step(_ name: String, _ action: () throws -> Void) throws {
-        cluster.note("step: \(name)")
+        cluster.beginStep(name)
         do {
             // A daemon that stops behind its client's messages may fail to announce that it leaves, which changes the votes.
             if trial.scenario.rule == nil {
-                for node in cluster.nodes.values { node.member.send(nextLoad(count: 10, size: 300)) }
+                for node in clients(in: allNodes) {
+                    cluster.nodes[node]?.member.send(nextLoad(count: 10, size: 300), inParts: false)
+                }
                 try cluster.serve()
             }
             try action()
             try awaitAgreement(of: parts)
-            for part in parts { try exchange(count: 3, size: 2000, among: part) }
+            for part in parts.map(clients) {
+                try exchange(count: 3, size: 2000, among: part)
+                try compareProcesses(in: part)
+            }
             try compareDeliveries()
         } catch let failure as RunFailure where failure.kind == .failed {
             throw RunFailure(.failed, "\(name): \(failure.reason)")
@@ -66,6 +80,11 @@ final class CaseRun {
             try start([node])
         case .joinStale(let node): try joinStale(node)
         case .reload: try reload()
+        case .changeKey:
+            try cluster.installNewKey()
+            try reload()
+        case .request(let request, let node): try perform(request, on: node)
+        case .sendInParts: try exchange(count: 1, size: 8000, among: allNodes, inParts: true)
         case .pause(let node, let isLong): try pause(node, isLong: isLong)
         case .part(let groups):
             partition = groups
@@ -91,6 +110,60 @@ final class CaseRun {
         }
     }
 
+    private func perform(_ request: NodeRequest, on node: Int) throws {
+        guard let member = cluster.nodes[node]?.member else { return }
+        try member.perform(request)
+        ledger.record(request, on: node)
+        switch request {
+        case .kill(let victim):
+            try awaitExit(of: victim)
+            // Our member gives another reason, and logs none.
+            if runsCorosync(node), runsCorosync(victim) { try awaitLog("Killed by corosync-cfgtool", on: victim) }
+        case .shutDown:
+            try awaitExit(of: node)
+            if runsCorosync(node), member.process.status != 0 {
+                throw RunFailure(.failed, "\(cluster.name(node)) \(member.ending ?? "")")
+            }
+        case .leaveGroup: try awaitDeparture(ofClientOn: node)
+        case .joinGroup:
+            clientless.remove(node)
+            marks[node] = nil
+        // The checks after every step, and the `quorum` steps, cover these.
+        case .setVotes, .cancelWaitForAll, .device: break
+        }
+    }
+
+    private func runsCorosync(_ node: Int) -> Bool { side(of: node).build.kind != .ours }
+
+    private func awaitLog(_ text: String, on node: Int) throws {
+        try ask {
+            let isLogged = cluster.log(of: node).lines.contains { $0.contains(text) }
+            return isLogged ? nil : "\(cluster.name(node)) has not logged '\(text)'"
+        }
+    }
+
+    private func awaitExit(of number: Int, despite cause: String = "the request") throws {
+        guard let node = cluster.nodes[number] else { return }
+        node.mayEnd = true
+        try cluster.wait { node.member.ending == nil ? "\(cluster.name(number)) keeps running despite \(cause)" : nil }
+        try cluster.stop(number, signal: SIGKILL)
+    }
+
+    private func awaitDeparture(ofClientOn node: Int) throws {
+        clientless.insert(node)
+        marks[node] = nil
+        try awaitAgreement(of: parts)
+        // The client's last membership must not pass for that of its successor.
+        cluster.nodes[node]?.log.entries.append(.view([]))
+        guard runsCorosync(node) else { return }
+        for other in clients(in: allNodes) {
+            guard let group = cluster.nodes[other]?.member.group, group.leaveReason != CPGGroup.processDown else {
+                continue
+            }
+            throw RunFailure(.failed, "\(cluster.name(other)) reports another reason than CPG_REASON_PROCDOWN")
+        }
+    }
+
     private func side(of node: Int) -> Side { trial[roles[node] ?? .old] }
 
     private func start(_ nodes: [Int]) throws {
@@ -103,11 +176,8 @@ final class CaseRun {
         try cluster.separate([number], from: allNodes.filter { $0 != number })
         try cluster.launch(number, side(of: number), version: configVersion - 1)
         try cluster.awaitStart(of: number)
-        guard let node = cluster.nodes[number] else { return }
-        node.mayEnd = true
         try cluster.drop([])
-        try cluster.wait { node.member.ending == nil ? "\(cluster.name(number)) keeps running with an outdated config_version" : nil }
-        try cluster.stop(number, signal: SIGKILL)
+        try awaitExit(of: number, despite: "its outdated config_version")
         // The others report their old membership until they have formed a new ring, which holds these messages back.
         try exchange(count: 1, size: 100, among: allNodes.filter { $0 != number })
     }
@@ -121,6 +191,11 @@ final class CaseRun {
                 let found = try cluster.nodes[node]?.member.configVersion()
                 return found == configVersion
                     ? nil : "\(cluster.name(node)) has config_version \(found.map { "\($0)" } ?? "unset"); expected \(configVersion)"
+            }
+            try ask {
+                guard let versions = try cluster.nodes[node]?.member.announcedVersions() else { return nil }
+                let missed = allNodes.first { side(of: $0).build.announcesReloads && versions[$0] != configVersion }
+                return missed.map { "\(cluster.name(node)) has not learnt the config_version of \(cluster.name($0))" }
             }
         }
     }
@@ -150,13 +225,14 @@ final class CaseRun {
         }
     }
 
-    /// Waits until the nodes of each part have exactly each other in the CPG group and in the quorum, with one vote each.
+    /// Waits until the nodes of each part have exactly each other in the CPG group and in the quorum.
     private func awaitAgreement(of parts: [[Int]]) throws {
         for part in parts {
-            let wanted = part.map { UInt32($0) }
+            let ring = part.map { UInt32($0) }
+            let wanted = clients(in: part).map { UInt32($0) }
             var ghostSince: ContinuousClock.Instant?
             try cluster.wait {
-                let views = part.map { (node: $0, members: cluster.nodes[$0]?.log.view ?? []) }
+                let views = clients(in: part).map { (node: $0, members: cluster.nodes[$0]?.log.view ?? []) }
                 let wrong = views.first { $0.members != wanted }
                 let complaint = wrong.map { "\(cluster.name($0.node)) has the CPG members \($0.members); expected \(wanted)" }
                 guard views.allSatisfy({ Set($0.members).isSuperset(of: wanted) }) else {
@@ -171,7 +247,8 @@ final class CaseRun {
                     guard ContinuousClock.now < since + .seconds(10) else {
                         throw RunFailure(
                             .failed,
-                            "ghost member: \(cluster.name(wrong.node)) has the CPG members \(wrong.members) in the ring \(wanted)"
+                            "ghost member: \(cluster.name(wrong.node)) has the CPG members \(wrong.members) "
+                                + "in the ring \(ring)"
                         )
                     }
                     try cluster.idle(for: .seconds(2))
@@ -185,15 +262,15 @@ final class CaseRun {
                 }
                 return problem
             }
-            if part.count > 1, rings.last != wanted { rings.append(wanted) }
+            if part.count > 1, rings.last != ring { rings.append(ring) }
         }
     }
 
     private func quorumProblem(in part: [Int]) throws -> String? {
         for node in part {
             let report = try cluster.nodes[node]?.member.report() ?? QuorumReport()
-            guard report.members == part.map({ UInt32($0) }) else {
-                return "\(cluster.name(node)) counts the votes of \(report.members); expected \(part)"
+            if let problem = ledger.problem(in: report, of: node, part: part) {
+                return "\(cluster.name(node)) \(problem)"
             }
             // With a quorum rule, the steps say what must result.
             if trial.scenario.rule == nil, report.quorum.isQuorate != (2 * part.count > allNodes.count) {
@@ -210,13 +287,13 @@ final class CaseRun {
     }
 
     /// Every node sends, and must receive every message once, intact, and in its sender's order.
-    private func exchange(count: Int, size: Int, among part: [Int]) throws {
+    private func exchange(count: Int, size: Int, among part: [Int], inParts: Bool = false) throws {
         let nodes = part.compactMap { number in cluster.nodes[number].map { (number: number, node: $0, start: $0.log.entries.count) } }
         var sent: [UInt32: [DeliveryLog.Message]] = [:]
         for (number, node, _) in nodes {
             let load = nextLoad(count: count, size: size)
             sent[UInt32(number)] = load.messages(of: UInt32(number))
-            node.member.send(load)
+            node.member.send(load, inParts: inParts)
         }
         let wanted = Set(sent.values.joined())
         for (number, node, start) in nodes {
@@ -233,6 +310,16 @@ final class CaseRun {
             }
         }
         if nodes.count > 1 { hasExchanged = true }
+    }
+
+    /// Every client must know the other clients by their real process ids.
+    private func compareProcesses(in part: [Int]) throws {
+        let groups = part.compactMap { node in cluster.nodes[node]?.member.group.map { (node, $0) } }
+        for (node, group) in groups {
+            for (other, client) in groups where group.processes[UInt32(other)]?.contains(client.ownProcess) == false {
+                throw RunFailure(.failed, "\(cluster.name(node)) has a wrong CPG process id for \(cluster.name(other))")
+            }
+        }
     }
 
     private func compareDeliveries() throws {

@@ -33,12 +33,13 @@ final class Cluster {
         deinit { close(number) }
     }
 
-    static let (captureFile, keyFile) = ("capture.pcap", "authkey")
+    static let captureFile = "capture.pcap"
     private static let captureLimit = 256 << 20
 
     private(set) var nodes: [Int: Node] = [:]
-    /// Which build each node was started with, and when, in nanoseconds since 1970.
-    private(set) var starts: [(node: UInt32, time: Int64, build: String)] = []
+    private(set) var timeline = Timeline()
+    /// The names of the files that hold the run's keys, oldest first.
+    private(set) var keyFiles: [String] = []
     /// The libraries that each build has loaded.
     private(set) var libraries: [String: Set<String>] = [:]
 
@@ -48,6 +49,7 @@ final class Cluster {
     private let timeout: Duration
     private let laboratory: Laboratory
     private var hosts: [Int: Laboratory.Host] = [:]
+    private var startupLines: [Int: Int] = [:]
     private var booted: [Int: (side: Side, access: Laboratory.Host.Access)] = [:]
     /// Kept until the hosts are off: the parent of a host's process must outlive it, or nobody may reap that process.
     private var programs: [HostProgram] = []
@@ -62,15 +64,21 @@ final class Cluster {
         journal = try OpenFile(open(directory + "/steps.log", flags, 0o644), to: "create steps.log")
         captured = try OpenFile(open(directory + "/" + Self.captureFile, flags, 0o644), to: "create the capture")
         capture = try OpenFile(compat_capture_open(laboratory.switchNamespace, "br0", captured.number), to: "capture on the switch")
-        // The sizes that corosync-keygen writes.
-        let key = (0..<(trial.old.hasCorosync2 ? 128 : 256)).map { _ in UInt8.random(in: 0...255) }
-        try Files.writeKey(key, to: directory + "/" + Self.keyFile)
         for node in 1...trial.scenario.nodes {
             let addresses = trial.links.map { Trial.address(of: node, link: $0) + "/16" }
-            let host = try laboratory.addHost("node\(node)", number: node, interfaces: [addresses])
-            hosts[node] = host
-            try Files.writeKey(key, to: host.disk + "/etc/corosync/authkey")
+            hosts[node] = try laboratory.addHost("node\(node)", number: node, interfaces: [addresses])
         }
+        try installNewKey()
+    }
+
+    /// Writes a random authkey to every host, and keeps a copy.
+    func installNewKey() throws {
+        // The sizes that corosync-keygen writes.
+        let key = (0..<(trial.old.hasCorosync2 ? 128 : 256)).map { _ in UInt8.random(in: 0...255) }
+        let name = keyFiles.isEmpty ? "authkey" : "authkey-\(keyFiles.count + 1)"
+        keyFiles.append(name)
+        try Files.writeKey(key, to: directory + "/" + name)
+        for host in hosts.values { try Files.writeKey(key, to: host.disk + "/etc/corosync/authkey") }
     }
 
     /// Powers the hosts off and removes their disks.
@@ -85,6 +93,15 @@ final class Cluster {
     func note(_ text: String) {
         let line = Date().formatted(Date.ISO8601FormatStyle(includingFractionalSeconds: true)) + " " + text + "\n"
         _ = write(journal.number, line, line.utf8.count)
+    }
+
+    func beginStep(_ name: String) {
+        note("step: \(name)")
+        timeline.beginStep(name)
+    }
+
+    func log(of node: Int) -> DaemonLog {
+        DaemonLog(lines: Files.lines("\(directory)/node\(node).log"), startupLines: startupLines[node])
     }
 
     // MARK: Waiting
@@ -151,13 +168,14 @@ final class Cluster {
         let host = try boot(node, side)
         try configure(node, side, version: version)
         note("node \(node): starting \(side.build.name) \(side.build.version)")
-        starts.append((UInt32(node), Int64(Date().timeIntervalSince1970 * 1e9), side.build.name))
+        timeline.start(node, build: side.build.name)
+        startupLines[node] = nil
         let companions = side.wiring == .behindRelay ? try startRelay(node, on: host) : []
         let log = "\(directory)/node\(node).log"
         let member: any Member =
             side.build.kind == .ours
             ? try OwnMember(node: node, dialect: side.dialect, program: program, on: host, log: log)
-            : try DaemonMember(side.build, on: host, log: log)
+            : try DaemonMember(side.build, node: node, on: host, log: log)
         programs.append(member.process)
         nodes[node] = Node(member, build: side.build, companions: companions)
     }
@@ -166,6 +184,7 @@ final class Cluster {
     func awaitStart(of number: Int) throws {
         guard let node = nodes[number], let side = booted[number]?.side else { return }
         try wait { node.log.entries.isEmpty ? "the CPG client of \(name(number)) cannot join its group" : nil }
+        startupLines[number] = log(of: number).lines.count
         guard node.build.kind != .ours, let process = node.member.process.identifier else { return }
         let loaded = LoadedLibraries.of(process: process)
         libraries[node.build.name, default: []].formUnion(loaded)

@@ -3,28 +3,6 @@ import Glibc
 import Laboratory
 import LinuxRuntime
 
-/// What a node reports about its cluster.
-struct QuorumReport: Equatable {
-    var members: [UInt32] = []
-    var quorum = RingQuorum()
-
-    init() {}
-
-    /// Reads the output of `corosync-quorumtool -s`.
-    init(quorumtool lines: [String]) {
-        var isInTable = false
-        for line in lines {
-            let words = line.split(separator: " ")
-            if line.hasPrefix("Quorate:") { quorum.isQuorate = words.last == "Yes" }
-            if line.hasPrefix("Expected votes:") { quorum.expectedVotes = Int(words.last ?? "") ?? 0 }
-            if line.hasPrefix("Quorum:"), words.count > 1 { quorum.neededVotes = Int(words[1]) ?? 0 }
-            if isInTable, words.count > 1, let node = UInt32(words[0]), words[1] == "1" { members.append(node) }
-            if words.first == "Nodeid" { isInTable = true }
-        }
-        members.sort()
-    }
-}
-
 /// One run of a daemon on a node, with a client in the group.
 protocol Member: AnyObject {
     var process: HostProgram { get }
@@ -32,12 +10,17 @@ protocol Member: AnyObject {
     var ending: String? { get }
     /// The exit status with which it refuses a configuration.
     var refusalStatus: Int32 { get }
+    /// What its CPG client knows about the processes in the group; nil if that cannot be observed.
+    var group: CPGGroup? { get }
 
     /// What its client has been told since the last call. Never waits.
     func poll() throws -> [DeliveryLog.Entry]
-    func send(_ load: Load)
+    func send(_ load: Load, inParts: Bool)
+    func perform(_ request: NodeRequest) throws
     func report() throws -> QuorumReport
     func configVersion() throws -> Int?
+    /// The `config_version` that each node has announced to this one; nil if that cannot be observed.
+    func announcedVersions() throws -> [Int: Int]?
     func setExpectedVotes(_ votes: Int) throws
     /// Makes all members reload their configuration.
     func reload() throws

@@ -7,6 +7,7 @@ import LinuxRuntime
 final class OwnMember: Member {
     let process: HostProgram
     let refusalStatus: Int32 = 2
+    let group: CPGGroup? = nil
 
     private var reader = LineReader()
     /// The fields of the last event of each name.
@@ -43,14 +44,28 @@ final class OwnMember: Member {
         }
     }
 
-    func send(_ load: Load) { write("load \(CPGConnection.group) \(load.count) \(load.size) \(load.tag)") }
+    /// Our member decides by the size alone whether it sends a message in parts.
+    func send(_ load: Load, inParts: Bool) {
+        write("load \(CPGConnection.group) \(load.count) \(load.size) \(load.tag)")
+    }
+
+    func perform(_ request: NodeRequest) throws {
+        switch request {
+        case .kill(let victim): write("kill \(victim)")
+        case .shutDown: write("quit")
+        case .setVotes(let votes): write("votes \(votes)")
+        case .leaveGroup: write("close \(CPGConnection.group)")
+        case .joinGroup: write("join \(CPGConnection.group)")
+        case .cancelWaitForAll, .device: throw RunFailure(.unsupported, "ringbridge node cannot \(request)")
+        }
+    }
 
     func report() -> QuorumReport {
         var report = QuorumReport()
-        guard let ring = latest["ring"], let quorum = latest["quorum"], latest["synchronised"]?["ring"] == ring["ring"],
-            case let members = Self.numbers(ring["members"]), Int(quorum["votes"] ?? "") == members.count
+        guard let ring = latest["ring"], let quorum = latest["quorum"], latest["synchronised"]?["ring"] == ring["ring"]
         else { return report }
-        report.members = members
+        report.members = Self.numbers(ring["members"])
+        report.totalVotes = Int(quorum["votes"] ?? "") ?? 0
         report.quorum = RingQuorum(
             expectedVotes: Int(quorum["expected"] ?? "") ?? 0,
             neededVotes: Int(quorum["needed"] ?? "") ?? 0,
@@ -60,6 +75,8 @@ final class OwnMember: Member {
     }
 
     func configVersion() -> Int? { Int(latest["configuration"]?["version"] ?? "") }
+
+    func announcedVersions() -> [Int: Int]? { nil }
 
     func setExpectedVotes(_ votes: Int) { write("expected \(votes)") }
 

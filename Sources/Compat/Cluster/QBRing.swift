@@ -100,6 +100,9 @@ extension [UInt8] {
     /// The words as corosync's IPC structures have them, each aligned to eight bytes.
     init(aligned words: [UInt32]) { self.init(words: words.flatMap { [$0, 0] }) }
 
+    /// The text in a character array of this length.
+    init(text: String, length: Int) { self = Array((text.utf8 + [UInt8](repeating: 0, count: length)).prefix(length)) }
+
     /// The word at a byte offset; 0 beyond the end.
     func word(at offset: Int) -> UInt32 {
         offset + 4 <= count ? withUnsafeBytes { $0.loadUnaligned(fromByteOffset: offset, as: UInt32.self) } : 0

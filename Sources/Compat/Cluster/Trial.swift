@@ -43,6 +43,32 @@ struct Trial: Sendable, Hashable {
 
     var usesKnet: Bool { !old.hasCorosync2 || new.wiring == .behindRelay }
 
+    /// Why these builds cannot run the case at all; nil if they can.
+    var limitation: String? {
+        if old.wiring != .direct {
+            if profile == .defaults { return "the relay needs files that set the transport and the port" }
+            if scenario == .keyChange { return "the key cannot change while nodes use udpu" }
+        }
+        let builds = [old.build, new.build]
+        if [.keyChange, .quorumDevice, .cancelWait].contains(scenario), builds.contains(where: { $0.kind == .ours }) {
+            return "ringbridge node does not support \(scenario.rawValue)"
+        }
+        let release: [Int] =
+            switch scenario {
+            case .keyChange: [3, 1]
+            case .quorumDevice, .cancelWait, .partialMessages: [2, 4]
+            default: []
+            }
+        guard !builds.allSatisfy({ $0.isAtLeast(release) }) else { return nil }
+        return "\(scenario.rawValue) needs corosync \(release.map(String.init).joined(separator: ".")) or later"
+    }
+
+    private var quorumSettings: [String] {
+        guard scenario == .quorumDevice else { return scenario.rule?.settings ?? [] }
+        // The device is polled only once, so its vote must outlast the run.
+        return Self.section("device", ["model: net", "votes: \(VoteLedger.deviceVotes)", "timeout: 3600000"])
+    }
+
     /// corosync.conf for nodes with this wiring.
     func configuration(_ wiring: Side.Wiring, version: Int) -> String {
         var totem = ["version: 2", "cluster_name: compat"]
@@ -64,7 +90,7 @@ struct Trial: Sendable, Hashable {
         }
         let sections = [
             Self.section("totem", totem), Self.section("nodelist", nodes),
-            Self.section("quorum", ["provider: corosync_votequorum"] + (scenario.rule?.settings ?? [])),
+            Self.section("quorum", ["provider: corosync_votequorum"] + quorumSettings),
             Self.section("logging", ["to_stderr: yes", "to_syslog: no", "timestamp: on"]),
         ]
         return sections.joined().map { $0 + "\n" }.joined()

@@ -1,3 +1,4 @@
+import CompatCases
 import Fixtures
 
 /// The results that a run is expected to have (`--expect`). A cell that no entry matches is expected to pass.
@@ -9,14 +10,25 @@ package struct KnownResults: Sendable {
     }
 
     private(set) var entries: [Entry] = []
+    /// Whether the file has no `format`, like those that were written before `casesOfFormat2` existed.
+    private var isFormat1 = false
 
+    private static let format = "2"
+    private static let casesOfFormat2: Set<CompatCase> = [
+        .cfgKill, .cfgShutdown, .keyChange, .votes, .cancelWait, .quorumDevice, .groupLeave, .partialMessages,
+    ]
     private static let words = ["pass", "incompatible", "defect", "unsupported", "flaky"]
 
     package init(contentsOf path: String) throws { try self.init(yaml: LibraryFile.text(path), file: path) }
 
     init(yaml: String, file: String) throws {
         let root = try YAMLFile(text: yaml, path: file)
-        try root.allowOnly(["cells"])
+        try root.allowOnly(["format", "cells"])
+        let format = try? root.text("format")
+        guard format == nil || format == Self.format else {
+            throw root.error("the format is unknown; use \(Self.format)", key: "format")
+        }
+        isFormat1 = format == nil
         for (pattern, value) in try root.mapping("cells") {
             let results = try value.scalarText().split(separator: ",").map { String($0.drop { $0 == " " }) }
             guard !results.isEmpty, results.allSatisfy({ Self.words.contains($0) || $0.hasPrefix("defect of ") }) else {
@@ -35,7 +47,7 @@ package struct KnownResults: Sendable {
 
     var yaml: String {
         let lines = entries.map { "  \(yamlText($0.pattern)): \(yamlText($0.results.joined(separator: ", ")))\n" }
-        return lines.isEmpty ? "cells: {}\n" : "cells:\n" + lines.joined()
+        return "format: \(Self.format)\n" + (lines.isEmpty ? "cells: {}\n" : "cells:\n" + lines.joined())
     }
 
     /// The results that the first matching entry allows.
@@ -43,6 +55,18 @@ package struct KnownResults: Sendable {
 
     func allows(_ verdict: Verdict, of cell: String) -> Bool {
         expected(of: cell).contains { $0 == verdict.word || $0 == verdict.kind || $0 == "flaky" && verdict == .pass }
+    }
+
+    /// A case that the file predates is judged as if there were no file, unless it only repeats the result of `form`.
+    func allows(_ result: CellResult) -> Bool {
+        if allows(result.verdict, of: result.cell.name) { return true }
+        let scenario = result.cell.scenario
+        let isNamed = entries.contains { $0.pattern.contains(scenario.rawValue) }
+        guard isFormat1, Self.casesOfFormat2.contains(scenario), !isNamed else { return false }
+        guard result.isInherited else { return [.pass, .unsupported].contains(result.verdict) }
+        var form = result.cell
+        form.scenario = .form
+        return allows(result.verdict, of: form.name)
     }
 
     static func matches(_ name: String, _ pattern: String) -> Bool {

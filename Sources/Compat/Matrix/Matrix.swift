@@ -72,7 +72,9 @@ package struct CellSelection: Sendable {
                 }
             }
         }
-        guard !cells.isEmpty else { throw CompatError("no case runs with these profiles; link-failure needs --profile two-links") }
+        guard !cells.isEmpty else {
+            throw CompatError("no case runs with these profiles; link-failure needs two-links, and key-change a key")
+        }
         return cells
     }
 }

@@ -54,9 +54,14 @@ package struct MatrixRun: Sendable {
         var schedule = Schedule(repetitions: repetitions)
         let results = try schedule.results(of: cells) { tasks in
             try Self.parallel(tasks, jobs: jobs, progress: progress) { task in
-                let record = runner.run(task.trial, in: task.directory, command: task.command)
-                guard record.failure?.kind == .laboratory else { return record }
-                return runner.run(task.trial, in: task.directory + "-again", command: task.command)
+                var record = runner.run(task.trial, in: task.directory, command: task.command)
+                if !record.isConclusive {
+                    record = runner.run(task.trial, in: task.directory + "-again", command: task.command)
+                }
+                // With --repeat, the examples and logs of all runs would fill the memory.
+                if task.isRepeat { record.traffic = [:] }
+                if task.isRepeat, record.failure == nil { record.log = [] }
+                return record
             }
         }
         let report = CompatReport(

@@ -6,6 +6,8 @@ struct Schedule {
         var trial: Trial
         var directory: String
         var command: String
+        /// Whether an earlier task runs the same cell.
+        var isRepeat = false
     }
 
     let repetitions: Int
@@ -34,7 +36,10 @@ struct Schedule {
     private mutating func settle(_ cells: [Cell], _ run: ([Task]) throws -> [RunRecord]) rethrows -> [Cell: CellResult] {
         var runs: [Trial: [RunRecord]] = [:]
         func tasks(_ cell: Cell, _ numbers: some Sequence<Int>) -> [Task] {
-            numbers.map { Task(trial: cell.trial, directory: "cells/\(cell.name)/run-\($0)", command: cell.command) }
+            numbers.map { number in
+                let directory = "cells/\(cell.name)/run-\(number)"
+                return Task(trial: cell.trial, directory: directory, command: cell.command, isRepeat: number > 1)
+            }
         }
         let first = cells.flatMap { tasks($0, 1...repetitions) }
         for (task, record) in zip(first, try run(first)) { runs[task.trial, default: []].append(record) }

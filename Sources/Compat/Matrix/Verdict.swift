@@ -1,4 +1,5 @@
 import CompatCases
+import CompatWire
 
 /// One run of a trial.
 struct RunRecord: Sendable {
@@ -10,10 +11,18 @@ struct RunRecord: Sendable {
     var libraries: [String: Set<String>] = [:]
     /// What each build has sent.
     var wire: [String: WireSurvey] = [:]
+    var traffic: [String: Traffic] = [:]
+    /// The end of steps.log, and after a failure that of each node's log.
+    var log: [String] = []
     /// The first lines of `ringbridge analyze`, for a failed run.
     var diagnosis: [String] = []
 
     var word: String { failure?.kind.rawValue ?? "passed" }
+
+    var isConclusive: Bool { failure?.kind != .laboratory }
+
+    /// Whether the daemons ran until the case passed or failed, so that their traffic is representative.
+    var hasTraffic: Bool { failure == nil || failure?.kind == .failed }
 }
 
 /// What a cell says about its pair.
@@ -55,6 +64,8 @@ struct CellResult: Sendable {
 
     /// How often a cell that has failed is run in all, and how often each build is then run alone.
     static let (runsAfterFailure, runsAlone) = (3, 2)
+    /// One failed run cannot tell a race from an incompatibility.
+    private static let runsForVerdict = 2
 
     var hasFailedRun: Bool { Self.count(.failed, in: runs) > 0 }
 
@@ -68,7 +79,11 @@ struct CellResult: Sendable {
 
     private var judgement: (verdict: Verdict, cause: RunRecord?) {
         func first(_ kind: RunFailure.Kind, in runs: [RunRecord]) -> RunRecord? { runs.first { $0.failure?.kind == kind } }
-        if runs.isEmpty || Self.count(.laboratory, in: runs) > 0 { return (.laboratoryFailure, first(.laboratory, in: runs)) }
+        let runs = self.runs.filter(\.isConclusive)
+        // The remaining runs can outweigh a laboratory failure, but never towards a pass.
+        if runs.isEmpty || runs.count < self.runs.count && (runs.count < Self.runsForVerdict || !hasFailedRun) {
+            return (.laboratoryFailure, first(.laboratory, in: self.runs))
+        }
         let (failed, refused) = (Self.count(.failed, in: runs), Self.count(.unsupported, in: runs))
         if failed + refused == 0 { return (.pass, nil) }
         // One build can fail before the other has refused the file.
@@ -79,7 +94,7 @@ struct CellResult: Sendable {
         let alone = controls.flatMap(\.runs)
         if let refusal = first(.unsupported, in: alone) { return (.unsupported, refusal) }
         // Without both controls, nobody can be blamed or cleared.
-        if controls.count < 2 || controls.contains(where: \.runs.isEmpty) || Self.count(.laboratory, in: alone) > 0 {
+        if controls.count < 2 || !controls.allSatisfy({ $0.runs.contains(where: \.isConclusive) }) {
             return (.laboratoryFailure, first(.laboratory, in: alone) ?? cause)
         }
         let faulty = controls.filter { Self.count(.failed, in: $0.runs) > 0 }.map(\.build)

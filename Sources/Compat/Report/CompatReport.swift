@@ -11,7 +11,11 @@ package struct CompatReport: Sendable {
         var profiles: [String]
         var count: Int
 
-        var text: String {
+        static let columns = ["only from", "message", "what", "count", "profiles"]
+
+        var row: [String] { [sentOnlyBy, message, text, "\(count)", profiles.joined(separator: ", ")] }
+
+        private var text: String {
             switch WireSurvey.Feature.Aspect(rawValue: aspect) {
             case .kind: "this kind of message"
             case .dialect: "the dialect \(detail)"
@@ -54,7 +58,7 @@ package struct CompatReport: Sendable {
             var byProfile: [CompatProfile: [WireSurvey]] = [:]
             for result in results where !result.isInherited {
                 // A run with a build that has refused to start, or that was cut short by a defect, would make the other's traffic look special.
-                for run in result.runs where run.failure == nil || run.failure?.kind == .failed {
+                for run in result.runs where run.hasTraffic {
                     for (side, name) in names.enumerated() {
                         overall[side].add(run.wire[name] ?? WireSurvey())
                         byProfile[result.cell.profile, default: [WireSurvey(), WireSurvey()]][side].add(run.wire[name] ?? WireSurvey())
@@ -113,7 +117,7 @@ package struct CompatReport: Sendable {
 
     /// Whether a result lets the command succeed. Without known results, only `pass` and `unsupported` do.
     func isAccepted(_ result: CellResult) -> Bool {
-        known?.allows(result.verdict, of: result.cell.name) ?? [.pass, .unsupported].contains(result.verdict)
+        known?.allows(result) ?? [.pass, .unsupported].contains(result.verdict)
     }
 
     /// What was expected of a cell whose result differs from the known one.

@@ -1,5 +1,5 @@
 import CompatCases
-import Fixtures
+import CompatWire
 import Reporting
 
 extension CompatReport {
@@ -28,6 +28,7 @@ extension CompatReport {
             var accepted, inherited: Bool
             var runs: [Run]
             var controls: [Control]
+            var firstDifference: WireChange?
         }
 
         struct PairEntry: Encodable {
@@ -35,6 +36,8 @@ extension CompatReport {
             var relay: Bool
             var cells: [CellEntry]
             var wireDiff: [WireDifference]?
+            var wireChanges, wireNotes: [WireChange]
+            var coverage: Coverage
         }
 
         var format = 1
@@ -59,13 +62,17 @@ extension CompatReport {
                 )
             }
             let pairs = sections.map { section in
-                Document.PairEntry(
+                let diff = WireDiff(section.results)
+                return Document.PairEntry(
                     name: section.pair.name,
                     old: section.pair.old.build.name,
                     new: section.pair.new.build.name,
                     relay: section.pair.isThroughRelay,
                     cells: section.results.map(entry(of:)),
-                    wireDiff: section.wireDifferences
+                    wireDiff: section.wireDifferences,
+                    wireChanges: diff.changes,
+                    wireNotes: diff.notes,
+                    coverage: Coverage(section)
                 )
             }
             return try JSON.indented(
@@ -90,21 +97,8 @@ extension CompatReport {
             accepted: isAccepted(result),
             inherited: result.isInherited,
             runs: result.runs.map(Document.Run.init),
-            controls: result.controls.map { Document.Control(build: $0.build, runs: $0.runs.map(Document.Run.init)) }
+            controls: result.controls.map { Document.Control(build: $0.build, runs: $0.runs.map(Document.Run.init)) },
+            firstDifference: result.firstDifference
         )
-    }
-
-    /// A suite for each pair and a case for each cell. A result that is accepted, but no pass, counts as skipped.
-    var junit: String {
-        let suites = sections.map { section in
-            let checks = section.results.map { result in
-                let text = (change(of: result) ?? result.verdict.text) + (result.reason.isEmpty ? "" : ": " + result.reason)
-                let outcome: CheckOutcome = !isAccepted(result) ? .failed(text) : result.verdict == .pass ? .passed(text) : .skipped(text)
-                return CheckResult(String(result.cell.name.dropFirst(section.pair.name.count + 1)), outcome)
-            }
-            let runs = section.results.filter { !$0.isInherited }.flatMap(\.runs)
-            return FixtureResult(fixture: section.pair.name, checks: checks, seconds: runs.map(\.seconds).reduce(0, +))
-        }
-        return JUnitReport(suites, name: "ringbridge compat").text
     }
 }

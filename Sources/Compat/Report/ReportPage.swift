@@ -1,4 +1,5 @@
 import CompatCases
+import CompatWire
 import Reporting
 
 extension CompatReport {
@@ -45,13 +46,19 @@ extension CompatReport {
         if section.results.contains(where: \.isInherited) { legend += " *: not run; the result of form." }
         text += "<p class=\"legend\">\(escaped(legend))</p>\n"
         text += section.problems.map(details).joined()
-        guard let differences = section.wireDifferences else { return text }
-        text += "<h3>Wire diff</h3>\n"
-        guard !differences.isEmpty else { return text + "<p>Both builds have sent the same kinds of messages, lengths and flags.</p>\n" }
-        let lines = differences.map {
-            [$0.sentOnlyBy, $0.message, $0.text, "\($0.count)", $0.profiles.joined(separator: ", ")].map(escaped)
-        }
-        return text + table(["only from", "message", "what", "count", "profiles"], lines)
+        return text + wireDiff(of: section) + "<p>\(escaped(Coverage(section).text))</p>\n"
+    }
+
+    private func wireDiff(of section: Section) -> String {
+        guard let differences = section.wireDifferences else { return "" }
+        let changes = WireDiff(section.results).lines
+        var text = preformatted(changes)
+        if !differences.isEmpty { text += table(WireDifference.columns, differences.map { $0.row.map(escaped) }) }
+        return "<h3>Wire diff</h3>\n" + (text.isEmpty ? "<p>No difference was found.</p>\n" : text)
+    }
+
+    private func preformatted(_ lines: [String]) -> String {
+        lines.isEmpty ? "" : "<pre>\(lines.map(escaped).joined(separator: "\n"))</pre>\n"
     }
 
     private func badge(_ result: CellResult) -> String {
@@ -70,7 +77,8 @@ extension CompatReport {
     private func details(_ group: [CellResult]) -> String {
         let first = group[0]
         var text = "<section class=\"problem \(first.verdict.kind.prefix { $0 != " " })\">\n"
-        text += "<h3>\(escaped(first.verdict.text))</h3>\n<p>\(escaped(first.reason))</p>\n"
+        text += "<h3>\(escaped(first.verdict.text))</h3>\n" + preformatted(first.firstDifference?.lines() ?? [])
+        text += "<p>\(escaped(first.reason))</p>\n"
         for result in group {
             let runs =
                 result.runs.enumerated().map { ("run \($0.offset + 1)", $0.element) }
@@ -85,7 +93,7 @@ extension CompatReport {
             text += "<p>Requirements: \(result.cell.scenario.purpose.requirements.joined(separator: ", "))</p>\n"
             text += "<pre>\(escaped(result.cell.command))</pre>\n" + table(["run", "outcome", "files"], rows)
             if let lines = result.evidence?.diagnosis, !lines.isEmpty {
-                text += "<p>The beginning of the analysis:</p>\n<pre>\(lines.map(escaped).joined(separator: "\n"))</pre>\n"
+                text += "<p>The beginning of the analysis:</p>\n" + preformatted(lines)
             }
             text += "</details>\n"
         }

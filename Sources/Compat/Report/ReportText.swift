@@ -1,4 +1,5 @@
 import CompatCases
+import CompatWire
 import Reporting
 
 extension CompatReport {
@@ -25,15 +26,9 @@ extension CompatReport {
                 let result = group[0]
                 let more = group.count > 1 ? " and \(group.count - 1) more" : ""
                 lines += ["", "\(result.cell.name)\(more): \(result.verdict.text)"]
-                let details = [result.reason, result.controlSummary, result.evidence?.directory.map { "files: \($0)" }]
-                lines += (details + [result.verdict == .unsupported ? nil : "repeat: \(result.cell.command)"]).compactMap { $0 }.map {
-                    "    " + $0.visible
-                }
+                lines += result.explanation.map { "    " + $0.visible }
             }
-            guard let differences = section.wireDifferences else { continue }
-            let table = differences.map { [$0.sentOnlyBy, $0.message, $0.text, "\($0.count)", $0.profiles.joined(separator: ", ")] }
-            lines += ["", differences.isEmpty ? "Wire diff: none." : "Wire diff:"]
-            if !table.isEmpty { lines += TextTable.lines([["only from", "message", "what", "count", "profiles"]] + table) }
+            lines += [""] + section.wireLines.map(\.visible)
         }
         let changes = results.compactMap { result in change(of: result).map { "changed: \(result.cell.name): \($0)".visible } }
         return (lines + [""] + changes + [conclusion]).map { $0 + "\n" }.joined()
@@ -43,6 +38,29 @@ extension CompatReport {
     private func shortLibraries(of build: Build) -> String {
         let paths = libraries(of: build).filter { $0.contains("libknet") || $0.contains("/crypto_") || $0.contains("libtotem") }
         return paths.isEmpty ? "-" : paths.joined(separator: " ")
+    }
+}
+
+extension CellResult {
+    /// Why the cell has not passed, beginning with the first difference on the wire.
+    var explanation: [String] {
+        let files = evidence?.directory.map { "files: \($0)" }
+        let command = verdict == .unsupported ? nil : "repeat: \(cell.command)"
+        return (firstDifference?.lines() ?? []) + [reason, controlSummary, files, command].compactMap { $0 }
+    }
+}
+
+extension CompatReport.Section {
+    /// The pair's wire diff and coverage.
+    var wireLines: [String] {
+        let coverage = Coverage(self).text
+        guard let differences = wireDifferences else { return [coverage] }
+        let changes = WireDiff(results).lines
+        var lines = [changes.isEmpty && differences.isEmpty ? "Wire diff: none." : "Wire diff:"] + changes
+        if !differences.isEmpty {
+            lines += [""] + TextTable.lines([CompatReport.WireDifference.columns] + differences.map(\.row))
+        }
+        return lines + ["", coverage]
     }
 }
 

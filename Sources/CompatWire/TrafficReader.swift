@@ -1,0 +1,65 @@
+import Dissection
+import TotemSecurity
+
+/// Sorts the packets of one capture into the ``Traffic`` of each build.
+package struct TrafficReader {
+    package private(set) var traffic: [String: Traffic] = [:]
+
+    /// The message that each service sends in every synchronisation.
+    private static let syncMessages = ["cmap.mcast", "cpg.downlist", "votequorum.nodeinfo"]
+
+    private let capture: String
+    private var checker: LayoutChecker
+    private var messageCount = 0
+    /// What each node has sent of `syncMessages` since its latest `sync.service-build`.
+    private var synchronising: [UInt32: [SentMessage]] = [:]
+
+    /// `capture` names the file in reports, and `nodes` are the ids in the nodelist.
+    package init(capture: String, nodes: Set<UInt32>) {
+        self.capture = capture
+        checker = LayoutChecker(nodes: nodes)
+    }
+
+    /// Reads a packet that the node `source` sent during `step`. `build` returns the build that a node ran then.
+    package mutating func read(_ packet: Dissection, from source: UInt32, step: String, build: (UInt32) -> String?) {
+        for var message in SentMessage.all(in: packet, from: source, nodes: checker.nodes) {
+            guard checker.nodes.contains(message.sender), let build = build(message.sender) else { continue }
+            messageCount += 1
+            message.position = messageCount
+            message.capture = capture
+            let deviation = checker.deviation(of: message)
+            traffic[build, default: Traffic()].record(message, deviation: deviation, step: step)
+            if message.layer == .service {
+                followSynchronisation(message, of: build)
+            } else {
+                recordFormat(of: packet, message, of: build)
+                // What a garbled mcast seems to carry was never sent.
+                if deviation != nil { return }
+            }
+        }
+    }
+
+    private mutating func recordFormat(of packet: Dissection, _ message: SentMessage, of build: String) {
+        guard let dialect = packet.dialect else { return }
+        let format = "\(dialect.name) (\(packet.envelope?.scheme.description ?? "no crypto"))"
+        guard traffic[build]?.formats[format] == nil else { return }
+        var datagram = message
+        packet.tree.withBytes(ofRun: 0) { bytes in
+            datagram.length = bytes.count
+            datagram.bytes = Array(bytes.prefix(WireChange.Excerpt.byteCount))
+        }
+        traffic[build]?.formats[format] = datagram
+    }
+
+    private mutating func followSynchronisation(_ message: SentMessage, of build: String) {
+        if message.name == "sync.service-build" { synchronising[message.sender] = [] }
+        guard Self.syncMessages.contains(message.name), var sent = synchronising[message.sender],
+            !sent.contains(where: { $0.name == message.name })
+        else { return }
+        sent.append(message)
+        synchronising[message.sender] = sent
+        guard sent.count == Self.syncMessages.count else { return }
+        let order = sent.map { String($0.name.prefix { $0 != "." }) }
+        traffic[build]?.syncOrders.merge([order: sent[0]]) { first, _ in first }
+    }
+}

@@ -1,0 +1,207 @@
+/// Compares the traffic of two builds.
+package struct WireComparison {
+    package struct Side {
+        let build: String
+        let traffic: Traffic
+
+        package init(build: String, traffic: Traffic) {
+            self.build = build
+            self.traffic = traffic
+        }
+    }
+
+    /// A difference, seen from the build that departs from the known layout, or else from the new build.
+    private struct Finding {
+        var kind: WireChange.Kind
+        var name: String
+        var field: String?
+        var offset = 0
+        var summary: String
+        var build: String
+        var own: SentMessage
+        var other: SentMessage?
+
+        /// Lower layers come first, because they garble the higher ones, and what may be harmless comes last.
+        var rank: (Int, SentMessage.Layer, Int, Int, String) {
+            let isMinor = kind == .appended || kind == .unknown && (own.layer == .service || other != nil)
+            return (isMinor ? 1 : 0, own.layer, WireChange.Kind.allCases.firstIndex(of: kind) ?? 0, own.position, name)
+        }
+    }
+
+    private let old: Side
+    private let new: Side
+
+    package init(old: Side, new: Side) {
+        self.old = old
+        self.new = new
+    }
+
+    /// At most one change for each kind of message, the likeliest cause of a failure first.
+    package var changes: [WireChange] { findings.map(change) }
+
+    /// A Totem field in which only one build sends a value that the protocol rules out. The other build acts on that
+    /// value, although the harm may show only under load or in a rare recovery.
+    package var protocolViolation: WireChange? {
+        findings.first { $0.kind == .layout && $0.own.layer == .totem && $0.field != nil && $0.other != nil }
+            .map(change)
+    }
+
+    private var findings: [Finding] {
+        if let format = formatDifference { return [format] }
+        let deviations = self.deviations(of: new, from: old) + self.deviations(of: old, from: new)
+        var named: Set<String> = []
+        let all = (deviations + valueDifferences + [orderDifference].compactMap { $0 }).sorted { $0.rank < $1.rank }
+        return all.filter { named.insert($0.name).inserted }
+    }
+
+    private func change(_ finding: Finding) -> WireChange {
+        let excerpts = [old.build, new.build].compactMap { build in
+            let message = build == finding.build ? finding.own : finding.other
+            return message.map { WireChange.Excerpt(of: $0, at: finding.offset, build: build) }
+        }
+        return WireChange(
+            kind: finding.kind,
+            message: finding.name,
+            field: finding.field,
+            offset: finding.offset,
+            summary: finding.summary,
+            excerpts: excerpts
+        )
+    }
+
+    // MARK: One build against the other
+
+    private typealias Example<Key> = (key: Key, value: SentMessage)
+
+    /// The earliest example on each side that the other side lacks. Nil if one side merely has more, because timing
+    /// decides how many variants a run shows.
+    private static func conflict<Key>(_ old: [Key: SentMessage], _ new: [Key: SentMessage])
+        -> (old: Example<Key>, new: Example<Key>)?
+    {
+        func earliest(in own: [Key: SentMessage], lackingIn other: [Key: SentMessage]) -> Example<Key>? {
+            own.filter { other[$0.key] == nil }.min { $0.value.position < $1.value.position }
+        }
+        guard let first = earliest(in: old, lackingIn: new), let second = earliest(in: new, lackingIn: old) else {
+            return nil
+        }
+        return (first, second)
+    }
+
+    private func contrast(_ newValue: String, _ oldValue: String) -> String {
+        "\(newValue) from \(new.build), but \(oldValue) from \(old.build)"
+    }
+
+    private var formatDifference: Finding? {
+        guard let (was, now) = Self.conflict(old.traffic.formats, new.traffic.formats) else { return nil }
+        let summary = "packets are " + contrast(now.key, was.key)
+        return Finding(kind: .format, name: "any", summary: summary, build: new.build, own: now.value, other: was.value)
+    }
+
+    private var orderDifference: Finding? {
+        guard let (was, now) = Self.conflict(old.traffic.syncOrders, new.traffic.syncOrders) else { return nil }
+        let orders = contrast(now.key.joined(separator: ", "), was.key.joined(separator: ", "))
+        let summary = "the order of the synchronisation is " + orders
+        return Finding(kind: .order, name: "sync", summary: summary, build: new.build, own: now.value, other: was.value)
+    }
+
+    private var valueDifferences: [Finding] {
+        let findings: [Finding] = new.traffic.variants.compactMap { action, variants in
+            guard let (was, now) = Self.conflict(old.traffic.variants[action] ?? [:], variants) else { return nil }
+            let pairs = zip(was.value.comparedFields, now.value.comparedFields)
+            guard let (before, after) = pairs.first(where: { $0.value != $1.value }) else { return nil }
+            let hasMoved = [old, new].count { $0.traffic.deviating[action.message] != nil } == 1
+            let growth = hasMoved ? Self.growth(of: action.message, on: new, over: old) : 0
+            return Finding(
+                kind: hasMoved ? .layout : .value,
+                name: action.message,
+                field: after.path,
+                offset: after.range.lowerBound,
+                summary: (Self.lengthSummary(action.message, growth: growth, build: new.build) ?? action.message)
+                    + ": \(after.path) is " + contrast("\(after.value)", "\(before.value)"),
+                build: new.build,
+                own: now.value,
+                other: was.value
+            )
+        }
+        return findings.sorted { ($0.own.position, $0.own.capture) < ($1.own.position, $1.own.capture) }
+    }
+
+    // MARK: Each build against the layouts
+
+    private func deviations(of side: Side, from other: Side) -> [Finding] {
+        side.traffic.deviating.values.flatMap { examples in
+            let deviations = examples.sorted { $0.key < $1.key }.map(\.value)
+            let renumbered = deviations.compactMap { renumbering(of: $0.message, on: side, from: other) }
+            return renumbered.isEmpty ? deviations.prefix(1).map { finding($0, on: side, from: other) } : renumbered
+        }
+    }
+
+    /// A message that does not fit its id, but has the length of a message that only the other build seems to send.
+    private func renumbering(of message: SentMessage, on side: Side, from other: Side) -> Finding? {
+        guard other.traffic.deviating[message.name] == nil else { return nil }
+        let growth = Self.growth(of: message.name, on: side, over: other)
+        let candidates = other.traffic.conforming.values.compactMap { $0[message.length] }.filter { candidate in
+            // Messages that have all grown alike share a changed structure, whatever their new lengths coincide with.
+            let hasGrownAlike = growth != 0 && growth == Self.growth(of: candidate.name, on: side, over: other)
+            return candidate.layer == message.layer && candidate.name != message.name && !hasGrownAlike
+                && side.traffic.conforming[candidate.name] == nil
+        }
+        guard let original = candidates.min(by: { $0.name < $1.name }),
+            let id = original["header.id"] ?? original["type"]
+        else { return nil }
+        let meaning = message.isUnknown ? "an unknown \(id.path)" : "the \(id.path) of \(message.name)"
+        return Finding(
+            kind: .renumbered,
+            name: original.name,
+            field: id.path,
+            offset: id.range.lowerBound,
+            summary: "\(original.name) has \(meaning) from \(side.build)",
+            build: side.build,
+            own: message,
+            other: original
+        )
+    }
+
+    private func finding(_ deviation: Deviation, on side: Side, from other: Side) -> Finding {
+        let message = deviation.message
+        let name = message.name
+        var growth = Self.growth(of: name, on: side, over: other)
+        var finding = Finding(kind: .layout, name: name, summary: "", build: side.build, own: message)
+        finding.offset = deviation.offset
+        finding.other = other.traffic.conforming[name]?[message.length - growth] ?? other.traffic.shortest(name)
+        if other.traffic.deviating[name] != nil, growth == 0 {
+            finding.kind = .unknown
+            finding.summary = "\(name) does not fit the known layout from either build"
+            return finding
+        }
+        let detail: String
+        switch deviation.kind {
+        case .unknownMessage:
+            finding.kind = .unknown
+            detail = "the decoder does not know this message"
+        case .impossibleValue(let field, let expected):
+            finding.field = field.path
+            detail = "\(field.path) is \(field.value); expected \(expected)"
+        case .unreadable(let problem): detail = problem
+        case .surplus(let count):
+            let isAtEnd = deviation.offset + count == message.length
+            if isAtEnd, growth != 0 || finding.other == nil { finding.kind = .appended }
+            if finding.other == nil { growth = count }
+            detail = "\(count) extra bytes " + (isAtEnd ? "follow the last field" : "come with the payload")
+        }
+        let subject = Self.lengthSummary(name, growth: growth, build: side.build) ?? "\(name) from \(side.build)"
+        finding.summary = subject + ": " + detail
+        return finding
+    }
+
+    private static func growth(of name: String, on side: Side, over other: Side) -> Int {
+        guard let own = side.traffic.shortest(name), let reference = other.traffic.shortest(name) else { return 0 }
+        return own.length - reference.length
+    }
+
+    private static func lengthSummary(_ name: String, growth: Int, build: String) -> String? {
+        guard growth != 0 else { return nil }
+        let amount = abs(growth) == 1 ? "1 byte" : "\(abs(growth)) bytes"
+        return "\(name) is \(amount) \(growth > 0 ? "longer" : "shorter") from \(build)"
+    }
+}
