@@ -50,11 +50,16 @@ import Testing
         #expect(result.verdict == .laboratoryFailure)
     }
 
-    @Test func aDelayAtStartUpIsNoStarvation() {
-        let lines = ["[MAIN  ] starting up", "[MAIN  ] Corosync main process was not scheduled", "[QUORUM] Members"]
-        #expect(DaemonLog(lines: lines, startupLines: 1).showsStarvation)
-        #expect(!DaemonLog(lines: lines, startupLines: 2).showsStarvation)
-        #expect(!DaemonLog(lines: lines, startupLines: nil).showsStarvation)
+    @Test func aDelayAtStartUpCountsOnlyIfItHasPreventedTheStart() {
+        func isStarved(for milliseconds: Int, startupLines: Int?) -> Bool {
+            let delay = "[MAIN  ] Corosync main process was not scheduled (@17) for \(milliseconds).5000 ms"
+            let log = DaemonLog(lines: ["[MAIN  ] starting up", delay, "[QUORUM] Members"], startupLines: startupLines)
+            return log.showsStarvation(timeout: .seconds(40))
+        }
+        #expect(isStarved(for: 3000, startupLines: 1))
+        #expect(!isStarved(for: 30_000, startupLines: 2))
+        #expect(!isStarved(for: 3000, startupLines: nil))
+        #expect(isStarved(for: 30_000, startupLines: nil))
     }
 
     @Test func aPairThatFormsNoRingRunsNothingElse() throws {

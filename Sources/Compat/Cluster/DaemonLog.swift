@@ -1,13 +1,21 @@
 /// What a node's log says about a run.
 struct DaemonLog {
+    private static let decisiveShareOfTimeout = 0.25
+
     let lines: [String]
     /// How many lines it had when the daemon's latest start was complete; nil while the daemon is starting.
     let startupLines: Int?
 
-    /// Whether the running daemon got no CPU for most of the token timeout, so that its build is not to blame for what
-    /// followed. A delay at start-up does not count, because no step has relied on the daemon yet.
-    var showsStarvation: Bool {
-        lines.dropFirst(startupLines ?? lines.count).contains { $0.contains("main process was not scheduled") }
+    /// Whether the daemon got so little CPU that its build is not to blame for a failure. Delays at start-up count only
+    /// if they explain why the start did not complete within `timeout`, because no step has relied on the daemon yet.
+    func showsStarvation(timeout: Duration) -> Bool {
+        if let startupLines { return lines.dropFirst(startupLines).contains { Self.delay(in: $0) != nil } }
+        return lines.compactMap(Self.delay).reduce(.zero, +) >= timeout * Self.decisiveShareOfTimeout
+    }
+
+    private static func delay(in line: String) -> Duration? {
+        guard line.contains("main process was not scheduled") else { return nil }
+        return .milliseconds(line.firstMatch(of: /for ([0-9]{1,9})/).flatMap { Int($0.1) } ?? 0)
     }
 
     /// Totem's first complaint about a packet that it has dropped as malformed (`exec/totemsrp.c:3678` and the

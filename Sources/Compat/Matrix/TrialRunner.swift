@@ -29,7 +29,7 @@ struct TrialRunner: Sendable {
             do { try run.run() } catch { record.failure = Self.failure(error) }
             let logs = (1...trial.scenario.nodes).map(cluster.log)
             if let failure = record.failure, failure.kind == .failed, trial.scenario != .pause,
-                logs.contains(where: \.showsStarvation)
+                logs.contains(where: { $0.showsStarvation(timeout: timeout) })
             {
                 record.failure = RunFailure(.laboratory, "corosync was not scheduled in time, so lower --jobs; \(failure.reason)")
             }
