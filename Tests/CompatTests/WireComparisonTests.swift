@@ -17,18 +17,31 @@ import WireFormat
         try #require(stock.compared(with: altered).changes.first)
     }
 
+    private func traffic(of name: String) throws -> Traffic {
+        var reader = TrafficReader(capture: name, nodes: [1, 2, 3])
+        let fixture = try FixtureCatalogue(folder: TestSupport.folder + "/..").fixture(name)
+        try CaptureReading.forEachPacket(of: fixture) { packet in
+            reader.read(packet, from: (packet.content.source?.ipv4Number ?? 0) & 0xFF, step: "") { _ in "stock" }
+        }
+        return try #require(reader.traffic["stock"])
+    }
+
+    @Test(arguments: ["corosync-2/needle2.4-udp-kill", "corosync-3/3.1.7-knet-aes256-sha256-form"])
+    func anotherDialectOrCipherIsTheOnlyChange(fixture name: String) throws {
+        let comparison = WireComparison(
+            old: .init(build: "old", traffic: try traffic(of: name)),
+            new: .init(build: "new", traffic: try traffic(of: "corosync-3/3.1.7-knet-form"))
+        )
+        #expect(comparison.changes.map(\.kind) == [.format])
+    }
+
     @Test(arguments: [
         "corosync-2/needle2.4-udp-kill", "corosync-3/3.1.7-knet-loss", "corosync-3/3.1.7-knet-partition",
         "corosync-3/3.1.7-udp-recovery", "corosync-3/3.1.7-udpu-stop", "corosync-3/3.1.7-udpu-pause",
         "corosync-3/3.1.7-knet-aes256-sha256-form", "corosync-3/3.1.7-udpu-confver", "corosync-3/3.1.7-udpu-cpg",
     ])
     func releasedBuildsBreakNoRule(fixture name: String) throws {
-        var reader = TrafficReader(capture: name, nodes: [1, 2, 3])
-        let fixture = try FixtureCatalogue(folder: TestSupport.folder + "/..").fixture(name)
-        try CaptureReading.forEachPacket(of: fixture) { packet in
-            reader.read(packet, from: (packet.content.source?.ipv4Number ?? 0) & 0xFF, step: "") { _ in "stock" }
-        }
-        let traffic = try #require(reader.traffic["stock"])
+        let traffic = try traffic(of: name)
         #expect(traffic.conforming["token"] != nil)
         #expect(traffic.deviating.values.flatMap(\.values).map { "frame \($0.message.frame): \($0.kind)" } == [])
     }
