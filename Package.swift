@@ -39,7 +39,7 @@ let internals: [Product] =
             name: "RingbridgeInternals",
             targets: [
                 "KnetNode", "RingRelay", "DaemonQueries", "UpgradeModel", "PacemakerPreflight", "ClusterLogs", "RingGateway",
-                "UpgradeAgent",
+                "UpgradeAgent", "CompatWire",
             ]
         )
     ]
@@ -501,7 +501,7 @@ let package = Package(
         .target(
             name: "FuzzSupport",
             dependencies: [
-                "Captures", "ClusterLogs", "CmanNode", "CmanWire", "DaemonQueries", "Dissection", "EngineKit",
+                "Captures", "ClusterLogs", "CmanNode", "CmanWire", "CompatWire", "DaemonQueries", "Dissection", "EngineKit",
                 "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation", "TotemNode",
                 "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeEngine", "UpgradeModel", "WireFormat",
             ],

@@ -2,7 +2,7 @@ import Dissection
 import TotemSecurity
 
 /// Sorts the packets of one capture into the ``Traffic`` of each build.
-package struct TrafficReader {
+public struct TrafficReader {
     package private(set) var traffic: [String: Traffic] = [:]
 
     /// The message that each service sends in every synchronisation.
@@ -15,13 +15,13 @@ package struct TrafficReader {
     private var synchronising: [UInt32: [SentMessage]] = [:]
 
     /// `capture` names the file in reports, and `nodes` are the ids in the nodelist.
-    package init(capture: String, nodes: Set<UInt32>) {
+    public init(capture: String, nodes: Set<UInt32>) {
         self.capture = capture
         checker = LayoutChecker(nodes: nodes)
     }
 
     /// Reads a packet that the node `source` sent during `step`. `build` returns the build that a node ran then.
-    package mutating func read(_ packet: Dissection, from source: UInt32, step: String, build: (UInt32) -> String?) {
+    public mutating func read(_ packet: Dissection, from source: UInt32, step: String, build: (UInt32) -> String?) {
         for var message in SentMessage.all(in: packet, from: source, nodes: checker.nodes) {
             guard checker.nodes.contains(message.sender), let build = build(message.sender) else { continue }
             messageCount += 1

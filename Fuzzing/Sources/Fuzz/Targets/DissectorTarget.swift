@@ -1,8 +1,9 @@
 import Captures
+import CompatWire
 import Dissection
 import WireFormat
 
-/// Frames of one recording, through the whole decoder and its renderers.
+/// Frames of one recording, through the whole decoder, its renderers and the layout checks of `compat`.
 struct DissectorTarget: FuzzTarget {
     func run(_ input: UnsafeRawBufferPointer) {
         var choices = ChoiceReader(input)
@@ -10,6 +11,7 @@ struct DissectorTarget: FuzzTarget {
         var dissector = PacketDissector()
         let dissection = Dissection()
         var renderer = NDJSONRenderer()
+        var traffic = TrafficReader(capture: "", nodes: [1, 2, 3])
         var text = TextBuffer()
         for (index, bytes) in PacketRun(choices.rest).enumerated() {
             dissector.dissect(
@@ -22,6 +24,7 @@ struct DissectorTarget: FuzzTarget {
                 ),
                 into: dissection
             )
+            traffic.read(dissection, from: 1, step: "") { _ in "old" }
             text.removeAll()
             TextRenderer().append(dissection, to: &text)
             TreeRenderer().append(dissection, to: &text)
