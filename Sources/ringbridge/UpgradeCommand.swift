@@ -122,15 +122,15 @@ struct UpgradeCommand: ParsableCommand {
         @Argument(help: "The path of this program on the node.")
         var program: String
 
-        @Option(help: "The file to install at that path before the first change.")
-        var installFrom: String?
+        @Argument(help: "The file to install at that path before the first change.")
+        var source: String?
 
         func run() throws {
             let relay = Agent.RelayCommands(
                 reopen: { _ = try Reopening.run(patience: 3) },
                 moveCIBAside: { _ = try CIBFolder(path: CIBFolder.standardPath).moveAway() }
             )
-            try Agent(program: program, source: installFrom, relay: relay).serve()
+            try Agent(program: program, source: source, relay: relay).serve()
         }
     }
 }

@@ -39,7 +39,7 @@ enum Launcher {
             #"f=$(mktemp "$d/.ringbridge.XXXXXX")"#, #"chmod 700 "$f""#, #"exec 3<"$f" 4>"$f""#,
             #"rm "$f""#,
             say(.send), "head -c \(size) >&4", "exec 4>&-", matches(source), has(version, source), say(.ready),
-            #"exec \#(source) upgrade step "$p" --install-from \#(source)"#,
+            #"exec \#(source) upgrade step "$p" \#(source)"#,
         ]
         return script(
             "p=\(Shell.word(path))",
