@@ -19,7 +19,12 @@ struct DriverOptions: ParsableArguments {
     @Flag(help: "Confirm that you have upgraded or restored the operating system of the waiting node.")
     var systemDone = false
 
-    @Option(help: ArgumentHelp("A resource or group that may stay stopped while its node is away; repeatable.", valueName: "resource"))
+    @Option(
+        help: ArgumentHelp(
+            "A resource or group that may stay stopped while its node is away; repeatable.",
+            valueName: "resource"
+        )
+    )
     var allowStop: [String] = []
 
     @Option(help: ArgumentHelp("Skip a check: \(acceptable); repeatable.", valueName: "check"))

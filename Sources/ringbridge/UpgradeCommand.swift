@@ -35,7 +35,7 @@ struct UpgradeCommand: ParsableCommand {
 
         @Flag(
             name: [.long, .customLong("no-way-back")],
-            help: "Stop the last node with the old Pacemaker, once the services have proved themselves on the new system."
+            help: "Stop the last node with the old Pacemaker, once the services have survived on the new system."
         )
         var pastPointOfNoReturn = false
 

@@ -115,10 +115,8 @@ struct UpgradePlanCommand: ParsableCommand {
         }()
         let apply = "`ringbridge upgrade apply \(Shell.word(output).visible)`"
         let next = "\nThe plan is in \(output.visible). Start with \(apply); add --dry-run to read its steps first.\n"
-        print(
-            json ? try JSON.line(result) : result.report.text + (result.report.hasFailed ? "" : "\n" + result.schedule + next),
-            terminator: ""
-        )
+        let text = result.report.text + (result.report.hasFailed ? "" : "\n" + result.schedule + next)
+        print(json ? try JSON.line(result) : text, terminator: "")
         throw ExitCode(result.report.hasFailed ? 1 : 0)
     }
 
