@@ -1,22 +1,3 @@
-/// A value in the CIB that the driver changes for a while.
-package enum CIBSetting: Codable, Sendable, Hashable {
-    case property(name: String)
-    case standby(node: String)
-    case parameter(resource: String, name: String)
-    case meta(resource: String, name: String)
-}
-
-/// A setting with its value, or without one.
-package struct CIBChange: Codable, Sendable, Hashable {
-    package var setting: CIBSetting
-    package var value: String?
-
-    package init(_ setting: CIBSetting, _ value: String?) {
-        self.setting = setting
-        self.value = value
-    }
-}
-
 /// A message from the driver to a node. Each request can be repeated.
 package enum AgentRequest: Codable, Sendable {
     case query(NodeQuery)

@@ -110,22 +110,3 @@ extension NodeChange {
         return commands.map { Operation(.run($0 + ["\(option)=\(port)/udp"]), if: .portRecorded(port)) }
     }
 }
-
-extension CIBChange {
-    /// Pacemaker's own tools never raise the CIB's schema. Names are always values of options.
-    fileprivate var command: [String] {
-        let update = value.map { "--update=\($0)" } ?? "--delete"
-        func resource(_ id: String, _ name: String) -> [String] {
-            let edit = value.map { ["--set-parameter=\(name)", "--parameter-value=\($0)"] }
-            return ["crm_resource", "--resource=\(id)"] + (edit ?? ["--delete-parameter=\(name)"])
-        }
-        switch setting {
-        case .property(let name): return ["crm_attribute", "--type=crm_config", "--name=\(name)", update]
-        case .standby(let node):
-            return ["crm_attribute", "--node=\(node)", "--lifetime=forever", "--name=standby", update]
-        case .parameter(let id, let name): return resource(id, name)
-        // Without --force the tool would change the parent or a child, if that has the attribute.
-        case .meta(let id, let name): return resource(id, name) + ["--meta", "--force"]
-        }
-    }
-}
