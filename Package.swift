@@ -13,14 +13,28 @@ let settings: [SwiftSetting] = [
 /// faster than it would run. (Unsafe flags keep a package from being used by others, who don't set the variable.)
 let optimised: [SwiftSetting] = Context.environment["RINGBRIDGE_OPTIMISED"] == nil ? [] : [.unsafeFlags(["-O", "-assert-config", "Debug"])]
 
+/// The directories of Sources, which are the sections of docs/architecture.md.
+enum Layer: String {
+    case foundations = "Foundations"
+    case protocols = "Protocols"
+    case upgrades = "Upgrades"
+    case analysis = "Analysis"
+    case host = "Host"
+    case programs = "Programs"
+    case testing = "Testing"
+    case system = "System"
+
+    func path(_ module: String) -> String { "Sources/\(rawValue)/\(module)" }
+}
+
 /// A module and what it may import. A module imports only modules that stand above it in this file.
-func module(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-    .target(name: name, dependencies: dependencies, swiftSettings: settings)
+func module(_ name: String, in layer: Layer, _ dependencies: [Target.Dependency] = []) -> Target {
+    .target(name: name, dependencies: dependencies, path: layer.path(name), swiftSettings: settings)
 }
 
 /// A module that packets go through.
-func hotModule(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-    .target(name: name, dependencies: dependencies, swiftSettings: settings + optimised)
+func hotModule(_ name: String, in layer: Layer, _ dependencies: [Target.Dependency] = []) -> Target {
+    .target(name: name, dependencies: dependencies, path: layer.path(name), swiftSettings: settings + optimised)
 }
 
 func tests(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
@@ -66,43 +80,48 @@ let package = Package(
     ],
     targets: [
         // Bytes and engine contracts.
-        hotModule("WireFormat"),
-        hotModule("EngineKit", ["WireFormat"]),
+        hotModule("WireFormat", in: .foundations),
+        hotModule("EngineKit", in: .foundations, ["WireFormat"]),
 
         // Protocols: layouts.
-        hotModule("CmanWire", ["WireFormat"]),
-        hotModule("TotemWire", ["WireFormat"]),
-        .systemLibrary(name: "CCrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
-        hotModule("TotemSecurity", ["WireFormat", "CCrypto"]),
+        hotModule("CmanWire", in: .protocols, ["WireFormat"]),
+        hotModule("TotemWire", in: .protocols, ["WireFormat"]),
+        .systemLibrary(name: "CCrypto", path: Layer.system.path("CCrypto"), pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
+        hotModule("TotemSecurity", in: .protocols, ["WireFormat", "CCrypto"]),
 
         // Protocols: engines without I/O.
-        hotModule("CmanNode", ["CmanWire", "EngineKit", "WireFormat"]),
-        hotModule("TotemNode", ["TotemWire", "EngineKit", "WireFormat"]),
-        hotModule("KnetNode", ["TotemSecurity", "TotemWire", "EngineKit", "WireFormat"]),
-        hotModule("ClusterServices", ["TotemNode", "TotemWire", "EngineKit", "WireFormat"]),
+        hotModule("CmanNode", in: .protocols, ["CmanWire", "EngineKit", "WireFormat"]),
+        hotModule("TotemNode", in: .protocols, ["TotemWire", "EngineKit", "WireFormat"]),
+        hotModule("KnetNode", in: .protocols, ["TotemSecurity", "TotemWire", "EngineKit", "WireFormat"]),
+        hotModule("ClusterServices", in: .protocols, ["TotemNode", "TotemWire", "EngineKit", "WireFormat"]),
 
         // The bridge: translation, and its adapters to the engines.
-        hotModule("Bridging", ["EngineKit"]),
-        hotModule("Sides", ["Bridging", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire", "EngineKit", "WireFormat"]),
+        hotModule("Bridging", in: .protocols, ["EngineKit"]),
+        hotModule(
+            "Sides",
+            in: .protocols,
+            ["Bridging", "CmanNode", "CmanWire", "ClusterServices", "TotemNode", "TotemWire", "EngineKit", "WireFormat"]
+        ),
 
         // The relay: one ring over two wires.
-        hotModule("RingRelay", ["KnetNode", "TotemWire", "EngineKit", "WireFormat"]),
+        hotModule("RingRelay", in: .protocols, ["KnetNode", "TotemWire", "EngineKit", "WireFormat"]),
 
         // The gateway: CPG groups between two rings.
-        hotModule("RingGateway", ["ClusterServices", "TotemNode", "EngineKit", "WireFormat", "TotemWire"]),
+        hotModule("RingGateway", in: .protocols, ["ClusterServices", "TotemNode", "EngineKit", "WireFormat", "TotemWire"]),
 
         // Packets.
-        .systemLibrary(name: "CPcap", pkgConfig: "libpcap", providers: [.apt(["libpcap-dev"])]),
-        .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
-        .systemLibrary(name: "CZstd", pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
-        .systemLibrary(name: "CLZ4", pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
-        .systemLibrary(name: "CBzip2", providers: [.apt(["libbz2-dev"])]),
-        hotModule("Captures", ["WireFormat", "CPcap", "CZlib", "CZstd", "CLZ4"]),
-        hotModule("Dissection", ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "CBzip2", "WireFormat"]),
+        .systemLibrary(name: "CPcap", path: Layer.system.path("CPcap"), pkgConfig: "libpcap", providers: [.apt(["libpcap-dev"])]),
+        .systemLibrary(name: "CZlib", path: Layer.system.path("CZlib"), pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+        .systemLibrary(name: "CZstd", path: Layer.system.path("CZstd"), pkgConfig: "libzstd", providers: [.apt(["libzstd-dev"])]),
+        .systemLibrary(name: "CLZ4", path: Layer.system.path("CLZ4"), pkgConfig: "liblz4", providers: [.apt(["liblz4-dev"])]),
+        .systemLibrary(name: "CBzip2", path: Layer.system.path("CBzip2"), providers: [.apt(["libbz2-dev"])]),
+        hotModule("Captures", in: .analysis, ["WireFormat", "CPcap", "CZlib", "CZstd", "CLZ4"]),
+        hotModule("Dissection", in: .analysis, ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "CBzip2", "WireFormat"]),
         // Scripts and styles are compiled into the program, which so stays one file.
         .target(
             name: "WiresharkPlugin",
             dependencies: ["Dissection", "CmanWire", "TotemWire", "WireFormat"],
+            path: Layer.analysis.path("WiresharkPlugin"),
             resources: ["reading", "recognition", "services", "rings", "totem", "knet", "cman", "entry"].map {
                 .embedInCode("Runtime/\($0).lua")
             },
@@ -111,35 +130,40 @@ let package = Package(
         .target(
             name: "Reporting",
             dependencies: ["CCrypto"],
+            path: Layer.foundations.path("Reporting"),
             resources: [.embedInCode("Pages/house.css")],
             swiftSettings: settings
         ),
         .systemLibrary(
             name: "CArchive",
+            path: Layer.system.path("CArchive"),
             pkgConfig: "libarchive",
             providers: [.apt(["libarchive-dev", "liblzma-dev", "libbz2-dev", "nettle-dev"])]
         ),
-        module("ClusterLogs", ["CArchive"]),
+        module("ClusterLogs", in: .analysis, ["CArchive"]),
         .target(
-            name: "Analysis",
+            name: "OutageAnalysis",
             dependencies: [
                 "CmanWire", "TotemWire", "Captures", "Dissection", "WireFormat", "Reporting", "ClusterLogs", "TotemSecurity",
                 "UpgradeModel",
             ],
+            path: Layer.analysis.path("OutageAnalysis"),
             resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
             swiftSettings: settings
         ),
-        .systemLibrary(name: "CLibYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
-        module("YAMLReading", ["CLibYAML"]),
+        .systemLibrary(name: "CLibYAML", path: Layer.system.path("CLibYAML"), pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
+        module("YAMLReading", in: .foundations, ["CLibYAML"]),
         hotModule(
             "Fixtures",
+            in: .testing,
             ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection", "YAMLReading", "CZlib", "WireFormat", "Reporting"]
         ),
 
         // A network that is not there.
-        hotModule("VirtualNetworking", ["EngineKit", "WireFormat"]),
+        hotModule("VirtualNetworking", in: .testing, ["EngineKit", "WireFormat"]),
         hotModule(
             "Simulation",
+            in: .testing,
             [
                 "VirtualNetworking", "Sides", "Bridging", "RingRelay", "CmanNode", "ClusterServices", "KnetNode", "TotemNode", "TotemWire",
                 "Captures", "EngineKit", "WireFormat", "CmanWire",
@@ -147,92 +171,102 @@ let package = Package(
         ),
 
         // This host.
-        .target(name: "CLinuxNet"),
-        hotModule("LinuxRuntime", ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", .product(name: "Logging", package: "swift-log")]),
-        .systemLibrary(name: "CExpat", pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
+        .target(name: "CLinuxNet", path: Layer.system.path("CLinuxNet")),
+        hotModule(
+            "LinuxRuntime",
+            in: .host,
+            ["CLinuxNet", "EngineKit", "Reporting", "WireFormat", .product(name: "Logging", package: "swift-log")]
+        ),
+        .systemLibrary(name: "CExpat", path: Layer.system.path("CExpat"), pkgConfig: "expat", providers: [.apt(["libexpat1-dev"])]),
         module(
             "Configuration",
+            in: .foundations,
             [
                 "ClusterServices", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "YAMLReading", "CExpat", "EngineKit",
                 "WireFormat", "LinuxRuntime", "Reporting",
             ]
         ),
-        module("Applications", ["Reporting"]),
-        module("PacemakerPreflight", ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "Reporting"]),
-        module("UpgradeModel", ["EngineKit", "Reporting"]),
-        module(
-            "UpgradePreparation",
-            [
-                "Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "ClusterServices", "UpgradeModel",
-                "PacemakerPreflight", "TotemSecurity",
-            ]
-        ),
-        .target(
-            name: "Rehearsal",
-            dependencies: [
-                "UpgradePreparation", "Configuration", "Simulation", "Sides", "Bridging", "CmanNode", "ClusterServices", "RingRelay",
-                "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "UpgradeModel", "PacemakerPreflight",
-            ],
-            resources: [.embedInCode("Report/rehearsal.css")],
-            swiftSettings: settings
-        ),
         hotModule(
             "ClusterTransport",
+            in: .host,
             [
                 "Configuration", "Captures", "CLinuxNet", "CmanNode", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit",
                 "WireFormat", "LinuxRuntime", "ClusterServices", "Reporting", .product(name: "Logging", package: "swift-log"),
             ]
         ),
+        module("Applications", in: .upgrades, ["Reporting"]),
+        module("PacemakerPreflight", in: .upgrades, ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "Reporting"]),
+        module("UpgradeModel", in: .upgrades, ["EngineKit", "Reporting"]),
+        module(
+            "Preflight",
+            in: .upgrades,
+            [
+                "Configuration", "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "ClusterServices", "UpgradeModel",
+                "PacemakerPreflight", "TotemSecurity", "ClusterTransport",
+            ]
+        ),
+        .target(
+            name: "Rehearsal",
+            dependencies: [
+                "Preflight", "Configuration", "Simulation", "Sides", "Bridging", "CmanNode", "ClusterServices", "RingRelay",
+                "TotemNode", "TotemWire", "EngineKit", "WireFormat", "Reporting", "UpgradeModel", "PacemakerPreflight",
+            ],
+            path: Layer.upgrades.path("Rehearsal"),
+            resources: [.embedInCode("Report/rehearsal.css")],
+            swiftSettings: settings
+        ),
 
         // What the daemons of this host say.
         module(
             "DaemonQueries",
+            in: .host,
             ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "UpgradeModel"]
         ),
 
         // What bridges and relays report, and the client that asks them.
         module(
             "StatusAPI",
+            in: .host,
             [
                 "Bridging", "CLinuxNet", "ClusterServices", "EngineKit", "LinuxRuntime", "Reporting", "DaemonQueries", "RingRelay",
                 "UpgradeModel",
             ]
         ),
 
-        // What other hosts say when they are asked.
-        module(
-            "UpgradeSurvey",
-            ["UpgradePreparation", "Configuration", "TotemSecurity", "EngineKit", "WireFormat", "ClusterTransport", "Reporting"]
-        ),
-
         // `ringbridge upgrade`: the driver without I/O, and what runs on each node, with the relay's units compiled in.
-        module("UpgradeEngine", ["Applications", "UpgradeModel", "EngineKit", "Reporting"]),
+        module("UpgradeDriver", in: .upgrades, ["Applications", "UpgradeModel", "EngineKit", "Reporting"]),
         .target(
             name: "UpgradeAgent",
             dependencies: [
-                "UpgradeEngine", "CCrypto", "Captures", "ClusterTransport", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime",
-                "PacemakerPreflight", "Reporting", "StatusAPI", "TotemSecurity", "TotemWire", "UpgradeModel", "UpgradePreparation",
-                "UpgradeSurvey", "WireFormat", "TotemNode", "Applications",
+                "UpgradeDriver", "CCrypto", "Captures", "ClusterTransport", "Configuration", "DaemonQueries", "EngineKit", "LinuxRuntime",
+                "PacemakerPreflight", "Reporting", "StatusAPI", "TotemSecurity", "TotemWire", "UpgradeModel", "Preflight",
+                "WireFormat", "TotemNode", "Applications",
             ],
+            path: Layer.upgrades.path("UpgradeAgent"),
             resources: ["ringbridge-relay.service", "ringbridge-guard.service"].map { .embedInCode("Units/\($0)") }
                 + ["corosync", "pacemaker", "dlm"].map { .embedInCode("Units/\($0)-ringbridge.conf") },
             swiftSettings: settings
         ),
 
         // Hosts in Linux namespaces that run real daemons, and the program through which scripts control them.
-        module("Laboratory"),
-        .executableTarget(name: "ringbridge-lab", dependencies: ["Laboratory"], swiftSettings: settings),
+        module("Laboratory", in: .testing),
+        .executableTarget(
+            name: "ringbridge-lab",
+            dependencies: ["Laboratory"],
+            path: Layer.testing.path("ringbridge-lab"),
+            swiftSettings: settings
+        ),
 
         // Whether two builds of corosync can share a cluster: the cases, the wire diff, and what runs them.
-        module("CompatCases"),
-        hotModule("CompatWire", ["Dissection", "TotemSecurity", "TotemWire", "WireFormat"]),
-        .target(name: "CCompat"),
+        hotModule("CompatWire", in: .testing, ["Dissection", "TotemSecurity", "TotemWire", "WireFormat"]),
+        .target(name: "CCompat", path: Layer.system.path("CCompat")),
         .target(
             name: "Compat",
             dependencies: [
-                "CompatCases", "CompatWire", "CCompat", "Laboratory", "Captures", "Dissection", "Fixtures",
+                "CompatWire", "CCompat", "Laboratory", "Captures", "Dissection", "Fixtures",
                 "LinuxRuntime", "Reporting", "TotemWire", "WireFormat",
             ],
+            path: Layer.testing.path("Compat"),
             resources: [.embedInCode("Report/compat.css")],
             swiftSettings: settings
         ),
@@ -240,6 +274,7 @@ let package = Package(
         // Programs.
         hotModule(
             "NodeProgram",
+            in: .programs,
             [
                 "Configuration", "CmanNode", "CmanWire", "ClusterServices", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire",
                 "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "Reporting", .product(name: "Logging", package: "swift-log"),
@@ -247,14 +282,16 @@ let package = Package(
         ),
         hotModule(
             "BridgeProgram",
+            in: .programs,
             [
-                "UpgradePreparation", "Configuration", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices", "UpgradeSurvey",
+                "Preflight", "Configuration", "Sides", "Bridging", "CmanNode", "CmanWire", "ClusterServices",
                 "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime",
                 "Reporting", "StatusAPI", "UpgradeModel", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         hotModule(
             "RelayProgram",
+            in: .programs,
             [
                 "Configuration", "RingRelay", "KnetNode", "TotemNode", "TotemSecurity", "TotemWire", "EngineKit", "WireFormat",
                 "ClusterTransport", "LinuxRuntime", "Reporting", "StatusAPI", "DaemonQueries", "UpgradeModel",
@@ -262,19 +299,21 @@ let package = Package(
             ]
         ),
         .target(
-            name: "UpgradeProgram",
+            name: "UpgradeWorkstation",
             dependencies: [
-                "UpgradeEngine", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Rehearsal", "Reporting", "TotemWire",
-                "UpgradeAgent", "UpgradeModel", "UpgradePreparation", "WireFormat", "ClusterServices", "CLinuxNet",
+                "UpgradeDriver", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "Rehearsal", "Reporting", "TotemWire",
+                "UpgradeAgent", "UpgradeModel", "Preflight", "WireFormat", "ClusterServices", "CLinuxNet",
                 "Applications",
             ],
+            path: Layer.upgrades.path("UpgradeWorkstation"),
             resources: ["check", "prepare", "upgrade-system", "healthy", "common", "job", "settings", "apt", "dnf", "zypper"]
                 .map { .embedInCode("Hooks/\($0).sh") } + [.embedInCode("Report/report.css")],
             swiftSettings: settings
         ),
-        .systemLibrary(name: "CSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(name: "CSSL", path: Layer.system.path("CSSL"), pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         hotModule(
             "GatewayProgram",
+            in: .programs,
             [
                 "CSSL", "ClusterServices", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "Reporting", "RingGateway",
                 "StatusAPI", "TotemNode", "TotemWire", "UpgradeModel", "WireFormat", .product(name: "Logging", package: "swift-log"),
@@ -288,11 +327,13 @@ let package = Package(
                 "UpgradeModel", .product(name: "Logging", package: "swift-log"), .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"), .product(name: "NIOHTTP1", package: "swift-nio"),
             ],
+            path: Layer.programs.path("MonitorProgram"),
             resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")],
             swiftSettings: settings
         ),
         module(
             "RecorderProgram",
+            in: .programs,
             [
                 "Captures", "ClusterTransport", "Configuration", "EngineKit", "LinuxRuntime", "TotemWire",
                 .product(name: "Logging", package: "swift-log"),
@@ -300,21 +341,23 @@ let package = Package(
         ),
         module(
             "DemoProgram",
+            in: .programs,
             [
                 "BridgeProgram", "NodeProgram", "Captures", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI",
-                "UpgradeEngine",
+                "UpgradeDriver",
             ]
         ),
-        .target(name: "CBuild", cSettings: [.define("BUILD_COMMIT", to: "\"\(commit)\"")]),
+        .target(name: "CBuild", path: Layer.system.path("CBuild"), cSettings: [.define("BUILD_COMMIT", to: "\"\(commit)\"")]),
         .executableTarget(
             name: "ringbridge",
             dependencies: [
                 "CBuild", "CLinuxNet", "BridgeProgram", "RelayProgram", "MonitorProgram", "NodeProgram", "DemoProgram", "Configuration",
-                "Fixtures", "Analysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "UpgradePreparation", "UpgradeSurvey",
+                "Fixtures", "OutageAnalysis", "Dissection", "TotemSecurity", "WiresharkPlugin", "Preflight",
                 "Rehearsal", "ClusterServices", "Captures", "LinuxRuntime", "Reporting", "StatusAPI", "PacemakerPreflight", "UpgradeAgent",
-                "UpgradeEngine", "UpgradeProgram", "ClusterLogs", "TotemWire", "RecorderProgram", "GatewayProgram", "Compat", "CompatCases",
+                "UpgradeDriver", "UpgradeWorkstation", "ClusterLogs", "TotemWire", "RecorderProgram", "GatewayProgram", "Compat",
                 "EngineKit", "TotemNode", "WireFormat", .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
+            path: Layer.programs.path("ringbridge"),
             swiftSettings: settings
         ),
 
@@ -339,7 +382,7 @@ let package = Package(
         tests(
             "Compat",
             [
-                "Captures", "Compat", "CompatCases", "CompatWire", "Dissection", "EngineKit", "Fixtures", "TestSupport",
+                "Captures", "Compat", "CompatWire", "Dissection", "EngineKit", "Fixtures", "TestSupport",
                 "WireFormat",
             ]
         ),
@@ -398,8 +441,11 @@ let package = Package(
             swiftSettings: settings + optimised
         ),
         tests(
-            "Analysis",
-            ["TestSupport", "Analysis", "Fixtures", "Captures", "Dissection", "WireFormat", "Reporting", "ClusterLogs", "TotemSecurity"]
+            "OutageAnalysis",
+            [
+                "TestSupport", "OutageAnalysis", "Fixtures", "Captures", "Dissection", "WireFormat", "Reporting", "ClusterLogs",
+                "TotemSecurity",
+            ]
         ),
         tests("ClusterLogs", ["ClusterLogs", "EngineKit", "TestSupport"]),
         tests("Dissection", ["TestSupport", "Dissection", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "WireFormat"]),
@@ -418,17 +464,13 @@ let package = Package(
             swiftSettings: settings
         ),
         tests(
-            "UpgradePreparation",
+            "Preflight",
             [
-                "TestSupport", "UpgradePreparation", "Configuration", "TotemWire", "EngineKit", "Reporting", "KnetNode", "TotemNode",
-                "PacemakerPreflight",
+                "TestSupport", "Preflight", "Configuration", "TotemWire", "EngineKit", "Reporting", "KnetNode", "TotemNode",
+                "PacemakerPreflight", "TotemSecurity", "WireFormat", "ClusterTransport",
             ]
         ),
-        tests(
-            "UpgradeSurvey",
-            ["UpgradeSurvey", "UpgradePreparation", "Configuration", "TotemSecurity", "WireFormat", "ClusterTransport", "Reporting"]
-        ),
-        tests("Rehearsal", ["TestSupport", "Rehearsal", "UpgradePreparation", "Configuration", "Reporting", "UpgradeModel"]),
+        tests("Rehearsal", ["TestSupport", "Rehearsal", "Preflight", "Configuration", "Reporting", "UpgradeModel"]),
         tests("Reporting", ["Reporting"]),
         tests(
             "LinuxRuntime",
@@ -461,7 +503,7 @@ let package = Package(
             [
                 "TestSupport", "BridgeProgram", "Configuration", "Sides", "Bridging", "TotemNode", "TotemWire", "Captures", "CmanWire",
                 "TotemSecurity", "EngineKit", "WireFormat", "ClusterTransport", "LinuxRuntime", "StatusAPI", "Reporting",
-                "UpgradePreparation", "CmanNode", .product(name: "Logging", package: "swift-log"),
+                "Preflight", "CmanNode", .product(name: "Logging", package: "swift-log"),
             ]
         ),
         tests(
@@ -469,15 +511,15 @@ let package = Package(
             ["TestSupport", "MonitorProgram", "EngineKit", "WireFormat", "Bridging", "LinuxRuntime", "StatusAPI", "UpgradeModel"]
         ),
         .testTarget(
-            name: "UpgradeEngineTests",
-            dependencies: ["Applications", "EngineKit", "UpgradeEngine", "UpgradeModel", "Reporting"],
+            name: "UpgradeDriverTests",
+            dependencies: ["Applications", "EngineKit", "UpgradeDriver", "UpgradeModel", "Reporting"],
             exclude: ["Golden"],
             swiftSettings: settings
         ),
         tests(
-            "UpgradeProgram",
+            "UpgradeWorkstation",
             [
-                "UpgradeProgram", "EngineKit", "LinuxRuntime", "TestSupport", "UpgradeAgent", "UpgradeEngine", "DaemonQueries",
+                "UpgradeWorkstation", "EngineKit", "LinuxRuntime", "TestSupport", "UpgradeAgent", "UpgradeDriver", "DaemonQueries",
                 "UpgradeModel", "Reporting", "PacemakerPreflight", "Applications", "WireFormat",
             ]
         ),
@@ -527,7 +569,7 @@ let package = Package(
             dependencies: [
                 "Captures", "ClusterLogs", "CmanNode", "CmanWire", "CompatWire", "DaemonQueries", "Dissection", "EngineKit",
                 "KnetNode", "PacemakerPreflight", "Reporting", "RingGateway", "RingRelay", "Simulation", "TotemNode",
-                "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeEngine", "UpgradeModel", "WireFormat",
+                "TotemSecurity", "TotemWire", "UpgradeAgent", "UpgradeDriver", "UpgradeModel", "WireFormat",
                 "Applications",
             ],
             path: "Fuzzing/Sources/Fuzz",
@@ -539,7 +581,7 @@ let package = Package(
         // Whole programs against real corosync in network namespaces; needs root.
         .testTarget(
             name: "InteropTests",
-            dependencies: ["ringbridge", "Laboratory", "LaboratorySupport", "TestSupport", "Captures", "CompatCases"],
+            dependencies: ["ringbridge", "Laboratory", "LaboratorySupport", "TestSupport", "Captures", "Compat"],
             exclude: ["Client"],
             swiftSettings: settings
         ),

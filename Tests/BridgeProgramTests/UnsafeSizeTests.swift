@@ -1,8 +1,8 @@
 import Configuration
+import Preflight
 import Reporting
 import TestSupport
 import Testing
-import UpgradePreparation
 
 /// `check` says before the bridge starts whether the list of nodes can crash a kernel.
 @Suite struct UnsafeSizeTests {

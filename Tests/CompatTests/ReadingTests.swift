@@ -1,4 +1,3 @@
-import CompatCases
 import EngineKit
 import Fixtures
 import Foundation

@@ -1,5 +1,3 @@
-import CompatCases
-
 @testable import Compat
 
 /// Builds and matrices that need no daemon.

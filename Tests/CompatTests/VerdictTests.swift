@@ -1,4 +1,3 @@
-import CompatCases
 import Testing
 
 @testable import Compat

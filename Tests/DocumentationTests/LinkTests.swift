@@ -99,10 +99,12 @@ import Testing
             }
         }
         let architecture = try checkout.text("docs/architecture.md")
-        for module in Set(checkout.paths.filter { $0.hasPrefix("Sources/") }.compactMap { $0.split(separator: "/").dropFirst().first }) {
-            if architecture.places(of: "`\(module)`").isEmpty {
-                Issue.record("\(architecture.path): Sources/\(module) is in no table; say what it holds, and draw it")
-            }
+        let sources = checkout.paths.filter { $0.hasPrefix("Sources/") }.map { $0.split(separator: "/") }
+        for layer in Set(sources.map { $0[1] }) where architecture.places(of: "### \(layer)\n").isEmpty {
+            Issue.record("\(architecture.path): Sources/\(layer) has no section")
+        }
+        for module in Set(sources.map { $0[2] }) where architecture.places(of: "`\(module)`").isEmpty {
+            Issue.record("\(architecture.path): the module \(module) is in no table; add it to its layer")
         }
     }
 

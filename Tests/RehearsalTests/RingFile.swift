@@ -1,6 +1,6 @@
 import Configuration
+import Preflight
 import TestSupport
-import UpgradePreparation
 
 @testable import Rehearsal
 

@@ -1,4 +1,4 @@
-import CompatCases
+import Compat
 
 extension QuorumRule {
     /// Rings to run it in: ours first, last and in the middle, and of one kind alone.

@@ -1,4 +1,4 @@
-import CompatCases
+import Compat
 
 /// The configuration files of a ring, as the daemons of each generation want them.
 struct RingConfiguration {

@@ -1,4 +1,4 @@
-import CompatCases
+import Compat
 import Testing
 
 /// What happens in one ring: who runs what, and what befalls them, in order.

@@ -1,4 +1,4 @@
-import CompatCases
+import Compat
 import Foundation
 import LaboratorySupport
 

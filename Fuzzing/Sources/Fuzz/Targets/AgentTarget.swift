@@ -1,6 +1,6 @@
 import Applications
 import UpgradeAgent
-import UpgradeEngine
+import UpgradeDriver
 
 /// A node's output as `ringbridge upgrade` reads it, a hook's output, and the CIB and the tools' output as its agent
 /// does.

@@ -1,0 +1,208 @@
+import ArgumentParser
+import Captures
+import ClusterLogs
+import ClusterServices
+import Configuration
+import Dissection
+import EngineKit
+import Glibc
+import LinuxRuntime
+import OutageAnalysis
+import Reporting
+import TotemNode
+import TotemSecurity
+import TotemWire
+import WireFormat
+
+/// `ringbridge analyze`: what happened to a cluster, from its packets and logs.
+struct AnalyzeCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "analyze",
+        abstract: "Diagnose a cluster's outage from captures and logs.",
+        discussion: """
+            Reports each incident with its cause, the evidence, who was fenced and which services were down, worst first. Where the evidence cannot decide, it lists \
+            the possible causes and what to record next. Several captures are treated as one cluster, recorded on different hosts. See \
+            docs/analysis.md.
+            """
+    )
+
+    @OptionGroup(title: "Input")
+    var input: PacketInput
+
+    @OptionGroup(title: "Keys")
+    var keys: KeyOptions
+
+    @OptionGroup(title: "Logs")
+    var logs: LogOptions
+
+    @Option(
+        name: .customLong("config"),
+        help: ArgumentHelp("The cluster's corosync.conf, for names, links, votes and the expected members.", valueName: "file"),
+        completion: .file()
+    )
+    var configuration: String?
+
+    @Option(
+        name: .customLong("recorded-on"),
+        help: ArgumentHelp(
+            "The id, name or address of the capturing node, once for each capture. Usually detected from the packets.",
+            valueName: "node"
+        )
+    )
+    var recordedOn: [String] = []
+
+    @OptionGroup(title: "List of log lines")
+    var timeline: TimelineOptions
+
+    @Flag(name: .customLong("explain"), help: "Print the signs and rules behind each finding.")
+    var explains = false
+
+    @Flag(name: .customLong("local-time"), help: "Give times in the local time zone instead of UTC.")
+    var usesLocalTime = false
+
+    @Flag(name: .customLong("mask-addresses"), help: "Replace IP addresses and leave out the content of messages, for a public ticket.")
+    var masksAddresses = false
+
+    @Flag(name: .customLong("json"), help: "Print the report as one JSON object.")
+    var isJSON = false
+
+    @Option(
+        name: .customLong("html"),
+        help: ArgumentHelp("Also write the report, with charts, to this HTML file.", valueName: "file"),
+        completion: .file()
+    )
+    var page: String?
+
+    func validate() throws {
+        if logs.isEmpty { try input.requireInput() }
+        if let page { try PageFile.check(page) }
+    }
+
+    func run() throws {
+        // The input comes from other people. A live capture drops its own capabilities once it is open.
+        let needed: Privileges = input.interfaces.isEmpty ? .files : [.files, .frames, .network]
+        if let warning = needed.keep() { StandardError.report("ringbridge: \(warning)") }
+        let keys = try keys.load()
+        var input = input
+        let logPaths = input.files.filter(LogInput.holdsLogs)
+        input.files.removeAll(where: logPaths.contains)
+        let log = logs.isEmpty && logPaths.isEmpty ? ClusterLog() : try logs.read(also: logPaths, configuration: configuration)
+        let cluster =
+            try configuration.map { try Self.cluster(in: try ConfigurationFile.text(of: $0), file: $0) } ?? Self.commonCluster(in: log)
+        let offsets = input.paths.count > 1 ? ClockAlignment.offsets(of: input.paths) : []
+        var opened = input.paths.isEmpty && input.interfaces.isEmpty ? nil : try input.open(offsets: offsets.map { $0 ?? 0 })
+        defer { opened?.finish() }
+        var analysis = CaptureAnalysis(inputs: opened?.source.inputs ?? [], clockOffsets: offsets, keepsPackets: page != nil)
+        (analysis.cluster, analysis.recordedOn) = (cluster, recordedOn)
+        (analysis.usesLocalTime, analysis.hidesContent) = (usesLocalTime, masksAddresses)
+        analysis.explains = explains
+        analysis.timelineFilter = try timeline.filter()
+        // What came before the damage in a capture is worth a report.
+        let failure = opened.flatMap { first in
+            Self.dissect(first.source, keys: keys) { dissection, packet in
+                analysis.take(dissection, frame: packet)
+                opened?.showProgress(frame: packet.frame)
+            }
+        }
+        analysis.log = log
+        analysis.alignLog()
+        for (host, text) in log.configurations {
+            analysis.configured[host] = (try? Self.cluster(in: text, file: "corosync.conf"))?.settings
+        }
+        if let unknown = analysis.unknownRecorders.first {
+            throw ValidationError(
+                "--recorded-on \(unknown.visible): no such node in the input, or no capture left for it; give its id or address"
+            )
+        }
+        try timeline.check(against: analysis)
+        if input.interfaces.isEmpty, input.paths.allSatisfy(Self.isRegularFile), var chapters = ChapterPackets(analysis) {
+            let again = try input.open(offsets: offsets.map { $0 ?? 0 })
+            _ = Self.dissect(again.source, keys: keys) { chapters.take($0, frame: $1) }
+            analysis.chapterPackets = chapters
+        }
+        do { try write(analysis) } catch is StandardOutput.Closed { return }
+        if let failure {
+            opened?.tellOtherFailures()
+            throw failure
+        }
+    }
+
+    /// Returns the error that ended the reading, if one did.
+    private static func dissect(_ source: any PacketSource, keys: [SecurityKey], _ take: (Dissection, CapturedPacket) -> Void) -> (
+        any Error
+    )? {
+        var dissector = PacketDissector(source: source, keys: keys)
+        dissector.interest = CaptureAnalysis.interest
+        let dissection = Dissection()
+        do {
+            while let packet = try source.next() {
+                dissector.dissect(packet, into: dissection)
+                take(dissection, packet)
+            }
+        } catch {
+            return error
+        }
+        return nil
+    }
+
+    private static func isRegularFile(_ path: String) -> Bool {
+        var status = stat()
+        return path != "-" && stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+    }
+
+    private func write(_ analysis: CaptureAnalysis) throws {
+        var mask = AddressMask()
+        func finished(_ text: TextBuffer) -> String {
+            let string = String(decoding: text.bytes, as: UTF8.self)
+            return masksAddresses ? mask.apply(to: string) : string
+        }
+        var text = TextBuffer()
+        if isJSON {
+            text.append(try JSON.indented(analysis.reportWithSymptoms()))
+        } else {
+            analysis.report().append(to: &text, listsAllLines: timeline.isAskedFor)
+        }
+        var output = StandardOutput()
+        output.text.append(finished(text))
+        if let page {
+            var html = TextBuffer()
+            analysis.appendPage(to: &html)
+            try PageFile.write(finished(html), to: page)
+        }
+        try output.flush()
+    }
+
+    /// The configuration that most nodes of an archive have.
+    private static func commonCluster(in log: ClusterLog) -> ClusterDescription? {
+        let texts = Dictionary(grouping: log.configurations, by: \.text)
+        return texts.max { ($0.value.count, $0.key) < ($1.value.count, $1.key) }.flatMap { try? cluster(in: $0.key, file: "corosync.conf") }
+    }
+
+    /// Reads a file of corosync 3 or 2. Its faults may be what is being looked for, so they are tolerated. Host names are not resolved,
+    /// since this is seldom a node of that cluster.
+    private static func cluster(in text: String, file: String) throws -> ClusterDescription {
+        var conf = try CorosyncConf(tolerating: text, file: file, generation: .corosync3, knownIDs: [:])
+        if !conf.unread.isEmpty, let older = try? CorosyncConf(tolerating: text, file: file, generation: .corosync2, knownIDs: [:]),
+            older.unread.count < conf.unread.count
+        {
+            conf = older
+        }
+        var cluster = ClusterDescription(
+            nodes: conf.nodes.map {
+                .init(id: $0.id, name: $0.pacemakerName, addresses: $0.addresses.map { IPAddress($0) }, votes: $0.votes)
+            }
+        )
+        (cluster.token, cluster.expectedVotes) = (conf.timers.token.nanoseconds, conf.configuredExpectedVotes)
+        cluster.isTwoNode = conf.quorumOptions.twoNode
+        cluster.survivesWithoutMajority = conf.quorumOptions.tieBreaker != nil || conf.quorumOptions.lastManStanding
+        cluster.hasQuorumDevice = conf.entries["quorum.device.model"] != nil
+        cluster.settings["port"] = "\(conf.port)"
+        cluster.settings["timeouts"] = "\(conf.timers.token.nanoseconds / 1_000_000) ms"
+        cluster.settings["nodelist"] = conf.nodes.map(\.id).sorted().map { "\($0)" }.joined(separator: " ")
+        // What secauth implies depends on the version.
+        let implied: String? = conf.entries["totem.secauth"] == nil ? "none" : nil
+        cluster.settings["cipher"] = conf.entries["totem.crypto_cipher"]?.value ?? implied
+        cluster.settings["hash"] = conf.entries["totem.crypto_hash"]?.value ?? implied
+        return cluster
+    }
+}

@@ -1,0 +1,105 @@
+import ArgumentParser
+import Compat
+import FoundationEssentials
+
+/// `ringbridge compat`: whether builds of corosync can share a cluster.
+struct CompatCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "compat",
+        abstract: "Test whether two builds of corosync can share a cluster.",
+        discussion: """
+            Runs mixed clusters of the builds in namespaces, through upgrades and faults, and prints a matrix of the results and the \
+            differences on the wire. A build is an install prefix, a root directory such as /, or 'ours' for Ringbridge's own member. Needs \
+            root, iproute2 and nftables. Exit status: 0 every cell passed, is unsupported, or has its known result, 1 a cell has another \
+            result, 2 the arguments cannot be used or the laboratory failed. See docs/compat.md.
+            """
+    )
+
+    @Argument(help: ArgumentHelp("The cases to run; all by default. --list shows them.", valueName: "case"))
+    var cases: [CompatCase] = []
+
+    @Option(help: ArgumentHelp("The build that the cluster runs today.", valueName: "build"), completion: .directory)
+    var old: String?
+
+    @Option(help: ArgumentHelp("The build that it is upgraded to.", valueName: "build"), completion: .directory)
+    var new: String?
+
+    @Option(
+        help: ArgumentHelp("A named build, oldest first. All pairs are run; a single build is paired with itself.", valueName: "name=build")
+    )
+    var build: [String] = []
+
+    @Flag(help: "Run the old build over udpu, and the new one over knet behind the relay.")
+    var relay = false
+
+    @Option(help: ArgumentHelp("Run the cases with this kind of corosync.conf; repeatable.", valueName: "profile"))
+    var profile: [CompatProfile] = []
+
+    @Flag(help: "Run every case with every profile.")
+    var all = false
+
+    @Option(help: ArgumentHelp("Give only this build the lowest node id; by default each has it once.", valueName: "build"))
+    var representative: BuildRole?
+
+    @Option(name: .customLong("repeat"), help: ArgumentHelp("Run every cell this many times.", valueName: "count"))
+    var repetitions = 1
+
+    @Option(
+        help: ArgumentHelp("Known results, such as the known.yaml of an earlier run. Only changes fail.", valueName: "file"),
+        completion: .file()
+    )
+    var expect: String?
+
+    @Option(
+        help: ArgumentHelp("A new or empty directory for the results; compat-<Unix time> by default.", valueName: "directory"),
+        completion: .directory
+    )
+    var output: String?
+
+    @Option(help: ArgumentHelp("How many clusters run at a time; by default up to 8 for each CPU.", valueName: "count"))
+    var jobs: Int?
+
+    @Option(help: ArgumentHelp("How long a cluster may take to settle after a step.", valueName: "seconds"))
+    var timeout = 40
+
+    @Flag(help: "List the cases, and run nothing.")
+    var list = false
+
+    func validate() throws {
+        guard list || (build.isEmpty ? old != nil && new != nil : old == nil && new == nil) else {
+            throw ValidationError("name the builds with either --old and --new, or --build")
+        }
+        guard !all || profile.isEmpty else { throw ValidationError("--all selects every profile; leave out --all or --profile") }
+        for (option, value, range) in [("repeat", repetitions, 1...1000), ("jobs", jobs ?? 1, 1...64), ("timeout", timeout, 15...3600)]
+        where !range.contains(value) {
+            throw ValidationError("--\(option) needs a number from \(range.lowerBound) to \(range.upperBound), not \(value)")
+        }
+    }
+
+    func run() throws {
+        guard !list else { return print(CompatCase.listing, terminator: "") }
+        var builds = try build.map { try Build(argument: $0) }
+        if let old, let new { builds = [try Build(name: "old", location: old), try Build(name: "new", location: new)] }
+        let program = CompatProgram(
+            path: try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe"),
+            version: Version.text
+        )
+        let directory = output ?? "compat-\(Int(Date().timeIntervalSince1970))"
+        var matrix = MatrixRun(builds: builds, program: program, output: directory)
+        matrix.selection.cases = cases
+        matrix.selection.profiles = all ? CompatProfile.allCases : profile
+        matrix.selection.representative = representative
+        matrix.selection.throughRelay = relay
+        matrix.known = try expect.map { try KnownResults(contentsOf: $0) }
+        (matrix.repetitions, matrix.timeout) = (repetitions, timeout)
+        if let jobs { matrix.jobs = jobs }
+        let report = try matrix.run { StandardError.write($0 + "\n") }
+        StandardError.write("written: \(directory)/index.html, results.json, junit.xml, matrix.txt, known.yaml\n\n")
+        print(report.text, terminator: "")
+        throw ExitCode(report.exitStatus)
+    }
+}
+
+extension CompatCase: ExpressibleByArgument {}
+extension CompatProfile: ExpressibleByArgument {}
+extension BuildRole: ExpressibleByArgument {}

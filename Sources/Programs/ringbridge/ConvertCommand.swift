@@ -1,0 +1,98 @@
+import ArgumentParser
+import Configuration
+import Glibc
+import PacemakerPreflight
+import Preflight
+import Reporting
+
+/// `ringbridge convert`: a corosync.conf for corosync 3 from that of corosync 2.
+struct ConvertCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "convert",
+        abstract: "Convert the corosync.conf of a corosync 2 cluster for corosync 3.",
+        discussion: """
+            For a rolling upgrade. Writes the new file to standard output, and what changed, why, and what is left to do to standard \
+            error. It never overwrites its input. Run it once, and copy the result to every node. See docs/preparing.md.
+            """
+    )
+
+    @Argument(help: ArgumentHelp("The current corosync.conf of the nodes.", valueName: "file"), completion: .file())
+    var old: String
+
+    @Option(help: ArgumentHelp("Write the new file here instead of to standard output.", valueName: "file"), completion: .file())
+    var output: String?
+
+    @Flag(help: "Overwrite existing --output and --old-copy files.")
+    var force = false
+
+    @Flag(help: "Keep transport udpu instead of changing to knet.")
+    var udpu = false
+
+    @Option(
+        help: ArgumentHelp(
+            "For an old file without a nodelist: the output of `corosync-cmapctl` from a running node.",
+            valueName: "file"
+        ),
+        completion: .file()
+    )
+    var members: String?
+
+    @Option(
+        help: ArgumentHelp("With --members: write the old file here with a nodelist, for `check` and the relay.", valueName: "file"),
+        completion: .file()
+    )
+    var oldCopy: String?
+
+    @OptionGroup var pacemaker: PacemakerOptions
+
+    func run() throws {
+        let files = ConversionFiles(
+            old: old,
+            members: members,
+            cib: pacemaker.cib ?? PacemakerCIB.standardPath,
+            oldCopy: oldCopy,
+            output: output
+        )
+        let conversion = try files.convert(to: udpu ? .udpu : .knet, cib: try pacemaker.read(), replaces: force)
+        if output == nil { try Self.print(conversion.text) }
+        StandardError.write(conversion.report)
+    }
+
+    func validate() throws {
+        guard !force || output != nil || oldCopy != nil else {
+            throw ValidationError("--force needs --output or --old-copy")
+        }
+        guard (members == nil) == (oldCopy == nil) else {
+            throw ValidationError("--members and --old-copy must be given together: the relay needs a copy of the old file with a nodelist")
+        }
+    }
+
+    private static func print(_ text: String) throws {
+        // Comments may hold anything; a file gets them as they are.
+        let isShown = isatty(STDOUT_FILENO) == 1
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { isShown ? String($0).visible : String($0) }
+        Swift.print(lines.joined(separator: "\n"), terminator: "")
+        guard fflush(nil) == 0 else {
+            throw ConfigurationError(
+                ConfigurationPlace(file: "standard output"),
+                "cannot be written: \(String(cString: strerror(errno)))",
+                remedy: "check the free space"
+            )
+        }
+    }
+}
+
+/// What the commands before an upgrade know of Pacemaker.
+struct PacemakerOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Pacemaker's CIB as a file; by default the live CIB, or else \(PacemakerCIB.standardPath).",
+            valueName: "file"
+        ),
+        completion: .file()
+    )
+    var cib: String?
+
+    /// What there is; nil when the operator names none and this host has none that may be read.
+    func read() throws -> PacemakerCIB? { try PacemakerCIB.named(cib) }
+}

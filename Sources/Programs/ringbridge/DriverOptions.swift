@@ -1,0 +1,147 @@
+import ArgumentParser
+import Reporting
+import UpgradeDriver
+import UpgradeWorkstation
+
+/// The directory of an upgrade.
+struct PlanArgument: ParsableArguments {
+    @Argument(help: "The directory that `ringbridge upgrade plan` has written.", completion: .directory)
+    var directory: String
+}
+
+/// The checks that the administrator overrides. Given to `plan`, they hold for all runs.
+struct CheckOverrides: ParsableArguments {
+    private static let acceptable = Check.acceptable.map(\.rawValue).joined(separator: ", ")
+
+    @Option(
+        help: ArgumentHelp(
+            "A resource or group that may stay stopped while its node is away; repeatable.",
+            valueName: "resource"
+        )
+    )
+    var allowStop: [String] = []
+
+    @Option(help: ArgumentHelp("Skip a check: \(acceptable); repeatable.", valueName: "check"))
+    var accept: [String] = []
+
+    var accepted: [Check] { accept.compactMap(Check.init) }
+
+    func validate() throws {
+        guard Set(accept).isSubset(of: Check.acceptable.map(\.rawValue)) else {
+            throw ValidationError("--accept takes one of \(Self.acceptable)")
+        }
+    }
+}
+
+/// What `apply`, `rollback` and `finish` share.
+struct DriverOptions: ParsableArguments {
+    private static let defaults = Driver.Options()
+
+    @OptionGroup var plan: PlanArgument
+
+    @Flag(help: "Confirm that you have upgraded or restored the operating system of the waiting node.")
+    var systemDone = false
+
+    @OptionGroup var overrides: CheckOverrides
+
+    @Option(help: ArgumentHelp("How long to wait for a gate to pass.", valueName: "seconds"))
+    var timeout = Int(defaults.timeout)
+
+    @Option(help: ArgumentHelp("How long to wait for a hook. It is never killed.", valueName: "seconds"))
+    var hookTimeout = Int(defaults.hookTimeout)
+
+    @Option(help: ArgumentHelp("How long to wait for a replica that is catching up.", valueName: "seconds"))
+    var syncTimeout = Int(defaults.syncTimeout)
+
+    @Option(help: ArgumentHelp("How long the cluster must be healthy before the next node.", valueName: "seconds"))
+    var settle = Int(defaults.settle)
+
+    @Flag(help: "Take over the nodes' locks from a driver that is no longer running.")
+    var takeOver = false
+
+    @Flag(help: "Print one JSON object for each event, and one for the result.")
+    var json = false
+
+    func validate() throws {
+        let week = 604_800
+        guard [timeout, hookTimeout, syncTimeout].allSatisfy((1...week).contains), (0...week).contains(settle) else {
+            throw ValidationError("the timeouts need 1 to \(week) seconds, and --settle 0 to \(week)")
+        }
+    }
+
+    var options: Driver.Options {
+        var options = Driver.Options()
+        options.timeout = Double(timeout)
+        options.hookTimeout = Double(hookTimeout)
+        options.syncTimeout = Double(syncTimeout)
+        options.settle = Double(settle)
+        options.isSystemDone = systemDone
+        options.expendable = overrides.allowStop
+        options.takesOver = takeOver
+        options.accepted = overrides.accepted
+        return options
+    }
+
+    /// Runs `body` as the plan's only driver, and exits with its outcome. `release` corrects the plan's.
+    func run(_ options: Driver.Options, node: String? = nil, release: String? = nil, _ body: (Driver) throws -> DriverOutcome) throws {
+        try withPlan(node: node) { directory, rollout, display in
+            try directory.acquire()
+            var rollout = rollout
+            if let release {
+                guard rollout.system != nil else { throw ValidationError("--release: this plan keeps the systems") }
+                rollout.system?.release = release
+                try directory.save(rollout)
+            }
+            let site = Workstation(for: rollout, in: directory, version: Version.text, listener: display.show)
+            try display.start { [path = directory.path, hooks = site.hooks] in
+                let progress = try? PlanDirectory(path).progress()
+                return progress?.interruptionNotice(hooks: hooks) ?? "Run `ringbridge upgrade status`."
+            }
+            let driver = Driver(rollout, progress: try directory.progress(), site: site, options: options)
+            var outcome = try body(driver)
+            if outcome.outcome != .unusable {
+                do {
+                    try directory.save(driver.report(of: outcome))
+                    outcome.notes.append("The report for the change ticket is \(directory.path)/\(PlanDirectory.runPage).")
+                } catch {
+                    outcome.notes.append("The report could not be written: \(error).")
+                }
+            }
+            throw outcome
+        }
+    }
+
+    /// Prints the remaining steps. It takes no lock, so it also works beside a running driver.
+    func dryRun(_ options: Driver.Options) throws {
+        try withPlan(node: options.node) { directory, rollout, _ in
+            let site = Workstation(for: rollout, in: directory, version: Version.text) { _ in }
+            let listing = try Driver(rollout, progress: try directory.progress(), site: site, options: options).dryRun()
+            print(json ? try JSON.line(listing) : listing.text, terminator: "")
+        }
+    }
+
+    /// Opens and checks the plan. If `body` throws an outcome, this prints it and exits with its status.
+    private func withPlan(node: String?, _ body: (PlanDirectory, UpgradePlan, DriverDisplay) throws -> Void) throws {
+        let display = DriverDisplay(json: json) { Terminal.width }
+        do {
+            let directory = try PlanDirectory(plan.directory)
+            let rollout = try directory.plan()
+            if let node, rollout[node] == nil {
+                let names = rollout.order.joined(separator: ", ")
+                throw ValidationError("the plan has no node \(node); it has \(names)".visible)
+            }
+            guard node == nil || rollout.method != .reload else {
+                throw ValidationError("a reload changes all nodes together: do not name a node")
+            }
+            if try !directory.progress().hasEnded {
+                try rollout.checkInputs()
+                try rollout.requireHooks()
+            }
+            try body(directory, rollout, display)
+        } catch let error where json || error is DriverOutcome {
+            let outcome = error as? DriverOutcome ?? DriverOutcome(.unusable, "\(error)")
+            display.show(outcome)
+            throw ExitCode(outcome.exitStatus)
+        }
+    }
+}

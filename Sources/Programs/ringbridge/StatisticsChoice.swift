@@ -1,0 +1,46 @@
+import ArgumentParser
+import Dissection
+import OutageAnalysis
+
+/// What `-z` names: a table, and with `NAME,SECONDS` how often it has a line.
+struct StatisticsChoice: ExpressibleByArgument {
+    private let argument: String
+
+    init(argument: String) { self.argument = argument }
+
+    static var allValueStrings: [String] { StatisticsKind.allCases.map(\.rawValue) + ClusterStatistics.Kind.allCases.map(\.rawValue) }
+
+    private var name: String { argument.split(separator: ",", maxSplits: 1).first.map(String.init) ?? "" }
+
+    /// Nanoseconds of an interval; nil when none is given, and below zero when it is none.
+    private var interval: Int64? {
+        guard let comma = argument.firstIndex(of: ",") else { return nil }
+        guard let seconds = Double(argument[argument.index(after: comma)...]), seconds >= 0.001, seconds <= 1e9 else { return -1 }
+        return Int64(seconds * 1e9)
+    }
+
+    func validate() throws {
+        if let kind = ClusterStatistics.Kind(rawValue: name) {
+            guard let interval else { return }
+            guard kind.hasIntervals else { throw ValidationError("-z \(name) prints a line for each change, and accepts no interval") }
+            guard interval > 0 else {
+                throw ValidationError("-z \(argument): give an interval in seconds after the comma, as in \(name),1")
+            }
+            return
+        }
+        if StatisticsKind(rawValue: argument) != nil { return }
+        let advice =
+            switch name {
+            case "io": "use `-z ring,1` for ring packets per second, or `-z types` for packets by type"
+            case "conv", "endpoints": "use `-z conversations`"
+            default: "use one of \(Self.allValueStrings.joined(separator: ", "))"
+            }
+        throw ValidationError("-z \(argument): there are no such statistics; \(advice)")
+    }
+
+    /// Counters at zero.
+    func makeStatistics() -> any PacketStatistics {
+        if let kind = ClusterStatistics.Kind(rawValue: name) { return ClusterStatistics(kind, interval: interval) }
+        return (StatisticsKind(rawValue: argument) ?? .types).makeStatistics()
+    }
+}

@@ -1,0 +1,152 @@
+import ArgumentParser
+import Glibc
+import PacemakerPreflight
+import RelayProgram
+import Reporting
+import UpgradeAgent
+import UpgradeDriver
+import UpgradeWorkstation
+
+/// `ringbridge upgrade`: a whole rolling upgrade, driven over ssh.
+struct UpgradeCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "upgrade",
+        abstract: "Plan a rolling upgrade, and apply it to one node at a time over ssh.",
+        discussion: """
+            Run it on a workstation outside the cluster. Every subcommand can be interrupted and repeated. \
+            Exit status: 0 done or holding as planned, 1 a check, gate or hook failed, 2 the arguments or the plan cannot be used, \
+            3 a node waits for you to upgrade its system, 4 a replica waits for a command of yours. See docs/rolling-upgrade.md.
+            """,
+        subcommands: [UpgradePlanCommand.self, Apply.self, Status.self, Pause.self, Rollback.self, Finish.self, Step.self]
+    )
+
+    struct Apply: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Upgrade nodes until the next hold, or resume an interrupted run.",
+            discussion: "It holds before the point of no return and, except in a patch run, after the first node, so that you can test it."
+        )
+
+        @OptionGroup var driver: DriverOptions
+
+        @Option(help: ArgumentHelp("Upgrade at most this many nodes.", valueName: "count"))
+        var limit: Int?
+
+        @Option(help: ArgumentHelp("Work on this node only, and refuse if another one is next.", valueName: "name"))
+        var node: String?
+
+        @Flag(
+            name: [.long, .customLong("no-way-back")],
+            help: "Stop the last node with the old Pacemaker, once the services have survived on the new system."
+        )
+        var pastPointOfNoReturn = false
+
+        @Option(help: ArgumentHelp("Begin no node that is not expected back by then: \(Deadline.forms).", valueName: "time"))
+        var deadline: String?
+
+        @Option(help: ArgumentHelp("How long a node is expected to need. (default: from the nodes so far)", valueName: "seconds"))
+        var nodeTime: UInt32?
+
+        @Option(help: ArgumentHelp("Correct the plan's --release.", valueName: "release"))
+        var release: String?
+
+        @Flag(help: "Print every remaining step with its gates and commands, and change nothing.")
+        var dryRun = false
+
+        func validate() throws {
+            guard limit ?? 1 > 0 else { throw ValidationError("--limit needs a number of 1 or more") }
+            if deadline != nil, deadlineTime == nil { throw ValidationError("--deadline needs \(Deadline.forms)") }
+            if let release, let error = ReleaseName.error(in: release) { throw ValidationError("--release \(release): \(error)".visible) }
+        }
+
+        private var deadlineTime: Double? { deadline.flatMap { Deadline.parse($0, now: Double(time(nil))) } }
+
+        func run() throws {
+            var options = driver.options
+            options.deadline = deadlineTime
+            options.nodeTime = nodeTime.map(Double.init)
+            options.limit = limit
+            options.node = node
+            options.passesPointOfNoReturn = pastPointOfNoReturn
+            if dryRun { return try driver.dryRun(options) }
+            try driver.run(options, node: node, release: release) { try $0.apply() }
+        }
+    }
+
+    struct Rollback: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Roll back one node, or the whole cluster.",
+            discussion: "After the point of no return it prints the procedure that needs downtime."
+        )
+
+        @OptionGroup var driver: DriverOptions
+
+        @Argument(help: "The node. Without one, all nodes are rolled back and the upgrade ends.")
+        var node: String?
+
+        func run() throws { try driver.run(driver.options, node: node) { try $0.rollBack(node) } }
+    }
+
+    struct Finish: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Remove the relays, and restore what the upgrade has changed.")
+
+        @OptionGroup var driver: DriverOptions
+
+        @Flag(help: "Then restart the cluster stack on one node at a time, so that corosync drops the relay's smaller netmtu.")
+        var restart = false
+
+        func run() throws { try driver.run(driver.options) { try $0.finish(restarts: restart) } }
+    }
+
+    struct Status: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Show the progress of the upgrade and the current state of the nodes.")
+
+        @OptionGroup var plan: PlanArgument
+
+        @Flag(help: "Print one JSON object.")
+        var json = false
+
+        func run() throws {
+            let directory = try PlanDirectory(plan.directory)
+            let rollout = try directory.plan()
+            try rollout.checkInputs()
+            let site = Workstation(for: rollout, in: directory, version: Version.text) { _ in }
+            let driver = Driver(rollout, progress: try directory.progress(), site: site)
+            let status = try driver.status(isRunning: directory.isBeingDriven, current: directory.currentStep)
+            let text = json ? try JSON.line(status) : status.text { DriverDisplay.clock($0, format: "%F %T") }
+            print(text, terminator: "")
+            throw ExitCode(status.problems.isEmpty ? 0 : 1)
+        }
+    }
+
+    struct Pause: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Pause a running `apply` once its node is back in the cluster.")
+
+        @OptionGroup var plan: PlanArgument
+
+        func run() throws {
+            let directory = try PlanDirectory(plan.directory)
+            _ = try directory.plan()
+            guard directory.isBeingDriven else { return print("No driver is running, so there is nothing to pause.") }
+            try directory.requestPause()
+            print("The driver will pause once its node is back, unless exactly half of the nodes run a relay then.")
+        }
+    }
+
+    struct Step: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "What the driver runs on a node.", shouldDisplay: false)
+
+        @Argument(help: "The path of this program on the node.")
+        var program: String
+
+        @Argument(help: "The file to install at that path before the first change.")
+        var source: String?
+
+        func run() throws {
+            let relay = Agent.RelayCommands(
+                reopen: { _ = try Reopening.run(patience: 3) },
+                moveCIBAside: { _ = try CIBFolder(path: CIBFolder.standardPath).moveAway() }
+            )
+            try Agent(program: program, source: source, relay: relay).serve()
+        }
+    }
+}

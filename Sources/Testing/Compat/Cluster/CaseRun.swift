@@ -1,0 +1,335 @@
+import Glibc
+
+/// Takes a cluster through the steps of a case, and judges it by what the daemons tell their tools and clients.
+final class CaseRun {
+    /// The memberships of two or more nodes that the daemons have agreed on, in order.
+    private(set) var rings: [[UInt32]] = []
+    /// Whether two or more nodes have received each other's messages.
+    private(set) var hasExchanged = false
+
+    private let trial: Trial
+    private let cluster: Cluster
+    private var roles: [Int: BuildRole] = [:]
+    private var partition: [[Int]]?
+    private var configVersion = 2
+    private var loads = 0
+    private var ledger = VoteLedger()
+    /// The running nodes whose CPG client has left the group.
+    private var clientless: Set<Int> = []
+    /// Where each node's log stood after the last step.
+    private var marks: [Int: (node: Cluster.Node, position: Int)] = [:]
+
+    init(_ trial: Trial, on cluster: Cluster) {
+        (self.trial, self.cluster) = (trial, cluster)
+        for node in allNodes { roles[node] = trial.scenario.initialRole(of: node, representative: trial.representative) }
+    }
+
+    private var allNodes: [Int] { Array(1...trial.scenario.nodes) }
+
+    /// The groups of running nodes that can reach each other.
+    private var parts: [[Int]] { (partition ?? [allNodes]).map { $0.filter { cluster.nodes[$0] != nil } }.filter { !$0.isEmpty } }
+
+    private func clients(in part: [Int]) -> [Int] { part.filter { !clientless.contains($0) } }
+
+    /// Runs every step, and throws at the first that fails.
+    func run() throws {
+        let steps = trial.scenario.steps(nodes: trial.scenario.nodes, representative: trial.representative)
+        try step("form the ring") { try start(ClusterStep.initialNodes(of: steps, nodes: trial.scenario.nodes)) }
+        for next in steps { try step(next.description) { try perform(next) } }
+        for node in allNodes {
+            guard let complaint = cluster.log(of: node).rejectedPacket else { continue }
+            throw RunFailure(.failed, "\(cluster.name(node)) has dropped a packet: \(complaint)")
+        }
+    }
+
+    private func step(_ name: String, _ action: () throws -> Void) throws {
+        cluster.beginStep(name)
+        do {
+            // A daemon that stops behind its client's messages may fail to announce that it leaves, which changes the votes.
+            if trial.scenario.rule == nil {
+                for node in clients(in: allNodes) {
+                    cluster.nodes[node]?.member.send(nextLoad(count: 10, size: 300), inParts: false)
+                }
+                try cluster.serve()
+            }
+            try action()
+            try awaitAgreement(of: parts)
+            for part in parts.map(clients) {
+                try exchange(count: 3, size: 2000, among: part)
+                try compareProcesses(in: part)
+            }
+            try compareDeliveries()
+        } catch let failure as RunFailure where failure.kind == .failed {
+            throw RunFailure(.failed, "\(name): \(failure.reason)")
+        }
+    }
+
+    // MARK: Steps
+
+    private func perform(_ step: ClusterStep) throws {
+        switch step {
+        case .start(let node): try start([node])
+        case .install(let node, let role):
+            roles[node] = role
+            try start([node])
+        case .leave(let node): try cluster.stop(node, signal: SIGTERM)
+        case .kill(let node): try cluster.stop(node, signal: SIGKILL)
+        case .restartQuickly(let node):
+            try cluster.stop(node, signal: SIGKILL)
+            try start([node])
+        case .joinStale(let node): try joinStale(node)
+        case .reload: try reload()
+        case .changeKey:
+            try cluster.installNewKey()
+            try reload()
+        case .request(let request, let node): try perform(request, on: node)
+        case .sendInParts: try exchange(count: 1, size: 8000, among: allNodes, inParts: true)
+        case .pause(let node, let isLong): try pause(node, isLong: isLong)
+        case .part(let groups):
+            partition = groups
+            try cluster.separate(groups[0], from: groups[1])
+        case .heal, .restoreLink:
+            partition = nil
+            try cluster.drop([])
+        case .fail(let network): try cluster.drop(["ip saddr \(Trial.address(of: 0, link: network))/24"])
+        case .lose(let percent):
+            // Two lost pings in a row take a knet link down, which 5 % causes every few seconds.
+            try cluster.drop(["meta l4proto udp numgen random mod 100 < \(trial.usesKnet ? min(percent, 2) : percent)"])
+            try exchange(count: 50, size: 1000, among: allNodes)
+            try cluster.drop([])
+        case .burst(let count, let bytes): try exchange(count: count, size: bytes, among: allNodes)
+        case .expect(let votes, let node): try cluster.nodes[node]?.member.setExpectedVotes(votes)
+        case .quorum(let quorum, let nodes):
+            for node in nodes {
+                try ask {
+                    let found = try cluster.nodes[node]?.member.report().quorum ?? RingQuorum()
+                    return found == quorum ? nil : "\(cluster.name(node)) reports \(found); expected \(quorum)"
+                }
+            }
+        }
+    }
+
+    private func perform(_ request: NodeRequest, on node: Int) throws {
+        guard let member = cluster.nodes[node]?.member else { return }
+        try member.perform(request)
+        ledger.record(request, on: node)
+        switch request {
+        case .kill(let victim):
+            try awaitExit(of: victim)
+            // Our member gives another reason, and logs none.
+            if runsCorosync(node), runsCorosync(victim) { try awaitLog("Killed by corosync-cfgtool", on: victim) }
+        case .shutDown:
+            try awaitExit(of: node)
+            if runsCorosync(node), member.process.status != 0 {
+                throw RunFailure(.failed, "\(cluster.name(node)) \(member.ending ?? "")")
+            }
+        case .leaveGroup: try awaitDeparture(ofClientOn: node)
+        case .joinGroup:
+            clientless.remove(node)
+            marks[node] = nil
+        // The checks after every step, and the `quorum` steps, cover these.
+        case .setVotes, .cancelWaitForAll, .device: break
+        }
+    }
+
+    private func runsCorosync(_ node: Int) -> Bool { side(of: node).build.kind != .ours }
+
+    private func awaitLog(_ text: String, on node: Int) throws {
+        try ask {
+            let isLogged = cluster.log(of: node).lines.contains { $0.contains(text) }
+            return isLogged ? nil : "\(cluster.name(node)) has not logged '\(text)'"
+        }
+    }
+
+    private func awaitExit(of number: Int, despite cause: String = "the request") throws {
+        guard let node = cluster.nodes[number] else { return }
+        node.mayEnd = true
+        try cluster.wait { node.member.ending == nil ? "\(cluster.name(number)) keeps running despite \(cause)" : nil }
+        try cluster.stop(number, signal: SIGKILL)
+    }
+
+    private func awaitDeparture(ofClientOn node: Int) throws {
+        clientless.insert(node)
+        marks[node] = nil
+        try awaitAgreement(of: parts)
+        // The client's last membership must not pass for that of its successor.
+        cluster.nodes[node]?.log.entries.append(.view([]))
+        guard runsCorosync(node) else { return }
+        for other in clients(in: allNodes) {
+            guard let group = cluster.nodes[other]?.member.group, group.leaveReason != CPGGroup.processDown else {
+                continue
+            }
+            throw RunFailure(.failed, "\(cluster.name(other)) reports another reason than CPG_REASON_PROCDOWN")
+        }
+    }
+
+    private func side(of node: Int) -> Side { trial[roles[node] ?? .old] }
+
+    private func start(_ nodes: [Int]) throws {
+        for node in nodes { try cluster.launch(node, side(of: node), version: configVersion) }
+        for node in nodes { try cluster.awaitStart(of: node) }
+    }
+
+    private func joinStale(_ number: Int) throws {
+        // Isolated until its client is in the group, as the clients of a booting node are before its links come up.
+        try cluster.separate([number], from: allNodes.filter { $0 != number })
+        try cluster.launch(number, side(of: number), version: configVersion - 1)
+        try cluster.awaitStart(of: number)
+        try cluster.drop([])
+        try awaitExit(of: number, despite: "its outdated config_version")
+        // The others report their old membership until they have formed a new ring, which holds these messages back.
+        try exchange(count: 1, size: 100, among: allNodes.filter { $0 != number })
+    }
+
+    private func reload() throws {
+        configVersion += 1
+        for node in allNodes { try cluster.configure(node, side(of: node), version: configVersion) }
+        try cluster.nodes[1]?.member.reload()
+        for node in allNodes {
+            try ask {
+                let found = try cluster.nodes[node]?.member.configVersion()
+                return found == configVersion
+                    ? nil : "\(cluster.name(node)) has config_version \(found.map { "\($0)" } ?? "unset"); expected \(configVersion)"
+            }
+            try ask {
+                guard let versions = try cluster.nodes[node]?.member.announcedVersions() else { return nil }
+                let missed = allNodes.first { side(of: $0).build.announcesReloads && versions[$0] != configVersion }
+                return missed.map { "\(cluster.name(node)) has not learnt the config_version of \(cluster.name($0))" }
+            }
+        }
+    }
+
+    private func pause(_ number: Int, isLong: Bool) throws {
+        guard let node = cluster.nodes[number] else { return }
+        let (others, position) = (allNodes.filter { $0 != number }, node.log.entries.count)
+        node.member.process.signal(SIGSTOP)
+        if isLong { try awaitAgreement(of: [others]) } else { try cluster.idle(for: .milliseconds(500)) }
+        node.member.process.signal(SIGCONT)
+        guard isLong else { return }
+        try awaitAgreement(of: [allNodes])
+        try exchange(count: 1, size: 100, among: allNodes)
+        guard node.log.views(around: position).contains([UInt32(number)]) else {
+            throw RunFailure(.failed, "the CPG client of \(cluster.name(number)) was not told that it had lost the nodes \(others)")
+        }
+    }
+
+    // MARK: Judgement
+
+    /// Waits like ``Cluster/wait(until:)``, but asks only twice a second, because each question starts a process.
+    private func ask(until problem: () throws -> String?) throws {
+        try cluster.wait {
+            guard let problem = try problem() else { return nil }
+            try cluster.idle(for: .milliseconds(500))
+            return problem
+        }
+    }
+
+    /// Waits until the nodes of each part have exactly each other in the CPG group and in the quorum.
+    private func awaitAgreement(of parts: [[Int]]) throws {
+        for part in parts {
+            let ring = part.map { UInt32($0) }
+            let wanted = clients(in: part).map { UInt32($0) }
+            var ghostSince: ContinuousClock.Instant?
+            try cluster.wait {
+                let views = clients(in: part).map { (node: $0, members: cluster.nodes[$0]?.log.view ?? []) }
+                let wrong = views.first { $0.members != wanted }
+                let complaint = wrong.map { "\(cluster.name($0.node)) has the CPG members \($0.members); expected \(wanted)" }
+                guard views.allSatisfy({ Set($0.members).isSuperset(of: wanted) }) else {
+                    ghostSince = nil
+                    return complaint
+                }
+                guard let problem = try quorumProblem(in: part) else {
+                    guard let wrong else { return nil }
+                    // The ring is right, so no further membership change is under way that could correct the group.
+                    let since = ghostSince ?? .now
+                    ghostSince = since
+                    guard ContinuousClock.now < since + .seconds(10) else {
+                        throw RunFailure(
+                            .failed,
+                            "ghost member: \(cluster.name(wrong.node)) has the CPG members \(wrong.members) "
+                                + "in the ring \(ring)"
+                        )
+                    }
+                    try cluster.idle(for: .seconds(2))
+                    return complaint
+                }
+                ghostSince = nil
+                // A change of the group is worth another look at once.
+                let next = ContinuousClock.now + .milliseconds(wrong == nil ? 300 : 3000)
+                while ContinuousClock.now < next, views.allSatisfy({ cluster.nodes[$0.node]?.log.view == $0.members }) {
+                    try cluster.idle(for: .milliseconds(40))
+                }
+                return problem
+            }
+            if part.count > 1, rings.last != ring { rings.append(ring) }
+        }
+    }
+
+    private func quorumProblem(in part: [Int]) throws -> String? {
+        for node in part {
+            let report = try cluster.nodes[node]?.member.report() ?? QuorumReport()
+            if let problem = ledger.problem(in: report, of: node, part: part) {
+                return "\(cluster.name(node)) \(problem)"
+            }
+            // With a quorum rule, the steps say what must result.
+            if trial.scenario.rule == nil, report.quorum.isQuorate != (2 * part.count > allNodes.count) {
+                return
+                    "\(cluster.name(node)) is \(report.quorum.isQuorate ? "" : "not ")quorate with \(part.count) of \(allNodes.count) votes"
+            }
+        }
+        return nil
+    }
+
+    private func nextLoad(count: Int, size: Int) -> Load {
+        loads += 1
+        return Load(tag: "load\(loads)", count: count, size: size)
+    }
+
+    /// Every node sends, and must receive every message once, intact, and in its sender's order.
+    private func exchange(count: Int, size: Int, among part: [Int], inParts: Bool = false) throws {
+        let nodes = part.compactMap { number in cluster.nodes[number].map { (number: number, node: $0, start: $0.log.entries.count) } }
+        var sent: [UInt32: [DeliveryLog.Message]] = [:]
+        for (number, node, _) in nodes {
+            let load = nextLoad(count: count, size: size)
+            sent[UInt32(number)] = load.messages(of: UInt32(number))
+            node.member.send(load, inParts: inParts)
+        }
+        let wanted = Set(sent.values.joined())
+        for (number, node, start) in nodes {
+            var received: [DeliveryLog.Message] = []
+            var seen = -1
+            try cluster.wait {
+                if seen != node.log.entries.count { received = node.log.messages(since: start).filter { wanted.contains($0) } }
+                seen = node.log.entries.count
+                return received.count >= wanted.count
+                    ? nil : "\(cluster.name(number)) has received \(received.count) of \(wanted.count) messages"
+            }
+            for (sender, messages) in sent where received.filter({ $0.sender == sender }) != messages {
+                throw RunFailure(.failed, "\(cluster.name(number)) has received the messages of node \(sender) twice or out of order")
+            }
+        }
+        if nodes.count > 1 { hasExchanged = true }
+    }
+
+    /// Every client must know the other clients by their real process ids.
+    private func compareProcesses(in part: [Int]) throws {
+        let groups = part.compactMap { node in cluster.nodes[node]?.member.group.map { (node, $0) } }
+        for (node, group) in groups {
+            for (other, client) in groups where group.processes[UInt32(other)]?.contains(client.ownProcess) == false {
+                throw RunFailure(.failed, "\(cluster.name(node)) has a wrong CPG process id for \(cluster.name(other))")
+            }
+        }
+    }
+
+    private func compareDeliveries() throws {
+        let survivors = marks.filter { cluster.nodes[$0.key] === $0.value.node }.sorted { $0.key < $1.key }
+        for (one, first) in survivors {
+            for (other, second) in survivors where other > one {
+                if let difference = first.node.log.contradiction(since: first.position, with: second.node.log, since: second.position) {
+                    throw RunFailure(.failed, "\(cluster.name(one)) and \(cluster.name(other)) disagree: \(difference)")
+                }
+            }
+        }
+        marks = cluster.nodes.mapValues { ($0, $0.log.entries.count) }
+    }
+}

@@ -1,0 +1,98 @@
+/// A build, with the way in which its nodes are configured beside a certain partner.
+struct Side: Sendable, Hashable {
+    enum Wiring: String, Sendable {
+        /// knet between builds of corosync 3, and udpu if one is corosync 2.
+        case direct
+        /// The old nodes of an upgrade through the relay, over udpu.
+        case beforeRelay = "udpu"
+        /// knet behind a relay and its guard.
+        case behindRelay = "relay"
+    }
+
+    var build: Build
+    var wiring: Wiring
+    /// The dialect of the pair's older build.
+    var dialect: String
+
+    var hasCorosync2: Bool { dialect != "corosync-3" }
+
+    /// Unique among the sides of a matrix.
+    var name: String { build.name + (wiring == .direct ? "" : "@" + wiring.rawValue) + (hasCorosync2 ? "@" + dialect : "") }
+}
+
+/// What one run does. With the same side twice it is a control.
+struct Trial: Sendable, Hashable {
+    var old: Side
+    var new: Side
+    var scenario: CompatCase
+    var profile: CompatProfile
+    var representative: BuildRole
+
+    subscript(role: BuildRole) -> Side { role == .old ? old : new }
+
+    /// The same with one build on every node.
+    func alone(_ role: BuildRole) -> Trial {
+        Trial(old: self[role], new: self[role], scenario: scenario, profile: profile, representative: .old)
+    }
+
+    static func address(of node: Int, link: Int) -> String { "10.\(77 + link).2.\(node)" }
+
+    var links: Range<Int> { 0..<(profile == .twoLinks ? 2 : 1) }
+
+    var usesKnet: Bool { !old.hasCorosync2 || new.wiring == .behindRelay }
+
+    /// Why these builds cannot run the case at all; nil if they can.
+    var limitation: String? {
+        if old.wiring != .direct {
+            if profile == .defaults { return "the relay needs files that set the transport and the port" }
+            if scenario == .keyChange { return "the key cannot change while nodes use udpu" }
+        }
+        let builds = [old.build, new.build]
+        if [.keyChange, .quorumDevice, .cancelWait].contains(scenario), builds.contains(where: { $0.kind == .ours }) {
+            return "ringbridge node does not support \(scenario.rawValue)"
+        }
+        let release: [Int] =
+            switch scenario {
+            case .keyChange: [3, 1]
+            case .quorumDevice, .cancelWait, .partialMessages: [2, 4]
+            default: []
+            }
+        guard !builds.allSatisfy({ $0.isAtLeast(release) }) else { return nil }
+        return "\(scenario.rawValue) needs corosync \(release.map(String.init).joined(separator: ".")) or later"
+    }
+
+    private var quorumSettings: [String] {
+        guard scenario == .quorumDevice else { return scenario.rule?.settings ?? [] }
+        // The device is polled only once, so its vote must outlast the run.
+        return Self.section("device", ["model: net", "votes: \(VoteLedger.deviceVotes)", "timeout: 3600000"])
+    }
+
+    /// corosync.conf for nodes with this wiring.
+    func configuration(_ wiring: Side.Wiring, version: Int) -> String {
+        var totem = ["version: 2", "cluster_name: compat"]
+        if scenario.usesConfigVersion { totem.append("config_version: \(version)") }
+        if profile != .defaults {
+            let isKnet = wiring == .behindRelay || wiring == .direct && !old.hasCorosync2
+            // corosync 3 has no encryption over udpu.
+            let isPlain = profile == .plain || wiring == .beforeRelay && !old.hasCorosync2
+            totem += [
+                "transport: \(isKnet ? "knet" : "udpu")", "ip_version: ipv4", "token: 3000",
+                "crypto_cipher: \(isPlain || profile == .hashed ? "none" : "aes256")", "crypto_hash: \(isPlain ? "none" : "sha256")",
+            ]
+            if profile == .twoLinks { totem.append("\(isKnet ? "link_mode" : "rrp_mode"): passive") }
+            if wiring == .behindRelay { totem += ["netmtu: 8000"] + Self.section("interface", ["mcastport: 5407"]) }
+        }
+        let nodes = (1...scenario.nodes).flatMap { node in
+            let addresses = links.map { "ring\($0)_addr: \(Self.address(of: node, link: $0))" }
+            return Self.section("node", ["nodeid: \(node)", "name: node\(node)"] + addresses)
+        }
+        let sections = [
+            Self.section("totem", totem), Self.section("nodelist", nodes),
+            Self.section("quorum", ["provider: corosync_votequorum"] + quorumSettings),
+            Self.section("logging", ["to_stderr: yes", "to_syslog: no", "timestamp: on"]),
+        ]
+        return sections.joined().map { $0 + "\n" }.joined()
+    }
+
+    private static func section(_ name: String, _ lines: [String]) -> [String] { [name + " {"] + lines.map { "    " + $0 } + ["}"] }
+}

@@ -1,0 +1,82 @@
+import Fixtures
+
+/// The results that a run is expected to have (`--expect`). A cell that no entry matches is expected to pass.
+package struct KnownResults: Sendable {
+    struct Entry: Sendable, Equatable {
+        /// A cell's name, in which `*` matches anything.
+        var pattern: String
+        var results: [String]
+    }
+
+    private(set) var entries: [Entry] = []
+    /// Whether the file has no `format`, like those that were written before `casesOfFormat2` existed.
+    private var isFormat1 = false
+
+    private static let format = "2"
+    private static let casesOfFormat2: Set<CompatCase> = [
+        .cfgKill, .cfgShutdown, .keyChange, .votes, .cancelWait, .quorumDevice, .groupLeave, .partialMessages,
+    ]
+    private static let words = ["pass", "incompatible", "defect", "unsupported", "flaky"]
+
+    package init(contentsOf path: String) throws { try self.init(yaml: LibraryFile.text(path), file: path) }
+
+    init(yaml: String, file: String) throws {
+        let root = try YAMLFile(text: yaml, path: file)
+        try root.allowOnly(["format", "cells"])
+        let format = try? root.text("format")
+        guard format == nil || format == Self.format else {
+            throw root.error("the format is unknown; use \(Self.format)", key: "format")
+        }
+        isFormat1 = format == nil
+        for (pattern, value) in try root.mapping("cells") {
+            let results = try value.scalarText().split(separator: ",").map { String($0.drop { $0 == " " }) }
+            guard !results.isEmpty, results.allSatisfy({ Self.words.contains($0) || $0.hasPrefix("defect of ") }) else {
+                throw value.error("the result of \(pattern) is unknown; use \(Self.words.joined(separator: ", ")) or 'defect of BUILD'")
+            }
+            entries.append(Entry(pattern: pattern, results: results))
+        }
+    }
+
+    /// What a run has found. A laboratory failure is never a known result.
+    init(_ results: [CellResult]) {
+        entries = results.filter { ![.pass, .laboratoryFailure].contains($0.verdict) }.map {
+            Entry(pattern: $0.cell.name, results: [$0.verdict.word])
+        }
+    }
+
+    var yaml: String {
+        let lines = entries.map { "  \(yamlText($0.pattern)): \(yamlText($0.results.joined(separator: ", ")))\n" }
+        return "format: \(Self.format)\n" + (lines.isEmpty ? "cells: {}\n" : "cells:\n" + lines.joined())
+    }
+
+    /// The results that the first matching entry allows.
+    func expected(of cell: String) -> [String] { entries.first { Self.matches(cell, $0.pattern) }?.results ?? ["pass"] }
+
+    func allows(_ verdict: Verdict, of cell: String) -> Bool {
+        expected(of: cell).contains { $0 == verdict.word || $0 == verdict.kind || $0 == "flaky" && verdict == .pass }
+    }
+
+    /// A case that the file predates is judged as if there were no file, unless it only repeats the result of `form`.
+    func allows(_ result: CellResult) -> Bool {
+        if allows(result.verdict, of: result.cell.name) { return true }
+        let scenario = result.cell.scenario
+        let isNamed = entries.contains { $0.pattern.contains(scenario.rawValue) }
+        guard isFormat1, Self.casesOfFormat2.contains(scenario), !isNamed else { return false }
+        guard result.isInherited else { return [.pass, .unsupported].contains(result.verdict) }
+        var form = result.cell
+        form.scenario = .form
+        return allows(result.verdict, of: form.name)
+    }
+
+    static func matches(_ name: String, _ pattern: String) -> Bool {
+        let parts = pattern.split(separator: "*", omittingEmptySubsequences: false)
+        guard parts.count > 1, let first = parts.first, let last = parts.last else { return name == pattern }
+        guard name.hasPrefix(first) else { return false }
+        var rest = name.dropFirst(first.count)
+        for part in parts.dropFirst().dropLast() where !part.isEmpty {
+            guard let range = rest.firstRange(of: part) else { return false }
+            rest = rest[range.upperBound...]
+        }
+        return rest.hasSuffix(last)
+    }
+}

@@ -1,0 +1,78 @@
+/// Two builds that are to share a cluster.
+struct Pair: Sendable, Hashable {
+    var old: Side
+    var new: Side
+
+    init(old: Build, new: Build, throughRelay: Bool) {
+        let dialect = (throughRelay ? [old] : [old, new]).map(\.dialect).min() ?? old.dialect
+        self.old = Side(build: old, wiring: throughRelay ? .beforeRelay : .direct, dialect: dialect)
+        self.new = Side(build: new, wiring: throughRelay ? .behindRelay : .direct, dialect: dialect)
+    }
+
+    var isThroughRelay: Bool { new.wiring == .behindRelay }
+
+    /// `old+new`, or `old+relay+new`.
+    var name: String { old.build.name + (isThroughRelay ? "+relay+" : "+") + new.build.name }
+}
+
+/// One field of the matrix.
+struct Cell: Sendable, Hashable {
+    var pair: Pair
+    var scenario: CompatCase
+    var profile: CompatProfile
+    var representative: BuildRole
+
+    var trial: Trial { Trial(old: pair.old, new: pair.new, scenario: scenario, profile: profile, representative: representative) }
+
+    /// `old+new/kill/encrypted/old`.
+    var name: String { [pair.name, scenario.rawValue, profile.rawValue, representative.rawValue].joined(separator: "/") }
+
+    /// The command that runs this cell alone.
+    var command: String {
+        let builds = (pair.old.build == pair.new.build ? [pair.old] : [pair.old, pair.new]).map { side in
+            let argument = "\(side.build.name)=\(side.build.location)"
+            let isPlain = argument.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/=._-+".contains($0)) }
+            return "--build " + (isPlain ? argument : "'" + argument.replacing("'", with: "'\\''") + "'")
+        }
+        let options =
+            ["--profile \(profile.rawValue)", "--representative \(representative.rawValue)"] + (pair.isThroughRelay ? ["--relay"] : [])
+        return (["ringbridge compat", scenario.rawValue] + builds + options).joined(separator: " ")
+    }
+}
+
+/// Which cells to run. An empty list selects the default set.
+package struct CellSelection: Sendable {
+    package var cases: [CompatCase] = []
+    package var profiles: [CompatProfile] = []
+    package var representative: BuildRole?
+    package var throughRelay = false
+
+    package init() {}
+
+    /// The cells of every pair of `builds`, of which the earlier one is the old one. A single build is paired with itself.
+    func cells(of builds: [Build]) throws(CompatError) -> [Cell] {
+        guard Set(builds.map(\.name)).count == builds.count else {
+            throw CompatError("two builds have the same name; name them with --build NAME=DIRECTORY")
+        }
+        var pairs: [Pair] = []
+        for (index, old) in builds.enumerated() {
+            for new in builds.count == 1 ? builds : Array(builds[(index + 1)...]) where !throughRelay || new.generation ?? 0 >= 3 {
+                pairs.append(Pair(old: old, new: new, throughRelay: throughRelay))
+            }
+        }
+        guard !pairs.isEmpty else { throw CompatError("--relay needs corosync 3 as the new build; name the older build first") }
+        var cells: [Cell] = []
+        for pair in pairs {
+            let representatives = representative.map { [$0] } ?? (pair.old == pair.new ? [.old] : BuildRole.allCases)
+            for scenario in CompatCase.allCases where cases.isEmpty || cases.contains(scenario) {
+                for profile in profiles.isEmpty ? scenario.defaultProfiles : scenario.profiles.filter({ profiles.contains($0) }) {
+                    cells += representatives.map { Cell(pair: pair, scenario: scenario, profile: profile, representative: $0) }
+                }
+            }
+        }
+        guard !cells.isEmpty else {
+            throw CompatError("no case runs with these profiles; link-failure needs two-links, and key-change a key")
+        }
+        return cells
+    }
+}

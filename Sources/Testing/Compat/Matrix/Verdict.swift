@@ -1,0 +1,104 @@
+import CompatWire
+
+/// One run of a trial.
+struct RunRecord: Sendable {
+    /// Nil if it has passed.
+    var failure: RunFailure?
+    /// Its files, relative to the output directory; nil if there are none.
+    var directory: String?
+    var seconds = 0.0
+    var libraries: [String: Set<String>] = [:]
+    /// What each build has sent.
+    var wire: [String: WireSurvey] = [:]
+    var traffic: [String: Traffic] = [:]
+    /// The end of steps.log, and after a failure that of each node's log.
+    var log: [String] = []
+    /// The first lines of `ringbridge analyze`, for a failed run.
+    var diagnosis: [String] = []
+
+    var word: String { failure?.kind.rawValue ?? "passed" }
+
+    var isConclusive: Bool { failure?.kind != .laboratory }
+
+    /// Whether the daemons ran until the case passed or failed, so that their traffic is representative.
+    var hasTraffic: Bool { failure == nil || failure?.kind == .failed }
+}
+
+/// What a cell says about its pair.
+enum Verdict: Sendable, Hashable {
+    case pass
+    /// Each build passes alone, and the pair always fails.
+    case incompatible
+    /// These builds also fail alone.
+    case defect(of: [String])
+    case unsupported
+    case flaky(failed: Int, of: Int)
+    case laboratoryFailure
+
+    /// The verdict as files of known results have it.
+    var word: String {
+        switch self {
+        case .pass: "pass"
+        case .incompatible: "incompatible"
+        case .defect(let builds): "defect of " + builds.joined(separator: " and ")
+        case .unsupported: "unsupported"
+        case .flaky: "flaky"
+        case .laboratoryFailure: "laboratory failure"
+        }
+    }
+
+    /// The verdict without the builds that it names.
+    var kind: String { if case .defect = self { "defect" } else { word } }
+
+    var text: String { if case .flaky(let failed, let runs) = self { "flaky (\(failed) of \(runs))" } else { word } }
+}
+
+/// A cell with its runs, and with the runs of each build alone if it has failed.
+struct CellResult: Sendable {
+    var cell: Cell
+    var runs: [RunRecord] = []
+    var controls: [(build: String, runs: [RunRecord])] = []
+    /// Whether the runs are those of `form`, because the pair never forms a ring with this profile.
+    var isInherited = false
+
+    /// How often a cell that has failed is run in all, and how often each build is then run alone.
+    static let (runsAfterFailure, runsAlone) = (3, 2)
+    /// One failed run cannot tell a race from an incompatibility.
+    private static let runsForVerdict = 2
+
+    var hasFailedRun: Bool { Self.count(.failed, in: runs) > 0 }
+
+    var verdict: Verdict { judgement.verdict }
+
+    /// Why the cell has not passed; empty if it has.
+    var reason: String { (isInherited ? "not run, because `form` does not pass: " : "") + (judgement.cause?.failure?.reason ?? "") }
+
+    /// The run that shows the verdict.
+    var evidence: RunRecord? { judgement.cause ?? runs.first }
+
+    private var judgement: (verdict: Verdict, cause: RunRecord?) {
+        func first(_ kind: RunFailure.Kind, in runs: [RunRecord]) -> RunRecord? { runs.first { $0.failure?.kind == kind } }
+        let runs = self.runs.filter(\.isConclusive)
+        // The remaining runs can outweigh a laboratory failure, but never towards a pass.
+        if runs.isEmpty || runs.count < self.runs.count && (runs.count < Self.runsForVerdict || !hasFailedRun) {
+            return (.laboratoryFailure, first(.laboratory, in: self.runs))
+        }
+        let (failed, refused) = (Self.count(.failed, in: runs), Self.count(.unsupported, in: runs))
+        if failed + refused == 0 { return (.pass, nil) }
+        // One build can fail before the other has refused the file.
+        if refused > 0, failed + refused == runs.count { return (.unsupported, first(.unsupported, in: runs)) }
+        let cause = runs.first { $0.failure != nil }
+        if failed < runs.count { return (.flaky(failed: failed + refused, of: runs.count), cause) }
+        if cell.pair.old == cell.pair.new { return (.defect(of: [cell.pair.old.build.name]), cause) }
+        let alone = controls.flatMap(\.runs)
+        if let refusal = first(.unsupported, in: alone) { return (.unsupported, refusal) }
+        // Without both controls, nobody can be blamed or cleared.
+        if controls.count < 2 || !controls.allSatisfy({ $0.runs.contains(where: \.isConclusive) }) {
+            return (.laboratoryFailure, first(.laboratory, in: alone) ?? cause)
+        }
+        let faulty = controls.filter { Self.count(.failed, in: $0.runs) > 0 }.map(\.build)
+        return (faulty.isEmpty ? .incompatible : .defect(of: Set(faulty).count == 1 ? [faulty[0]] : faulty), cause)
+    }
+
+    static func count(_ kind: RunFailure.Kind, in runs: [RunRecord]) -> Int { runs.count { $0.failure?.kind == kind } }
+}

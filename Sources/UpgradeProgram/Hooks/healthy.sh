@@ -1,1 +1,0 @@
-../../../packaging/hooks/patch/healthy

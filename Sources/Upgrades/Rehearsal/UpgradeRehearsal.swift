@@ -1,0 +1,95 @@
+import Configuration
+import Dispatch
+import EngineKit
+import Preflight
+import Reporting
+import Simulation
+import Synchronization
+import UpgradeModel
+
+/// An upgrade in the simulator, with the operator's own files: the plan, the whole way without faults, then with those of an operator's night
+/// at every step, and the way back.
+public struct UpgradeRehearsal: Sendable {
+    /// Makes the cluster of a run: which nodes have moved already, and the seed.
+    typealias Cluster = @Sendable (Set<Int>, UInt64) -> any RehearsedCluster
+
+    /// The plan.
+    public let plan: UpgradeSchedule
+    /// What is wrong with the files before anything runs.
+    let premises: [RehearsalFinding]
+    let timing: RingTiming
+    /// What is done on each node, by its index.
+    let instructions: [[String]]
+    /// nil where the files do not go together, so that nothing can run.
+    let cluster: Cluster?
+
+    /// Runs without faults have this one.
+    private static let quietSeed: UInt64 = 0
+
+    /// Runs it all.
+    /// - Parameters:
+    ///   - seeds: one run up and one back for each, with other faults.
+    ///   - command: what repeats the rehearsal, for the report.
+    ///   - progress: is told, on any thread, how many of how many runs are done.
+    public func run(seeds: [UInt64], command: String, progress: @escaping @Sendable (Int, Int) -> Void) -> RehearsalReport {
+        var report = RehearsalReport(
+            plan: plan,
+            instructions: instructions,
+            findings: premises,
+            outcomes: [],
+            seeds: seeds,
+            virtualSeconds: 0,
+            command: command
+        )
+        guard let cluster else { return report }
+        let passages: [Episode.Passage] = [.upgrade, .back]
+        let quiet = passages.map { (passage: $0, seed: Self.quietSeed, hasFaults: false) }
+        let jobs = quiet + seeds.flatMap { seed in passages.map { (passage: $0, seed: seed, hasFaults: true) } }
+        let results = Mutex<[Int: (run: UpgradeRun.Record, seconds: Int64)]>([:])
+        progress(0, jobs.count)
+        DispatchQueue.concurrentPerform(iterations: jobs.count) { index in
+            let job = jobs[index]
+            let hosts = cluster(UpgradeRun.moved(plan, before: job.passage), job.seed)
+            let start = hosts.network.now
+            var run = UpgradeRun(plan, hosts, job.passage, seed: job.seed, hasFaults: job.hasFaults)
+            run.perform()
+            let seconds = (hosts.network.now - start).milliseconds / 1000
+            let done = results.withLock { results in
+                results[index] = (run.record, seconds)
+                return results.count
+            }
+            progress(done, jobs.count)
+        }
+        let done = results.withLock { results in jobs.indices.compactMap { results[$0] } }
+        report.findings += Diagnosis(plan: plan, timing: timing).findings(of: done.flatMap(\.run.breaches))
+        if plan.hasQuorumDevice { report.findings.append(Self.deviceWarning) }
+        report.outcomes = Self.outcomes(of: done.map(\.run))
+        report.virtualSeconds = Int(done.reduce(0) { $0 + $1.seconds })
+        return report
+    }
+
+    private static let deviceWarning = RehearsalFinding(
+        .warning,
+        "quorum was calculated for each step, but not simulated",
+        cause: "the simulator has no quorum device",
+        remedy: "before and after each node, check that the device votes (`ringbridge status`, or `cman_tool status` for a quorum disk)"
+    )
+
+    private static func outcomes(of runs: [UpgradeRun.Record]) -> [RehearsalReport.Outcome] {
+        var outcomes: [RehearsalReport.Outcome] = []
+        for run in runs {
+            let broken = Set(run.breaches.map(\.place))
+            for episode in run.episodes {
+                let isBack = episode.passage == .back
+                let index = outcomes.firstIndex { $0.step == episode.step && $0.isOnTheWayBack == isBack && $0.fault == episode.fault }
+                if index == nil {
+                    outcomes.append(.init(step: episode.step, isOnTheWayBack: isBack, fault: episode.fault, count: 0, broken: 0))
+                }
+                let place = index ?? outcomes.count - 1
+                outcomes[place].count += 1
+                if broken.contains(episode) { outcomes[place].broken += 1 }
+            }
+        }
+        return outcomes
+    }
+}

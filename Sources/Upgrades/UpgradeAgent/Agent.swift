@@ -1,0 +1,149 @@
+import Applications
+import EngineKit
+import Glibc
+import LinuxRuntime
+import PacemakerPreflight
+import Reporting
+import UpgradeDriver
+
+/// `ringbridge upgrade step`: carries out the driver's requests on a node. A step that has begun is completed even if
+/// the connection breaks.
+package final class Agent {
+    /// What only the relay's module can do.
+    package struct RelayCommands {
+        var reopen: () throws -> Void
+        var moveCIBAside: () throws -> Void
+
+        package init(reopen: @escaping () throws -> Void, moveCIBAside: @escaping () throws -> Void) {
+            self.reopen = reopen
+            self.moveCIBAside = moveCIBAside
+        }
+    }
+
+    /// The tools of SAP HANA can take most of a minute.
+    private static let applicationTimeout = Interval.seconds(90)
+
+    private let program: String
+    /// The unlinked copy from which this process runs, until that is installed as `program`.
+    private var source: String?
+    private let relay: RelayCommands
+    private let lock = NodeLock()
+    private let observer = NodeObserver()
+
+    /// `program` is the path by which the relay's units start this executable.
+    package init(program: String, source: String?, relay: RelayCommands) {
+        self.program = program
+        self.source = source
+        self.relay = relay
+    }
+
+    /// Answers requests until standard input ends.
+    package func serve() throws {
+        for number in [SIGHUP, SIGPIPE] { signal(number) { _ in } }
+        umask(0o022)
+        // The tools' output is parsed, and a CIB file in the environment would hide the live one.
+        setenv("LC_ALL", "C", 1)
+        for name in ["CIB_file", "CIB_shadow", "RUNTIME_DIRECTORY", "STATE_DIRECTORY"] { unsetenv(name) }
+        while let line = readLine() {
+            var reply: AgentReply
+            var log: CommandLog?
+            do {
+                guard geteuid() == 0 else {
+                    throw Obstacle(.stepFailed, "this needs root: log in as root, or allow sudo without a password")
+                }
+                let envelope = try JSON.read(AgentProtocol.Envelope.self, from: line.utf8)
+                switch envelope.request {
+                case .query(let query): reply = try answer(query, envelope)
+                case .change(let change):
+                    let commands = CommandLog(node: envelope.node, path: NodePaths.commandLog)
+                    log = commands
+                    try make(change, envelope, log: commands)
+                    reply = .done
+                }
+            } catch {
+                reply = .failure(error as? Obstacle ?? Obstacle(.stepFailed, "\(error)"))
+            }
+            let response = try JSON.line(AgentProtocol.Response(reply, log: log?.records ?? []))
+            guard SmallFile.write("\n\(AgentProtocol.marker)\(response)".utf8, to: STDOUT_FILENO) else { return }
+        }
+    }
+
+    private func answer(_ query: NodeQuery, _ envelope: AgentProtocol.Envelope) throws -> AgentReply {
+        switch query {
+        case .observe(let paths, let links):
+            // Asked first: a step that ends meanwhile must not leave half of its effect in a report that looks settled.
+            let wasBusy = lock.isBusy
+            var report = try observer.report(paths: paths, withLinks: links)
+            report.isBusy = wasBusy || lock.isBusy
+            report.lockedBy = try lock.holder()?.driver
+            return .report(report)
+        case .readFile(let path): return access(path, F_OK) == 0 ? .file(try SmallFile.read(path)) : .noSuchFile
+        case .readCIB: return .text(try CIBTools.query())
+        case .readCatalog: return .catalog(try ResourceCatalog(cib: CIBTools.query(scope: "configuration")))
+        case .readStorage(let withCIB): return .storage(try NodeChecks.storage(withCIB: withCIB))
+        case .readSetting(let setting): return .setting(CIBChange(setting, try CIBTools.value(of: setting)))
+        case .readDefinition(let node): return .text(try CIBTools.definition(of: node))
+        case .readMembers:
+            return .text(try Tool.run("corosync-cmapctl") + Tool.run("corosync-quorumtool", ["-l"], accepting: 0...2))
+        case .check(let old, let new, let key, let target, let order):
+            let contents = envelope.contents
+            let findings = try NodeChecks.check(
+                old: old,
+                new: new,
+                key: key,
+                contents: contents,
+                target: target,
+                order: order
+            )
+            return .findings(findings.map(CodableFinding.init))
+        case .examine(let cib): return .verdicts(try NodeChecks.examine(cib, as: envelope.node))
+        case .simulate(let script): return .simulation(try SchedulerSimulation.run(script))
+        case .readServices:
+            return .services(try PacemakerCIB(text: CIBTools.query(), file: "live CIB").replicatedServices)
+        case .askApplication(let service):
+            return .answer(try service.application.ask(about: service, on: Self.host(named: envelope.node)))
+        case .readManualStep(let service):
+            return .manualStep(try service.application.manualStep(for: service, on: Self.host(named: envelope.node)))
+        case .readPackages:
+            guard let manager = NodeObserver.packageManager else {
+                throw Obstacle(.stepFailed, "/etc/os-release names no known distribution")
+            }
+            return .packages(try PackageInventory(of: manager))
+        case .readHostSetup(let ring):
+            return .hostSetup(try HostInspection.setup(addresses: envelope.addresses, ring: ring))
+        case .probePort(let address, let port): return .flag(try HostInspection.isReachable(address, port: port))
+        case .listen(let sources, let addresses):
+            return .heard(try WireListener.listen(sources: sources, addresses: addresses))
+        }
+    }
+
+    private static func host(named name: String) -> ApplicationHost {
+        let deadline = MonotonicClock.now() + applicationTimeout
+        return ApplicationHost(node: name) { command in
+            let answer = try ClusterTool.run(command[0], Array(command.dropFirst()), withErrors: true, until: deadline)
+            return (answer.status, answer.output)
+        }
+    }
+
+    private func make(_ change: NodeChange, _ envelope: AgentProtocol.Envelope, log: CommandLog) throws {
+        let runner = OperationRunner(
+            program: program,
+            contents: envelope.contents,
+            addresses: envelope.addresses,
+            relay: relay
+        )
+        if case .release = change {
+            return try lock.unlessForeign(to: envelope.owner) { try runner.run(change.operations, log: log) }
+        }
+        if let host = envelope.host, host != NodeObserver.hostName {
+            let remedy = "check its address and its host name"
+            throw Obstacle(.wrongSystem, "ssh reaches \(NodeObserver.hostName), not \(host): \(remedy)")
+        }
+        let takesOver = if case .claim(let flag) = change { flag } else { false }
+        try lock.holding(for: envelope.owner, takesOver: takesOver, log: log) {
+            if let source { try log.run("write \(program)") { try ProgramFile.install(source, at: program) } }
+            source = nil
+            try runner.run(change.operations, log: log)
+        }
+    }
+}

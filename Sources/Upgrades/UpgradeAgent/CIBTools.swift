@@ -1,0 +1,82 @@
+import DaemonQueries
+import UpgradeDriver
+
+/// The live CIB, through cibadmin.
+enum CIBTools {
+    static func query(scope: String? = nil) throws -> String {
+        try Tool.run("cibadmin", ["--query"] + (scope.map { ["--scope=\($0)"] } ?? []), isParsed: true)
+    }
+
+    /// The value that the object itself has, without what it inherits.
+    static func value(of setting: CIBSetting) throws -> String? {
+        let scope =
+            switch setting {
+            case .property: "crm_config"
+            case .standby: "nodes"
+            case .parameter, .meta: "resources"
+            case .location: "constraints"
+            }
+        return value(of: setting, in: try CIBElement(try query(scope: scope)))
+    }
+
+    static func value(of setting: CIBSetting, in section: CIBElement) -> String? {
+        switch setting {
+        case .property(let name): section.value(of: name, in: "cluster_property_set")
+        case .standby(let node):
+            section.first { $0.name == "node" && $0["uname"] == node }?.value(of: "standby", in: "instance_attributes")
+        case .parameter(let id, let name): section.first { $0["id"] == id }?.value(of: name, in: "instance_attributes")
+        case .meta(let id, let name): section.first { $0["id"] == id }?.value(of: name, in: "meta_attributes")
+        case .location: section.first { $0.name == "rsc_location" && $0["id"] == setting.constraintID }?["score"]
+        }
+    }
+
+    /// The node's element, with its permanent attributes.
+    static func definition(of node: String) throws -> String {
+        guard let element = try nodes(named: node).first else {
+            throw Obstacle(.stepFailed, "the CIB has no node \(node)")
+        }
+        return element.text
+    }
+
+    static func hasNode(named name: String, withIDOtherThan id: UInt32) throws -> Bool {
+        try nodes(named: name).contains { $0["id"] != "\(id)" }
+    }
+
+    static func hasNodeState(id: UInt32) throws -> Bool {
+        try CIBElement(try query(scope: "status")).first { $0.name == "node_state" && $0["id"] == "\(id)" } != nil
+    }
+
+    static func createNodeState(for node: String, id: UInt32) throws {
+        let down = [
+            "id": "\(id)", "uname": node, "in_ccm": "false", "crmd": "offline", "join": "down", "expected": "down",
+        ]
+        try create(CIBElement(name: "node_state", attributes: down), in: "status")
+    }
+
+    /// Whether the CIB `stored` has at least the configuration version of `live`. Only the root tags are parsed.
+    static func isCurrent(_ stored: String, comparedTo live: String) -> Bool {
+        func version(_ text: String) -> [Int]? {
+            guard let start = text.firstRange(of: "<cib ")?.lowerBound, text.suffix(20).contains("</cib>"),
+                let root = try? CIBElement(text[start...].prefix { $0 != ">" } + "/>")
+            else { return nil }
+            let numbers = [root["admin_epoch"], root["epoch"]].compactMap { $0.flatMap { Int($0) } }
+            return numbers.count == 2 ? numbers : nil
+        }
+        guard let stored = version(stored), let live = version(live) else { return false }
+        return !stored.lexicographicallyPrecedes(live)
+    }
+
+    static func createNode(from definition: String, id: UInt32) throws {
+        var element = try CIBElement(definition)
+        element.attributes["id"] = "\(id)"
+        try create(element, in: "nodes")
+    }
+
+    private static func create(_ element: CIBElement, in scope: String) throws {
+        try Tool.run("cibadmin", ["--modify", "--allow-create", "--scope=\(scope)", "--xml-text=\(element.text)"])
+    }
+
+    private static func nodes(named name: String) throws -> [CIBElement] {
+        try CIBElement(try query(scope: "nodes")).children.filter { $0["uname"] == name }
+    }
+}

@@ -1,0 +1,213 @@
+import UpgradeModel
+
+/// Takes a cluster through a plan. It does no I/O of its own, and can be killed anywhere: a new driver reads the
+/// journal, asks the nodes, and goes on.
+package final class Driver {
+    package struct Options: Sendable {
+        /// For how many seconds a gate waits.
+        package var timeout = 600.0
+        package var hookTimeout = 14_400.0
+        /// For how many seconds a replica may catch up.
+        package var syncTimeout = 3600.0
+        /// When the last node must be back, in seconds since 1970, and how many seconds one is expected to need.
+        package var deadline: Double?
+        package var nodeTime: Double?
+        /// For how many seconds the cluster must be healthy before the next node.
+        package var settle = 5.0
+        /// How many nodes to upgrade at most.
+        package var limit: Int?
+        /// The only node to work on.
+        package var node: String?
+        package var passesPointOfNoReturn = false
+        /// The administrator has changed the system of the node that waits.
+        package var isSystemDone = false
+        package var takesOver = false
+        /// The checks that the administrator overrides.
+        package var accepted: [Check] = []
+        /// Resources that may be down while a node is away.
+        package var expendable: [String] = []
+
+        package init() {}
+    }
+
+    /// A gate that has opened.
+    struct Opening {
+        var gate: GateDefinition
+        var snapshot: ClusterSnapshot
+        var probedAt: Double?
+    }
+
+    /// The connection broke during a step, so it is unknown how far that came.
+    struct LostConnection: Error {
+        var outcome: DriverOutcome
+    }
+
+    /// The CIB as it was just before the point of no return.
+    package static let lastCIB = "cib-last.xml"
+
+    /// How often one run starts over after a lost connection.
+    private static let reconnections = 3
+    /// For how many seconds after its arrival a survey serves further gates, if nothing has been done since.
+    private static let surveyReuse = 1.0
+
+    let plan: UpgradePlan
+    let site: any UpgradeSite
+    var options: Options
+    var lastOpening: Opening?
+    var currentStep: StepStatus?
+    /// What the hook of the current step has printed.
+    var hookOutput: HookOutput?
+    var availability: Availability
+    private(set) var progress: UpgradeProgress
+    private var latest: (survey: ClusterSurvey, arrival: Double)?
+
+    package init(_ plan: UpgradePlan, progress: UpgradeProgress, site: any UpgradeSite, options: Options = Options()) {
+        var plan = plan
+        if options.accepted.contains(.servicesHome) { plan.homes = nil }
+        self.plan = plan
+        self.progress = progress
+        self.progress.expireDownloads(at: site.now)
+        self.site = site
+        self.options = options
+        self.options.accepted += plan.accepted ?? []
+        self.options.expendable += plan.expendable ?? []
+        availability = site.load()
+        if progress.visit == nil, progress.constraints.isEmpty { availability.forgetPlacement() }
+    }
+
+    var procedure: Procedure { Procedure(plan: plan, progress: progress, hooks: site.hooks) }
+
+    /// Runs `body` with the nodes' locks, and turns whatever stops it into an outcome. Throws only if the plan's
+    /// directory cannot be written.
+    func drive(_ body: () throws -> DriverOutcome) throws -> DriverOutcome {
+        let wasOpen = !progress.hasEnded
+        var outcome = try progress.ending.map(finalOutcome) ?? attempt(body, reconnections: Self.reconnections)
+        if let currentStep { try site.save(currentStep.stopped(by: outcome, at: site.now)) }
+        if wasOpen {
+            availability.measure(until: site.now)
+            try site.store(availability)
+        }
+        addSummary(to: &outcome)
+        return outcome
+    }
+
+    private func attempt(_ body: () throws -> DriverOutcome, reconnections: Int) throws -> DriverOutcome {
+        do {
+            try resolveExpendable()
+            try claim()
+            return try body()
+        } catch let outcome as DriverOutcome {
+            return outcome
+        } catch let lost as LostConnection {
+            lastOpening = nil
+            latest = nil
+            return reconnections == 0 ? lost.outcome : try attempt(body, reconnections: reconnections - 1)
+        }
+    }
+
+    /// The first node decides between two drivers that start at once. A node that is down is locked by its first step.
+    private func claim() throws {
+        for names in [plan.order.suffix(1), plan.order.dropLast()] {
+            let refusals = site.make(.claim(takesOver: options.takesOver), on: Array(names))
+            if let lock = refusals.first(where: { $0.isOf(.locked) }) {
+                var outcome = DriverOutcome(.unusable, "Another driver has locked this cluster.", node: lock.node)
+                outcome.seen = [lock]
+                outcome.remedy = "Use that plan, or pass --take-over if that driver is no longer running."
+                throw outcome
+            }
+        }
+    }
+
+    /// Checks the names of `--allow-stop`, and adds the members of groups, clones and bundles.
+    @discardableResult
+    package func resolveExpendable() throws -> [String] {
+        guard !options.expendable.isEmpty else { return [] }
+        guard plan.hasPacemaker else { throw DriverOutcome(.unusable, "--allow-stop needs a cluster with Pacemaker.") }
+        let snapshot = surveyCluster()
+        let catalog = try require { try readCatalog(on: snapshot) }
+        // Bundles and guest nodes have resources that the configuration does not list.
+        let recorded = (progress.completed + [progress.visit].compactMap(\.self)).compactMap(\.departure).flatMap(
+            \.instances
+        )
+        let implicit = (snapshot.survey.reports.values.flatMap(\.instances) + recorded).map(\.resource)
+        let known = Set(catalog.primitives.keys).union(catalog.members.keys).union(implicit)
+        if let unknown = options.expendable.first(where: { !known.contains($0) }) {
+            let remedy = "Use one of \(Problem.list(known.sorted()))."
+            throw DriverOutcome(.unusable, "--allow-stop \(unknown): the cluster has no such resource.", remedy: remedy)
+        }
+        options.expendable += options.expendable.compactMap { catalog.members[$0] }.joined()
+        return options.expendable
+    }
+
+    // MARK: Observing
+
+    var hasFreshSurvey: Bool { latest.map { site.now - $0.arrival <= Self.surveyReuse } == true }
+
+    func surveyCluster() -> ClusterSnapshot {
+        if hasFreshSurvey, let latest { return ClusterSnapshot(plan: plan, progress: progress, survey: latest.survey) }
+        let survey = site.survey(plan)
+        latest = (survey, site.now)
+        let snapshot = ClusterSnapshot(plan: plan, progress: progress, survey: survey)
+        availability.observe(snapshot, at: site.now)
+        return snapshot
+    }
+
+    func readCatalog(on snapshot: ClusterSnapshot) throws(Obstacle) -> ResourceCatalog {
+        try site.ask(.readCatalog, on: snapshot.cibNode(besides: nil), for: \.asCatalog)
+    }
+
+    func sleep(_ seconds: Double) {
+        latest = nil
+        site.sleep(seconds)
+    }
+
+    @discardableResult
+    func waitForGate(_ gate: GateDefinition, while condition: Condition? = nil) throws -> ClusterSnapshot {
+        var wait = GateWait(for: gate, driver: self)
+        return try wait.run(while: condition)
+    }
+
+    // MARK: Changing
+
+    func record(_ entry: JournalEntry, _ text: String = "") throws {
+        latest = nil
+        var entry = entry
+        entry.time = site.now
+        if [.switchover, .standby, .stop].contains(entry.step), let node = entry.node {
+            availability.beginGap(of: node, at: entry.time)
+        }
+        try site.record(entry)
+        try site.store(availability)
+        progress.add(entry)
+        site.report(
+            DriverEvent(
+                event: .step,
+                time: entry.time,
+                node: entry.node,
+                step: entry.step,
+                state: entry.state,
+                text: text
+            )
+        )
+    }
+
+    /// Throws unless every node has confirmed the change.
+    func send(_ change: NodeChange, to names: [String]) throws {
+        latest = nil
+        let obstacles = site.make(change, on: names)
+        guard obstacles.isEmpty else { throw stepFailure(obstacles) }
+    }
+
+    /// An answer that a step cannot do without.
+    func require<Answer>(_ question: () throws -> Answer) throws -> Answer {
+        do { return try question() } catch let obstacle as Obstacle {
+            let silent = latest?.survey.failures.sorted { $0.key < $1.key }.map(\.value) ?? []
+            throw stepFailure((silent + [obstacle]).distinct)
+        }
+    }
+
+    private func stepFailure(_ obstacles: [Obstacle]) -> any Error {
+        let outcome = failure(at: nil, procedure.currentVisit?.node, obstacles)
+        return obstacles.allSatisfy { $0.isOf(.unreachable) } ? LostConnection(outcome: outcome) : outcome
+    }
+}

@@ -1,0 +1,107 @@
+import UpgradeModel
+
+/// One survey of the cluster, with the plan and the journal that say what it should look like.
+///
+/// Its checks return their obstacles. Whatever is unknown is an obstacle, so only an empty list is a pass.
+struct ClusterSnapshot {
+    static let noDC = Obstacle(Problem(.pacemakerStopped, "no node has a Pacemaker with a DC: start it"))
+
+    let plan: UpgradePlan
+    let progress: UpgradeProgress
+    let survey: ClusterSurvey
+
+    /// Why `node` gave no report.
+    func silence(of node: UpgradePlan.Node) -> Obstacle {
+        var obstacle = survey.failures[node.name] ?? Obstacle(.unreachable, "did not answer")
+        obstacle.node = node.name
+        return obstacle.isOf(.hostKey) ? obstacle.final : obstacle
+    }
+
+    func silence(among nodes: [UpgradePlan.Node]) -> [Obstacle] { obstacles(on: nodes) { _, _ in [] } }
+
+    func unavailability(of nodes: [UpgradePlan.Node]) -> [Obstacle] {
+        obstacles(on: nodes) { node, _ in activity(on: node) }
+    }
+
+    /// The silence of each of `nodes`, or else what `examine` finds in its report.
+    func obstacles(on nodes: [UpgradePlan.Node], _ examine: (UpgradePlan.Node, NodeReport) -> [Obstacle]) -> [Obstacle] {
+        nodes.flatMap { node in
+            survey[node.name].map { examine(node, $0).map { $0.on(node.name) } } ?? [silence(of: node)]
+        }
+    }
+
+    /// A step that a killed driver has left running.
+    func activity(on node: UpgradePlan.Node) -> [Obstacle] {
+        survey[node.name]?.isBusy == true
+            ? [Obstacle(.busy, node: node.name, "an earlier step is still running: wait for it")] : []
+    }
+
+    /// The cluster nodes besides `node` on which Pacemaker has a DC, the one that is upgraded last first.
+    func nodesWithDC(besides node: UpgradePlan.Node? = nil) -> [(
+        node: UpgradePlan.Node, report: NodeReport, pacemaker: PacemakerState
+    )] {
+        plan.clusterNodes.reversed().compactMap { other in
+            guard other.name != node?.name, let report = survey[other.name],
+                let pacemaker = report.observed.pacemaker.value,
+                pacemaker.dc != nil,
+                report.observed.corosync.value?.quorum?.isQuorate != false || pacemaker.ignoresQuorum
+            else { return nil }
+            return (other, report, pacemaker)
+        }
+    }
+
+    /// What Pacemaker on another node says of `node`.
+    func state(of node: UpgradePlan.Node) -> PacemakerState.NodeState? {
+        nodesWithDC(besides: node).first?.pacemaker.nodes.first { $0.name == node.name }?.state
+    }
+
+    var dc: UpgradePlan.Node? { nodesWithDC().first?.pacemaker.dc.flatMap { plan[$0] } }
+
+    /// Where the resources are active; nil if no node knows.
+    var instances: [ResourceInstance]? { nodesWithDC().first?.report.instances }
+
+    /// The actions that Pacemaker names; nil unless it is known to be in a transition.
+    var transition: [PendingAction]? {
+        guard let peer = nodesWithDC().first else { return nil }
+        let actions = peer.report.pendingActions
+        return peer.pacemaker.isIdle == false || !actions.isEmpty ? actions : nil
+    }
+
+    /// A node that can read and write the CIB, if possible another than `node`.
+    func cibNode(besides node: UpgradePlan.Node?) throws(Obstacle) -> String {
+        if let found = (nodesWithDC(besides: node) + nodesWithDC()).first { return found.node.name }
+        // Without quorum the CIB can still be changed.
+        let found = plan.clusterNodes.last { survey[$0.name]?.observed.pacemaker.value?.dc != nil }
+        guard let found else { throw Self.noDC }
+        return found.name
+    }
+
+    func oneMemberOfEachRing() throws(Obstacle) -> [String] {
+        var rings: Set<[UInt32]> = []
+        let names = plan.clusterNodes.map(\.name).filter { name in
+            guard let ring = survey[name]?.observed.corosync.value else { return false }
+            return rings.insert(ring.members.map(\.id)).inserted
+        }
+        guard !names.isEmpty else { throw Obstacle(Problem(.corosyncStopped, "corosync answers on no node: start it")) }
+        return names
+    }
+
+    /// The nodes on which csync2 could copy one node's corosync.conf over another's.
+    var csyncNodes: [String] {
+        guard plan.method != .rolling else { return [] }
+        return progress.csyncNodes ?? plan.clusterNodes.map(\.name).filter { survey[$0]?[.csync2].isActive == true }
+    }
+
+    /// Adds what the journal must keep because it cannot be observed later.
+    func addObservations(to entry: inout JournalEntry) {
+        if entry.step == .prepare {
+            entry.names = csyncNodes
+            entry.originals = survey.reports.mapValues { Departure($0, instances: []) }
+        }
+        if entry.step == .startCorosync { entry.system = entry.node.flatMap { survey[$0]?.system } }
+        if entry.step == .begin, let report = entry.node.flatMap({ survey[$0] }) {
+            // The gate has seen a DC, unless there is no Pacemaker or the node is already out.
+            entry.departure = Departure(report, instances: instances?.filter(\.isRunning) ?? [])
+        }
+    }
+}

@@ -1,0 +1,46 @@
+/// A point at which the driver asks the daemons before it goes on.
+package enum Gate: String, Codable, Sendable {
+    case leave, stop, corosync, pacemaker, online, next, bypass, reopen, links, wire, failback
+    case pointOfNoReturn = "point-of-no-return"
+
+    var purpose: String {
+        switch self {
+        case .leave: "before anything is stopped or reloaded"
+        case .stop: "before the cluster stack stops"
+        case .corosync: "before corosync starts"
+        case .pacemaker: "before Pacemaker starts"
+        case .online: "before the node leaves standby"
+        case .next: "before the next node"
+        case .bypass: "before the relays are removed"
+        case .reopen: "before an old node returns"
+        case .failback: "while the services return to their nodes"
+        case .links, .wire: "after the reload"
+        case .pointOfNoReturn: "before the point of no return"
+        }
+    }
+}
+
+/// A gate at one place in the procedure. It opens only when all of its checks have passed together.
+struct GateDefinition: Sendable, Equatable {
+    enum Subject: Sendable, Equatable {
+        case cluster
+        case node(UpgradePlan.Node, VisitPurpose)
+        case stage(Int)
+    }
+
+    /// For how long the checks must keep passing.
+    enum Duration: String, Encodable, Sendable {
+        case settle
+        /// Like `settle`, but also until every service has been monitored again.
+        case trial
+    }
+
+    var name: Gate
+    var checks: [Check]
+    var subject: Subject
+    var condition: Condition?
+    var duration: Duration?
+
+    var node: UpgradePlan.Node? { if case .node(let node, _) = subject { node } else { nil } }
+    var isForRollback: Bool { if case .node(_, .rollback) = subject { true } else { false } }
+}

@@ -1,0 +1,114 @@
+import Applications
+import UpgradeModel
+
+/// Evaluates the checks of one gate on one snapshot.
+final class GateEvaluation {
+    let gate: GateDefinition
+    let snapshot: ClusterSnapshot
+    let site: any UpgradeSite
+    let options: Driver.Options
+    /// One request answers all Pacemaker checks of a gate.
+    var examinations: [NodeAnswer<[Check: Verdict]>]?
+    var services: [ReplicatedService]?
+    var hostSetup: HostSetup?
+    /// Since when each primary has had the standbys that its commits wait for.
+    var commitsSince: [String: Double] = [:]
+
+    init(_ gate: GateDefinition, on snapshot: ClusterSnapshot, site: any UpgradeSite, options: Driver.Options) {
+        self.gate = gate
+        self.snapshot = snapshot
+        self.site = site
+        self.options = options
+    }
+
+    /// Why not all of `checks` have passed. A missing answer is an obstacle like any other.
+    func obstacles(to checks: [Check]) -> [Obstacle] {
+        var all: [Obstacle] = []
+        for check in checks where all.isEmpty || check.phase == .always {
+            var found: [Obstacle]
+            do { found = try evaluate(check) } catch { found = [error] }
+            for index in found.indices { found[index].check = check }
+            all += found
+        }
+        return all.distinct
+    }
+
+    private func evaluate(_ check: Check) throws(Obstacle) -> [Obstacle] {
+        switch check {
+        case .clusterHealthy: gate.node.map(snapshot.healthBeforeLeaving) ?? snapshot.health()
+        case .clusterRecovered:
+            // Only its own visit can bring back a node that has been locked out meanwhile.
+            snapshot.health(excusing: snapshot.lockedOut.first, toleratingFailures: gate.isForRollback)
+        case .othersHealthy: snapshot.others(sparing: try node, toleratingFailures: toleratesFailures)
+        case .nodeAnswers: snapshot.unavailability(of: [try node])
+        case .othersAnswer: snapshot.unavailability(of: snapshot.plan.peers(of: gate.node))
+        case .filesUnchanged: snapshot.changedFiles(besides: gate.isForRollback || isLockedOut ? gate.node : nil)
+        case .consent:
+            options.passesPointOfNoReturn
+                ? [] : snapshot.lockout(of: try node, remedy: "pass --past-point-of-no-return")
+        case .canRejoin: snapshot.lockout(of: try node, remedy: "upgrade its system first")
+        case .quorumMargin: snapshot.margin(without: try node)
+        case .resourcesMoved:
+            snapshot.moves(from: try node, expendable: options.expendable, toleratingFailures: toleratesFailures)
+        case .servicesSurvive: snapshot.failedServices(besides: try node)
+        case .lockspacesReleased: snapshot.lockspaces(on: try node)
+        case .disconnected: snapshot.isOut(try node) ? [] : [Obstacle(.notMoved, node: gate.node?.name, "is connected")]
+        case .stackStopped: snapshot.absence(of: try node)
+        case .system: snapshot.wrongSystem(on: try node)
+        case .prerequisites: try snapshot.missingPrerequisites(on: node, for: visit.purpose)
+        case .joinedRing: try snapshot.ringMembership(of: node, for: visit.purpose)
+        case .joinedPacemaker: snapshot.pacemakerMembership(of: try node)
+        case .relaysBypassed: snapshot.relaysInUse()
+        case .relaysReopened: snapshot.bypassedRelays(besides: try node)
+        case .remainingLinks: snapshot.disconnectedLinks(try stage.links.filter(snapshot.verifiedStage.links.contains))
+        case .links: snapshot.disconnectedLinks(try stage.links)
+        case .dcKnown: snapshot.unknownDC(besides: try node)
+        case .storage: storage()
+        // A node that is locked out runs nothing, and the application cannot recover until it is upgraded.
+        case .takeover: isLockedOut ? [] : try takeover(from: node)
+        case .application: isLockedOut ? [] : try application(on: node)
+        case .replication: hasNothingToHandOver ? [] : try replication()
+        case .replicas: hasNothingToHandOver ? [] : try replicas()
+        case .replicaCanStart: try manualSteps()
+        case .switchedOver: gate.node.map(snapshot.pendingSwitchovers) ?? snapshot.strays(primaries: true)
+        case .servicesHome: snapshot.strays(primaries: false)
+        case .firewall: try firewall(of: node)
+        case .packages: try packages(of: node)
+        case .certificates: try certificates(of: node)
+        case .applicationInStandby: try applicationInStandby()
+        case .scheduler, .agents, .resources, .schema, .pacemakerVersion: try preflight(check, for: node)
+        case .standbyEnded: try leftoverStandby(of: node)
+        case .wire: wire(in: try stage)
+        }
+    }
+
+    private var isLockedOut: Bool { gate.node.map(snapshot.isLockedOut) == true }
+
+    /// Its stop can do no harm, and may be what lets it return.
+    private var hasNothingToHandOver: Bool {
+        gate.name != .next && (isLockedOut || gate.node.map(snapshot.hasLeft) == true)
+    }
+
+    /// Failed resources may be the reason for a rollback, or the work of a stack that started at boot.
+    private var toleratesFailures: Bool { gate.isForRollback || snapshot.progress.visit?.hasDone(.stop) == true }
+
+    private var node: UpgradePlan.Node { get throws(Obstacle) { try visit.node } }
+
+    private var visit: (node: UpgradePlan.Node, purpose: VisitPurpose) {
+        get throws(Obstacle) {
+            guard case .node(let node, let purpose) = gate.subject else { throw misplacedCheck }
+            return (node, purpose)
+        }
+    }
+
+    private var stage: UpgradePlan.Stage {
+        get throws(Obstacle) {
+            guard case .stage(let index) = gate.subject else { throw misplacedCheck }
+            return snapshot.plan.stages[index]
+        }
+    }
+
+    private var misplacedCheck: Obstacle {
+        Obstacle(.stepFailed, "a check does not apply to the gate `\(gate.name.rawValue)`: report this bug").final
+    }
+}

@@ -1,0 +1,61 @@
+import UpgradeModel
+
+extension UpgradePlan {
+    package var hostSetupQuery: NodeQuery { .readHostSetup(ring: clusterNodes.flatMap(\.addresses)) }
+}
+
+/// Whether a node that may have been reinstalled has all that it had at `plan`.
+extension GateEvaluation {
+    private static let dlmPort = FirewallZone.Ports.dlm.first
+
+    func firewall(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+        let plan = snapshot.plan
+        let peers = plan.peers(of: node)
+        let usesDLM = peers.contains { snapshot.survey[$0.name].map { $0.observed.dlm != .absent } == true }
+        let opened = gate.isForRollback ? [] : plan.relay.map { $0.temporaryPorts + $0.lastingPorts } ?? []
+        let faults = try setup(of: node).faults(
+            comparedTo: plan.setups?[node.name],
+            usesDLM: usesDLM,
+            openedByDriver: opened
+        )
+        guard faults.isEmpty else { return faults.map { incomplete(node, $0, .firewall) } }
+        guard usesDLM, let peer = peers.last(where: { snapshot.survey[$0.name] != nil }) else { return [] }
+        // With several rings the DLM uses SCTP, which a probe over TCP says nothing about.
+        guard node.addresses.count == 1, let address = node.addresses.first else { return [] }
+        let isOpen = try site.ask(.probePort(address: address, port: Self.dlmPort), on: peer.name, for: \.asFlag)
+        let text = "\(peer.name) cannot reach the DLM's TCP port \(Self.dlmPort) on \(address): open it in the firewall"
+        return isOpen ? [] : [incomplete(node, text, .firewall)]
+    }
+
+    func certificates(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+        let faults = try setup(of: node).certificateFaults(comparedTo: snapshot.plan.setups?[node.name])
+        return faults.map { incomplete(node, $0, .certificates) }
+    }
+
+    /// What the upgrade has changed, and the rollback has not. A reinstalled system may differ in other ways.
+    func packages(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+        let history: PackageHistory = site.load()
+        guard let before = history.before[node.name] else { return [] }
+        let now = try site.ask(.readPackages, on: node.name, for: \.asPackages)
+        let upgraded = history.latest[node.name] ?? now
+        var kept = now.changes(since: before).filter { $0.to == upgraded.versions[$0.name] }.map(\.text)
+        if now.sources != before.sources, now.sources == upgraded.sources { kept.insert("its package sources", at: 0) }
+        guard let first = kept.first else { return [] }
+        let others = kept.count > 1 ? " and \(kept.count - 1) more" : ""
+        return [incomplete(node, "still has changes of the upgrade (\(first)\(others)): restore its system", .packages)]
+    }
+
+    private func setup(of node: UpgradePlan.Node) throws(Obstacle) -> HostSetup {
+        if let hostSetup { return hostSetup }
+        let setup = try site.ask(snapshot.plan.hostSetupQuery, on: node.name, for: \.asHostSetup)
+        hostSetup = setup
+        return setup
+    }
+
+    private func incomplete(_ node: UpgradePlan.Node, _ text: String, _ check: Check) -> Obstacle {
+        // After a boot, ssh can be up before firewalld answers.
+        let bootGrace = 20.0
+        return Obstacle(.wrongSystem, node: node.name, "\(text); to override this, pass --accept \(check.rawValue)")
+            .lasting(bootGrace)
+    }
+}

@@ -1,0 +1,142 @@
+import UpgradeModel
+
+/// The checks on a node's way out.
+extension ClusterSnapshot {
+    /// How long a service may stay down although Pacemaker is idle. A promotion score arrives with the next monitor
+    /// operation.
+    private static let idleTimeout = 60.0
+    /// The same after a failed action. crm_mon and the DC answer a moment apart, so one survey does not prove it.
+    private static let failureTimeout = 1.0
+
+    private static let noOtherDC = Obstacle(Problem(.pacemakerBusy, "no other node has a DC"))
+
+    /// Whether `node` runs no Pacemaker, or without Pacemaker no corosync, so that nothing has to move.
+    func isOut(_ node: UpgradePlan.Node) -> Bool {
+        guard plan.hasPacemaker else {
+            let other = plan.clusterNodes.lazy.filter { $0.name != node.name }.compactMap {
+                survey[$0.name]?.observed.corosync.value
+            }.first
+            return other.map { ring in !ring.members.contains { $0.id == progress.id(of: node) } } ?? false
+        }
+        guard let peer = nodesWithDC(besides: node).first else { return false }
+        let state = peer.pacemaker.nodes.first { $0.name == node.name }?.state
+        if node.kind != .cluster { return state == nil || state == .offline }
+        return state != .unclean
+            && peer.report.observed.corosync.value?.pacemakerNodes?.contains(progress.id(of: node)) == false
+    }
+
+    /// Whether `node` is down for a reason that its visit knows, and so has nothing to hand over.
+    func hasLeft(_ node: UpgradePlan.Node) -> Bool {
+        guard let visit = progress.visit else { return false }
+        guard visit.departure != nil else { return true }
+        let isDown = isOut(node) || survey[node.name]?[node.base].isActive == false
+        let isExpected = visit.hasStarted(.stop) || visit.purpose == .rollback || isLockedOut(node)
+        return isDown && isExpected
+    }
+
+    func healthBeforeLeaving(_ node: UpgradePlan.Node) -> [Obstacle] {
+        if isLockedOut(node) { return silence(among: [node]) + health(excusing: node, toleratingFailures: true) }
+        guard progress.visit != nil else { return health() }
+        let faults = others(sparing: node, toleratingFailures: false) + health()
+        guard progress.nodeInStandby != nil, transition == nil else { return faults }
+        // A resumed run may find that the service has failed elsewhere, and is down until the standby ends.
+        return faults.map { $0.isOf(problem: .pacemakerFailure) ? $0.lasting(Self.failureTimeout) : $0 }
+    }
+
+    /// Why the other nodes cannot do without `node`. If one is lost during a visit, `node` is needed back at once.
+    func others(sparing node: UpgradePlan.Node, toleratingFailures: Bool) -> [Obstacle] {
+        let faults = health(excusing: node, toleratingFailures: toleratingFailures)
+        guard progress.visit != nil else { return faults }
+        // A node that has crashed does not answer, so in a cluster of two only `node` can tell that it has left the
+        // ring.
+        let ring = survey[node.name]?.observed.corosync.value?.members.map(\.id)
+        let lost = plan.clusterNodes.filter { ring?.contains(progress.id(of: $0)) == false }.map(\.name)
+        return faults.map { obstacle in
+            let isLost = obstacle.isOf(.unreachable) && lost.contains { $0 == obstacle.node }
+            return isLost || obstacle.isOf(problem: .nodeMissing, .noQuorum, .corosyncStopped, .pacemakerStopped)
+                ? obstacle.final : obstacle
+        }
+    }
+
+    func lockspaces(on node: UpgradePlan.Node) -> [Obstacle] {
+        obstacles(on: [node]) { _, report in
+            if let reason = report.observed.dlm.reason {
+                return [Obstacle(Problem(.unknown, "the state of the DLM is unknown (\(reason)): run `dlm_tool ls`"))]
+            }
+            guard let names = report.observed.dlm.value?.map(\.name), !names.isEmpty else { return [] }
+            let text = "still has the DLM lockspaces \(Problem.list(names)): unmount what Pacemaker does not manage"
+            return [Obstacle(Problem(.dlm, text)).lasting(Self.idleTimeout)]
+        }
+    }
+
+    /// A service that Pacemaker had to recover has not survived its trial, even if it runs again.
+    func failedServices(besides node: UpgradePlan.Node) -> [Obstacle] {
+        guard let peer = nodesWithDC(besides: node).first else { return [Self.noOtherDC] }
+        guard !peer.pacemaker.failures.isEmpty else { return [] }
+        let failures = Problem.list(peer.pacemaker.failures)
+        let text = "a resource has failed on the new system (\(failures)): fix it, or roll the upgrade back"
+        return [Obstacle(Problem(.pacemakerFailure, text)).final]
+    }
+
+    /// Before a hook may reboot `node`: it has not been brought back since it was stopped.
+    func absence(of node: UpgradePlan.Node) -> [Obstacle] {
+        guard survey[node.name]?[node.base].isActive != false, !isOut(node) else { return [] }
+        let text = "runs the cluster stack again: put it into standby and stop the stack, or roll this node back"
+        return [survey[node.name] == nil ? silence(of: node) : Obstacle(.notMoved, node: node.name, text).final]
+    }
+
+    /// The resources that must run again before `node` stops.
+    private func requiredInstances(without node: UpgradePlan.Node) -> [ResourceInstance] {
+        guard let visit = progress.visit, let departure = visit.departure, !visit.hasDone(.stop), !hasLeft(node) else {
+            return []
+        }
+        // The connection to a remote or guest node is a resource with the node's name.
+        return departure.instances.filter { node.kind == .cluster || $0.resource != node.name }
+    }
+
+    /// Why the resources have not all moved. Those in `expendable` need not run.
+    func moves(from node: UpgradePlan.Node, expendable: [String], toleratingFailures: Bool) -> [Obstacle] {
+        guard let peer = nodesWithDC(besides: node).first else { return [Self.noOtherDC] }
+        let now = peer.report.instances
+        let left = now.filter { $0.node == node.name }.map(\.resource)
+        let down = node.stranded(
+            requiredInstances(without: node).filter { !expendable.contains($0.resource) },
+            now: now
+        )
+        let text: String
+        if !left.isEmpty {
+            text = "still runs \(Problem.list(left))"
+        } else if !down.isEmpty {
+            let remedy = requiredInstances(without: node).remedy(forStranded: down)
+            text = "no other node has taken over \(Problem.list(down)): \(remedy)"
+        } else {
+            return []
+        }
+        let obstacle = Obstacle(.notMoved, node: node.name, text)
+        return [stalled(obstacle, under: peer.pacemaker, toleratingFailures: toleratingFailures)]
+    }
+
+    /// Limits the wait for a move that Pacemaker is no longer working on.
+    func stalled(_ obstacle: Obstacle, under pacemaker: PacemakerState, toleratingFailures: Bool = false) -> Obstacle {
+        guard pacemaker.isIdle == true, pacemaker.pending.isEmpty else { return obstacle }
+        // The gate `leave` saw no failure, so this one is the reason, and Pacemaker has nothing left to try.
+        let hasFailed = !toleratingFailures && !pacemaker.failures.isEmpty
+        return obstacle.lasting(hasFailed ? Self.failureTimeout : Self.idleTimeout)
+    }
+}
+
+extension UpgradePlan.Node {
+    /// The resources that ran `before`, and `now` do not run in their role on any other node. A fence device need not
+    /// run to work.
+    func stranded(_ before: [ResourceInstance], now: [ResourceInstance]) -> [String] {
+        let running = now.filter { $0.node != name && $0.isRunning }
+        let active = Set(running.map(\.resource))
+        let promoted = Set(running.filter(\.isPromoted).map(\.resource))
+        return Set(
+            before.filter { !$0.isFenceDevice && !($0.isPromoted ? promoted : active).contains($0.resource) }.map(
+                \.resource
+            )
+        )
+        .sorted()
+    }
+}

@@ -1,0 +1,128 @@
+import UpgradeModel
+
+/// The checks that send requests of their own.
+extension GateEvaluation {
+    /// Room for the CIB, its backups and the scheduler's inputs. Pacemaker stops writing the CIB after one failure.
+    private static let requiredMiB: UInt64 = 32
+    /// For how many seconds `healthy` may fail while a node waits in standby, and could take the service back.
+    private static let standbyHealthTimeout = 60.0
+
+    func storage() -> [Obstacle] {
+        let plan = snapshot.plan
+        let excused = snapshot.lockedOut.map(\.name)
+        let names = plan.clusterNodes.map(\.name).filter { !excused.contains($0) }
+        return site.ask(.readStorage(withCIB: plan.hasPacemaker), on: names, for: \.asStorage).obstacles { storage in
+            var faults = storage.freeMiB.sorted { $0.key < $1.key }.filter { $0.value < Self.requiredMiB }.map {
+                "\($0.key) has \($0.value) MiB free, and needs \(Self.requiredMiB): free some space"
+            }
+            if storage.freeMiB.isEmpty { faults.append("its free space is unknown: check its file systems") }
+            if plan.hasPacemaker, !storage.hasCurrentCIB {
+                faults.append(
+                    "cib.xml is missing or older than the live CIB: read Pacemaker's log there, "
+                        + "and if it has disabled disk writes, fix the cause and restart it"
+                )
+            }
+            return faults.map { Obstacle(.storage, $0) }
+        }
+    }
+
+    /// The resources that would run nowhere with `node` in standby, according to the DC's scheduler.
+    func takeover(from node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+        guard let instances = snapshot.instances, let dc = snapshot.dc else { throw ClusterSnapshot.noDC }
+        guard instances.contains(where: { $0.node == node.name && !$0.isFenceDevice }) else { return [] }
+        let before = instances.filter { $0.isRunning && !options.expendable.contains($0.resource) }
+        let standby = PlannedChange(CIBChange(.standby(node: node.name), "on"))
+        let simulation = try site.ask(.simulate([[standby]]), on: dc.name) { $0.asSimulation(count: 1) }
+        var after = instances
+        for operations in simulation[0] { after.apply(operations, like: instances) }
+        let down = node.stranded(before, now: after)
+        let text = "no other node would take over \(Problem.list(down)): \(before.remedy(forStranded: down))"
+        return down.isEmpty ? [] : [Obstacle(.notMoved, node: node.name, text)]
+    }
+
+    func application(on node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+        guard snapshot.progress.nodeInStandby != nil else { return askHook(about: [node]) }
+        return options.accepted.contains(.applicationInStandby) ? [] : try applicationInStandby()
+    }
+
+    /// Asks `healthy` about the nodes that have taken over from the one in standby.
+    func applicationInStandby() throws(Obstacle) -> [Obstacle] {
+        guard let instances = snapshot.instances else { throw ClusterSnapshot.noDC }
+        let peers = snapshot.plan.peers(of: gate.node)
+        let hosts = peers.filter { peer in instances.contains { $0.node == peer.name && $0.isService } }
+        return askHook(about: hosts.isEmpty ? peers : hosts).map { failure in
+            var failure = failure.lasting(max(Self.standbyHealthTimeout, options.settle))
+            failure.text += "; if it cannot succeed while a node is in standby, pass --accept healthy-in-standby"
+            return failure
+        }
+    }
+
+    private func askHook(about nodes: [UpgradePlan.Node]) -> [Obstacle] {
+        let results = site.consult(
+            .healthy,
+            about: nodes,
+            standby: snapshot.progress.nodeInStandby,
+            timeout: options.timeout
+        )
+        return zip(nodes, results).compactMap { node, result in
+            switch result {
+            case .succeeded: nil
+            case .failed(let text), .running(let text): Obstacle(.hookFailed, node: node.name, text)
+            }
+        }
+    }
+
+    /// A check that a new Pacemaker runs with its own tools.
+    func preflight(_ check: Check, for node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+        let answers = if let examinations { examinations } else { try examine(for: node) }
+        examinations = answers
+        let override = Check.acceptable.contains(check) ? "; to override this, pass --accept \(check.rawValue)" : ""
+        return answers.obstacles { verdicts in
+            switch verdicts[check] {
+            case .passed: []
+            case .failed(let texts), .unknown(let texts):
+                [Obstacle(.preflight, "\(check.rawValue): \(texts.joined(separator: "; "))\(override)").final]
+            case nil: [Obstacle(.preflight, "\(check.rawValue): no result; run `ringbridge check` there").final]
+            }
+        }
+    }
+
+    private func examine(for node: UpgradePlan.Node) throws(Obstacle) -> [NodeAnswer<[Check: Verdict]>] {
+        let peers = snapshot.plan.peers(of: node).map(\.name)
+        if gate.name == .pointOfNoReturn { return site.ask(.examine(cib: nil), on: peers, for: \.asVerdicts) }
+        // Quorum is not needed for this: the peers may be waiting for this node's vote.
+        guard let holder = peers.last(where: { snapshot.survey[$0]?.observed.pacemaker.value != nil }) else {
+            let text = "needs the CIB from one of \(Problem.list(peers)): start Pacemaker there"
+            throw Obstacle(.noOldNode, node: node.name, text)
+        }
+        let cib = try site.ask(.readCIB, on: holder, for: \.asText)
+        return site.ask(.examine(cib: cib), on: [node.name], for: \.asVerdicts)
+    }
+
+    /// If the node left standby while it was alone, a returning peer's CIB can replace that change.
+    func leftoverStandby(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
+        let setting = CIBSetting.standby(node: node.name)
+        guard let original = snapshot.progress.original(of: setting) else { return [] }
+        guard let dc = snapshot.dc else { throw ClusterSnapshot.noDC }
+        let current = try site.ask(.readSetting(setting), on: dc.name, for: \.asSetting)
+        guard current.value == "on", original.value != "on" else { return [] }
+        return [Obstacle(.stepFailed, node: node.name, "is in standby again: repeat the command to end it").final]
+    }
+
+    /// Compares the packets that arrive at each node with `stage`.
+    func wire(in stage: UpgradePlan.Stage) -> [Obstacle] {
+        let names = snapshot.plan.clusterNodes.map(\.name)
+        let peers = names.count - 1
+        let wanted: AgentReply.Protection = stage.isEncrypted ? .currentKey : .plain
+        let remedy = "read corosync's log on all nodes"
+        return site.ask(.listen(sources: peers, addresses: stage.addresses), on: names, for: \.asHeard).obstacles {
+            heard in
+            let wrong = heard.filter { $0.value != wanted }.map { "\($0.key) (\($0.value.rawValue))" }.sorted()
+            guard wrong.isEmpty else {
+                return [Obstacle(.wire, "packets from \(Problem.list(wrong)) are not \(wanted.rawValue): \(remedy)")]
+            }
+            let found = stage.addresses.isEmpty ? heard.count : stage.addresses.count { heard[$0] != nil }
+            return found >= peers ? [] : [Obstacle(.wire, "hears \(found) of the \(peers) other nodes: \(remedy)")]
+        }
+    }
+}

@@ -1,0 +1,126 @@
+import Applications
+import UpgradeModel
+
+/// The checks of the applications' data.
+extension GateEvaluation {
+    /// For how many seconds the other copies may be unready while a node waits in standby. HANA is monitored once a
+    /// minute.
+    private static let standbyReplicaTimeout = 150.0
+
+    /// What the agents have written to the CIB.
+    func replicas() throws(Obstacle) -> [Obstacle] {
+        let departed = snapshot.progress.visit?.departure?.instances.filter { $0.node == leavingNode } ?? []
+        return try protectedServices().flatMap { service in
+            let hadCopy =
+                service.isInBundle
+                ? snapshot.progress.visit?.hasStarted(.standby) == true
+                : departed.contains { [service.resource, service.replicaResource].contains($0.resource) }
+            return service.faults(since: baseline(of: service), leaving: leavingNode, hadCopy: hadCopy).map(obstacle)
+        }
+    }
+
+    /// What the applications say themselves.
+    func replication() throws(Obstacle) -> [Obstacle] {
+        var obstacles: [Obstacle] = []
+        for service in try protectedServices() {
+            let speaksForItself = service.application.respondents == .everyCopy
+            let names = service.respondents.filter { !speaksForItself || $0 != leavingNode }
+            for answer in site.ask(
+                .askApplication(service),
+                on: names.filter(snapshot.plan.order.contains),
+                for: \.asAnswer
+            ) {
+                switch answer.result {
+                case .success(let value):
+                    obstacles += service.faults(in: value, from: answer.node, leaving: leavingNode).map(obstacle)
+                    commitsSince[service.resource] = value.commitQuorum?.age.map { site.now - max($0, 0) }
+                case .failure(let failure):
+                    let remedy = "fix that, or rely on the CIB and a healthy hook with --accept replication"
+                    let text = "\(service.resource) cannot be asked about its replicas (\(failure.text)): \(remedy)"
+                    obstacles.append(limited(Obstacle(Problem(.replica, text), node: answer.node)))
+                }
+            }
+        }
+        return obstacles
+    }
+
+    /// A start that is bound to fail would also need a cleanup, so the copy stays stopped until it is prepared.
+    func manualSteps() throws(Obstacle) -> [Obstacle] {
+        try liveServices().filter { $0.application.mayNeedOperator($0) }.flatMap { service in
+            let stopped = (baseline(of: service)?.nodes ?? []).filter { name in
+                gate.node.map { $0.name == name } != false && !service.copies.contains { $0.node == name }
+            }
+            return site.ask(.readManualStep(service), on: stopped, for: \.asManualStep).obstacles { step in
+                guard let step else { return [] }
+                var obstacle = Obstacle(.manualStep, step.reason)
+                obstacle.command = Shell.line(step.command)
+                return [obstacle]
+            }
+        }
+    }
+
+    /// The node whose copies do not count.
+    private var leavingNode: String? { gate.name == .next ? snapshot.lockedOut.first?.name : gate.node?.name }
+
+    private func baseline(of service: ReplicatedService) -> ServiceBaseline? {
+        snapshot.plan.replicated.first { $0.resource == service.resource }
+    }
+
+    private func protectedServices() throws(Obstacle) -> [ReplicatedService] {
+        // A node without a running copy takes nothing away, and its rollback may be the repair.
+        let isHarmless = gate.name != .next && gate.isForRollback
+        return try liveServices().filter { service in
+            guard baseline(of: service) != nil || service.isRedundant else { return false }
+            return !isHarmless || service.isInBundle || service.copies.contains { $0.node == leavingNode }
+        }
+    }
+
+    private func liveServices() throws(Obstacle) -> [ReplicatedService] {
+        if let services { return services }
+        guard let dc = snapshot.dc else { throw ClusterSnapshot.noDC }
+        let live = try site.ask(.readServices, on: dc.name, for: \.asServices)
+        services = live
+        return live
+    }
+
+    private func obstacle(_ fault: ReplicaFault) -> Obstacle {
+        var obstacle = Obstacle(Problem(.replica, fault.text), node: fault.node)
+        obstacle.progress = fault.isCatchingUp ? fault.summary : nil
+        return limited(obstacle)
+    }
+
+    private func limited(_ obstacle: Obstacle) -> Obstacle {
+        snapshot.progress.nodeInStandby == nil ? obstacle : obstacle.lasting(Self.standbyReplicaTimeout)
+    }
+}
+
+extension ClusterSnapshot {
+    /// Why the primaries that were banned from `node` have not all been promoted elsewhere.
+    func pendingSwitchovers(from node: UpgradePlan.Node) -> [Obstacle] {
+        guard let peer = nodesWithDC(besides: node).first else { return [Self.noDC] }
+        let evicted = plan.switchable(on: node).filter { plan.eviction(of: $0, from: node.name) != nil }
+        let pending = evicted.map(\.resource).filter { resource in
+            let primaries = peer.report.instances.filter { $0.resource == resource && $0.isPromoted }
+            let hadPrimary = progress.visit?.departure?.instances.contains { $0.resource == resource && $0.isPromoted }
+            let hasMoved = primaries.contains(where: \.isRunning) && !primaries.contains { $0.node == node.name }
+            return hadPrimary == true && !hasMoved
+        }
+        let text = "no replica has taken over \(Problem.list(pending)): read the agent's log, and repair the replica"
+        let obstacle = Obstacle(.notMoved, node: node.name, text)
+        let isRollback = progress.visit?.purpose == .rollback
+        return pending.isEmpty ? [] : [stalled(obstacle, under: peer.pacemaker, toleratingFailures: isRollback)]
+    }
+
+    /// Why the primaries, or else the plain resources, are not where they were at `plan`.
+    func strays(primaries: Bool) -> [Obstacle] {
+        guard let peer = nodesWithDC().first else { return [Self.noDC] }
+        let running = Set(peer.report.instances)
+        return (plan.homes ?? []).filter { $0.isClone == primaries && !running.contains($0) }.map {
+            let remedy = "see `crm_simulate --live-check --show-scores`, or pass --accept failback"
+            return stalled(
+                Obstacle(.notMoved, "\($0.resource) is not back on \($0.node): \(remedy)"),
+                under: peer.pacemaker
+            )
+        }
+    }
+}

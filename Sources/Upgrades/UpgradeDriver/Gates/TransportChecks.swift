@@ -1,0 +1,32 @@
+import UpgradeModel
+
+/// The checks of the relays and of knet's links.
+extension ClusterSnapshot {
+    var verifiedStage: UpgradePlan.Stage { plan.stages[progress.verifiedStage] }
+
+    func relaysInUse() -> [Obstacle] {
+        let text = "the relay still carries the ring: run `ringbridge status` there if that persists"
+        return obstacles(on: plan.clusterNodes) { _, report in
+            report.relay?.isBypassed == true ? [] : [Obstacle(.notBypassed, text)]
+        }
+    }
+
+    func bypassedRelays(besides node: UpgradePlan.Node) -> [Obstacle] {
+        let problem = Problem(.relay, "the relay does not listen to old nodes: run `ringbridge reopen` there")
+        return obstacles(on: plan.peers(of: node)) { _, report in
+            report.relay?.isCommitted == false ? [] : [Obstacle(problem)]
+        }
+    }
+
+    /// Why not every pair of nodes is connected on each of `links`.
+    func disconnectedLinks(_ links: [Int]) -> [Obstacle] {
+        obstacles(on: plan.clusterNodes) { node, report in
+            links.compactMap { link in
+                let missing = plan.peers(of: node).filter { report.links[link]?.contains($0.id) != true }.map(\.name)
+                let remedy = "check the addresses and open the link's UDP port"
+                let text = "link \(link) is not connected to \(Problem.list(missing)): \(remedy)"
+                return missing.isEmpty ? nil : Obstacle(.link, text)
+            }
+        }
+    }
+}

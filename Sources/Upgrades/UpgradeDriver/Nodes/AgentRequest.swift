@@ -1,0 +1,81 @@
+import Applications
+
+/// A message from the driver to a node. Each request can be repeated.
+package enum AgentRequest: Codable, Sendable {
+    case query(NodeQuery)
+    case change(NodeChange)
+
+    /// The files whose content goes with it.
+    package var files: [UpgradePlan.File] {
+        switch self {
+        case .query(.check(let old, let new, let key, _, _)): [old, new, key].compactMap(\.self)
+        case .query: []
+        case .change(let change):
+            change.operations.compactMap { if case .write(let file) = $0.effect { file } else { nil } }
+        }
+    }
+}
+
+/// A request that changes nothing.
+package enum NodeQuery: Codable, Sendable {
+    case observe(paths: [String], links: Bool)
+    case readFile(path: String)
+    case readCIB
+    case readCatalog
+    case readStorage(withCIB: Bool)
+    case readSetting(CIBSetting)
+    /// The node's entry in the CIB, as XML.
+    case readDefinition(node: String)
+    /// The output of `corosync-cmapctl` and `corosync-quorumtool -l`, for a ring without a nodelist.
+    case readMembers
+    /// `ringbridge check --network`, with `key` in place of a key file that does not exist yet.
+    case check(old: UpgradePlan.File, new: UpgradePlan.File, key: UpgradePlan.File?, target: UpgradeTarget, order: [UInt32])
+    /// The Pacemaker checks with this node's tools, on `cib` or else on the live CIB.
+    case examine(cib: String?)
+    /// What the scheduler would do after each list of changes, on a copy of the CIB.
+    case simulate([[PlannedChange]])
+    case readServices
+    case askApplication(ReplicatedService)
+    case readManualStep(ReplicatedService)
+    case readPackages
+    case readHostSetup(ring: [String])
+    case probePort(address: String, port: UInt16)
+    /// Captures corosync's packets until `sources` addresses were heard, among them `addresses`.
+    case listen(sources: Int, addresses: [String])
+}
+
+/// What is known of the new systems.
+package struct UpgradeTarget: Codable, Sendable {
+    /// `ID-VERSION_ID`.
+    package var release: String?
+    package var pacemaker: String?
+
+    package init() {}
+}
+
+/// A request that needs the node's lock. `operations` lists what it does.
+package enum NodeChange: Codable, Sendable {
+    case claim(takesOver: Bool)
+    case set(CIBChange)
+    /// Stops the cluster stack, and keeps it from starting at boot.
+    case stop
+    case write([UpgradePlan.File])
+    case delete(paths: [String])
+    /// Unmasks the stack, enables `enabled`, and with `relayPorts` installs the relay.
+    case install([UpgradePlan.File], enabled: [ServiceUnit], relayPorts: [UInt16]?)
+    case start([ServiceUnit])
+    case enable([ServiceUnit])
+    /// Stops csync2, or lets it run again.
+    case suspendCopying(Bool)
+    case setCIBAside
+    case reload
+    case renumber(node: String, id: UInt32, definition: String)
+    case reopen
+    case removeDropIns
+    /// Stops and removes the relay, and closes those of `ports` that the driver opened.
+    case removeRelay(ports: [UInt16])
+    /// The packets that the relay has saved at each membership change.
+    case deleteRecordings
+    /// Removes the lock, and the program if the driver has copied it.
+    case release
+}

@@ -1,0 +1,120 @@
+import Applications
+import UpgradeModel
+
+/// Everything outside the driver: nodes, hooks, the plan's directory and the clock.
+package protocol UpgradeSite {
+    /// Seconds since 1970.
+    var now: Double { get }
+    /// Whether `ringbridge upgrade pause` has been called.
+    var isPauseRequested: Bool { get }
+    /// It does not change during a run: a hook that goes missing fails.
+    var hooks: Set<Hook> { get }
+
+    func sleep(_ seconds: Double)
+    /// Sends the request to all of the nodes at once, and waits for every reply.
+    func exchange(_ request: AgentRequest, with nodes: [String]) -> [String: AgentReply]
+    /// Starts the run called `run` unless it has been started, and waits for it.
+    func call(_ hook: Hook, for node: UpgradePlan.Node, run: String, timeout: Double) -> HookResult
+    func state(ofRun run: String) -> HookRunState
+    /// Runs `healthy` or `check` for all of `nodes` at once, and kills it at `timeout`. `standby` is the node that the
+    /// driver has in standby.
+    func consult(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String?, timeout: Double) -> [HookResult]
+    /// An empty record if none has been stored.
+    func load<Record: PlanRecord>() -> Record
+    func store(_ record: some PlanRecord) throws
+    /// Appends to the journal, durably.
+    func record(_ entry: JournalEntry) throws
+    /// Stores the current step for `ringbridge upgrade status`.
+    func save(_ step: StepStatus?) throws
+    /// Keeps a copy of the CIB, and returns its path.
+    func save(cib: String, as name: String) throws -> String
+    func report(_ event: DriverEvent)
+}
+
+/// Observations for the report, which are kept beside the journal.
+package protocol PlanRecord: Codable, Sendable {
+    static var fileName: String { get }
+
+    init()
+}
+
+/// One node's answer, or why there is none.
+package struct NodeAnswer<Value> {
+    package var node: String
+    package var result: Result<Value, Obstacle>
+}
+
+extension Array {
+    /// The missing answers, and whatever `examine` finds in the others.
+    func obstacles<Value>(_ examine: (Value) -> [Obstacle]) -> [Obstacle] where Element == NodeAnswer<Value> {
+        flatMap { answer in
+            switch answer.result {
+            case .success(let value): examine(value).map { $0.on(answer.node) }
+            case .failure(let obstacle): [obstacle]
+            }
+        }
+    }
+}
+
+extension UpgradeSite {
+    /// After so many seconds of waiting for a silent node, the other nodes' reports are too old.
+    private static var surveyDelayLimit: Double { 5 }
+
+    /// Returns an answer for each of `nodes`, in their order.
+    package func ask<Value>(_ query: NodeQuery, on nodes: [String], for value: (AgentReply) -> Value?) -> [NodeAnswer<
+        Value
+    >] {
+        answers(to: .query(query), from: nodes, value)
+    }
+
+    package func ask<Value>(_ query: NodeQuery, on node: String, for value: (AgentReply) -> Value?) throws(Obstacle)
+        -> Value
+    {
+        try ask(query, on: [node], for: value)[0].result.get()
+    }
+
+    /// Returns why not every node has confirmed the change.
+    func make(_ change: NodeChange, on nodes: [String]) -> [Obstacle] {
+        answers(to: .change(change), from: nodes, \.asDone).obstacles { _ in [] }
+    }
+
+    /// Asks every node of `plan` for its report.
+    package func survey(_ plan: UpgradePlan) -> ClusterSurvey {
+        let query = NodeQuery.observe(paths: Set(plan.files.map(\.path)).sorted(), links: plan.method == .reload)
+        var survey = ClusterSurvey()
+        func collect(from names: [String]) {
+            survey.time = now
+            survey.reports = [:]
+            for answer in ask(query, on: names, for: \.asReport) {
+                switch answer.result {
+                case .success(var report):
+                    if var pacemaker = report.observed.pacemaker.value {
+                        pacemaker.ignoreFailures(startingWith: plan.replicated.compactMap(\.expectedFailure))
+                        report.observed.pacemaker = .running(pacemaker)
+                    }
+                    survey.reports[answer.node] = report
+                case .failure(let obstacle): survey.failures[answer.node] = obstacle
+                }
+            }
+        }
+        collect(from: plan.order)
+        if !survey.failures.isEmpty, now - survey.time > Self.surveyDelayLimit {
+            collect(from: Array(survey.reports.keys))
+        }
+        return survey
+    }
+
+    private func answers<Value>(to request: AgentRequest, from nodes: [String], _ value: (AgentReply) -> Value?)
+        -> [NodeAnswer<Value>]
+    {
+        let replies = exchange(request, with: nodes)
+        return nodes.map { node in
+            if case .failure(let obstacle) = replies[node] {
+                return NodeAnswer(node: node, result: .failure(obstacle.on(node)))
+            }
+            if let answer = replies[node].flatMap(value) { return NodeAnswer(node: node, result: .success(answer)) }
+            let text = "its reply is empty or does not answer the request: check that it runs this build of Ringbridge"
+            return NodeAnswer(node: node, result: .failure(Obstacle(.stepFailed, node: node, text)))
+        }
+    }
+}

@@ -1,0 +1,205 @@
+import Applications
+import UpgradeModel
+
+/// What `ringbridge upgrade plan` has decided, as plan.json holds it.
+package struct UpgradePlan: Codable, Sendable {
+    package enum Method: String, Codable, Sendable, CaseIterable {
+        /// The wire protocol changes, and a relay runs on each upgraded node.
+        case relay
+        /// The wire protocol stays.
+        case rolling
+        /// Only corosync's configuration changes, and no node leaves.
+        case reload
+    }
+
+    /// A file in the plan's directory, and where it belongs on a node.
+    package struct File: Codable, Sendable, Hashable {
+        package var name: String
+        package var path: String
+        package var digest: String
+        package var isSecret: Bool
+
+        package init(name: String, path: String, digest: String, isSecret: Bool = false) {
+            self.name = name
+            self.path = path
+            self.digest = digest
+            self.isSecret = isSecret
+        }
+    }
+
+    package struct Node: Codable, Sendable, Equatable {
+        package enum Kind: String, Codable, Sendable {
+            case cluster, remote, guest
+        }
+
+        /// Its name in Pacemaker, or else in corosync.
+        package var name: String
+        package var kind = Kind.cluster
+        /// What `ssh` is given.
+        package var destination: String
+        /// Its `uname -n`. A host with another one refuses this node's steps.
+        package var host: String?
+        /// Its node id; 0 for a remote or guest node.
+        package var id: UInt32 = 0
+        /// The id that it gets before the first node is upgraded, if knet cannot use its own.
+        package var newID: UInt32?
+        /// The connection resource of a remote node, or the resource that runs a guest node.
+        package var resource: String?
+        /// Its addresses in the ring, which the new system must have too.
+        package var addresses: [String] = []
+        /// Its corosync.conf and key as they were found.
+        package var files: [File] = []
+
+        /// The unit that all else on it depends on.
+        var base: ServiceUnit { kind == .cluster ? .corosync : .pacemakerRemote }
+
+        package init(name: String, destination: String) {
+            self.name = name
+            self.destination = destination
+        }
+    }
+
+    package enum Reboot: String, Codable, Sendable {
+        case always, never
+        case ifNeeded = "if-needed"
+    }
+
+    /// What the site does to each node's operating system.
+    package struct SystemChange: Codable, Sendable {
+        /// `ID-VERSION_ID` of the new /etc/os-release, or its start; nil if any will do.
+        package var release: String?
+        package var needsReboot: Bool
+        /// Set for a patch run.
+        package var patchReboot: Reboot?
+
+        package var reboot: Reboot { patchReboot ?? (needsReboot ? .always : .never) }
+
+        package init(release: String?, needsReboot: Bool) {
+            self.release = release
+            self.needsReboot = needsReboot
+        }
+    }
+
+    /// A configuration that all nodes take by a reload.
+    package struct Stage: Codable, Sendable {
+        package var text: String
+        package var files: [File]
+        /// The knet links that it has.
+        package var links: [Int] = []
+        package var isEncrypted = false
+        /// Addresses that must be seen on the wire with it.
+        package var addresses: [String] = []
+
+        package init(_ text: String, files: [File]) {
+            self.text = text
+            self.files = files
+        }
+    }
+
+    /// The files and ports of the method `relay`.
+    package struct Relay: Codable, Sendable {
+        /// What an upgraded node has while the relay runs.
+        package var files: [File]
+        /// corosync.conf afterwards.
+        package var final: File
+        /// The UDP ports that stay in use afterwards, and those that do not.
+        package var lastingPorts: [UInt16] = []
+        package var temporaryPorts: [UInt16] = []
+
+        package init(files: [File], final: File) {
+            self.files = files
+            self.final = final
+        }
+    }
+
+    package static let configurationPath = "/etc/corosync/corosync.conf"
+    package static let oldConfigurationPath = "/etc/corosync/corosync-old.conf"
+    package static let currentVersion = 1
+
+    package var version = currentVersion
+    /// Tells this plan from any other in the nodes' locks.
+    package var id: String
+    package var cluster = ""
+    package var method: Method
+    /// In the order of their upgrade.
+    package var nodes: [Node] = [] { didSet { order = nodes.map(\.name) } }
+    /// Their names, for scripts.
+    package private(set) var order: [String] = []
+    package var hasPacemaker = false
+    package var usesUDP = false
+    /// Nil if the systems stay as they are.
+    package var system: SystemChange?
+    package var relay: Relay?
+    /// For `reload`, the present configuration and then each later one. For `relay`, one for each node with a `newID`.
+    package var stages: [Stage] = []
+    /// Changes to the CIB that let the old one of two nodes win a fence race.
+    package var fenceDelays: [CIBChange] = []
+    /// The directory of the hooks.
+    package var hooks: String?
+    /// The hooks that `plan` found there; nil in a plan of release 159edb5.
+    package var hookNames: [Hook]?
+    package var sshConfiguration: String?
+    /// The executable for nodes that lack one, if it is not the driver's own.
+    package var program: String?
+
+    // A plan of release 159edb5 has none of the rest.
+
+    /// The shipped hooks that a patch run uses, and their directory within the plan's.
+    package var shippedHooks: [Hook]?
+    package var shippedHookDirectory: String?
+    /// The nodes on which the hook `check` found nothing to do.
+    package var idleNodes: [String]?
+    /// The redundancy with which the upgrade begins.
+    package var services: [ServiceBaseline]?
+    /// What the CIB's schema calls that role.
+    package var promotedRoleName: String?
+    package var servesNFS: Bool?
+    /// With `--failback`, where the services ran.
+    package var homes: [ResourceInstance]?
+    /// By node.
+    package var setups: [String: HostSetup]?
+    /// `--allow-stop` and `--accept` of `plan`.
+    package var expendable: [String]?
+    package var accepted: [Check]?
+
+    package init(id: String, method: Method) {
+        self.id = id
+        self.method = method
+    }
+
+    package var clusterNodes: [Node] { nodes.filter { $0.kind == .cluster } }
+
+    package var isPatchRun: Bool { system?.patchReboot != nil }
+    package var skipsIdleNodes: Bool { isPatchRun && system?.reboot != .always }
+    var promotedRole: String { promotedRoleName ?? "Promoted" }
+
+    package func directory(of hook: Hook) -> String? {
+        shippedHooks?.contains(hook) == true ? shippedHookDirectory : hooks
+    }
+
+    /// With `--no-reboot`, a pending reboot is no work.
+    package func hasNothingToDo(_ output: HookOutput) -> Bool {
+        skipsIdleNodes && output.updates?.isEmpty == true && (output.reboots == false || system?.reboot == .never)
+    }
+
+    /// The cluster nodes other than `node`.
+    package func peers(of node: Node?) -> [Node] { clusterNodes.filter { $0.name != node?.name } }
+
+    /// The node whose stop is the point of no return if the new systems have a newer Pacemaker.
+    package var pointOfNoReturn: String? { hasPacemaker && system != nil ? clusterNodes.last?.name : nil }
+
+    /// Every file that the plan's directory must hold.
+    package var files: Set<File> {
+        Set(nodes.flatMap(\.files) + stages.flatMap(\.files) + (relay.map { $0.files + [$0.final] } ?? []))
+    }
+
+    /// Whether it has what the driver relies on. A file may have been edited.
+    package var isConsistent: Bool {
+        let stageCount = method == .reload ? max(stages.count, 2) : nodes.count { $0.newID != nil }
+        guard !clusterNodes.isEmpty, Set(order).count == nodes.count, order == nodes.map(\.name) else { return false }
+        guard stages.count == stageCount, (relay != nil) == (method == .relay) else { return false }
+        return !files.contains { $0.name.contains("/") }
+    }
+
+    package subscript(name: String) -> Node? { nodes.first { $0.name == name } }
+}

@@ -1,0 +1,172 @@
+/// What the journal says has happened so far.
+package struct UpgradeProgress: Sendable {
+    /// The node that is away, or about to be.
+    private(set) var visit: Visit?
+    private(set) var completed: [Visit] = []
+    /// The visits that were undone, or replaced by a rollback.
+    private(set) var abandoned: [Visit] = []
+    /// The nodes that had nothing to install.
+    private(set) var skipped: Set<String> = []
+    /// The state of each node's download for its next visit, and how many downloads have ended.
+    private(set) var downloads: [String: JournalEntry.State] = [:]
+    private var endedDownloads = 0
+    /// The steps that were done, in order.
+    private(set) var history: [JournalEntry] = []
+    /// Each node after its latest visit. Release 159edb5 did not record it.
+    private(set) var newSystems: [String: NodeReport.System] = [:]
+    /// Each node before the first visit.
+    private(set) var originals: [String: Departure] = [:]
+    private(set) var upgraded: Set<String> = []
+    private(set) var renumbered: Set<String> = []
+    private(set) var restarted: Set<String> = []
+    /// The nodes whose operating system may differ from the original one.
+    private(set) var changedSystems: Set<String> = []
+    private(set) var settings: [CIBChange] = []
+    private(set) var csyncNodes: [String]?
+    /// The stage of a reload that was last written, and the one that was last verified.
+    private(set) var writtenStage = 0
+    private(set) var verifiedStage = 0
+    /// False from the start of a write until a stage is verified: meanwhile the nodes' files may differ.
+    private(set) var isStageSettled = true
+    /// How the plan has ended: by an upgrade or a rollback.
+    private(set) var ending: VisitPurpose?
+    /// Whether a rollback has begun to undo what holds for the whole upgrade.
+    private(set) var isBeingAbandoned = false
+    private var started: Set<UpgradeStep> = []
+    private var done: Set<UpgradeStep> = []
+    private var visits = 0
+
+    package init(_ entries: [JournalEntry] = []) { for entry in entries { add(entry) } }
+
+    package var hasEnded: Bool { ending != nil }
+
+    func hasStarted(_ step: UpgradeStep) -> Bool { started.contains(step) }
+
+    func hasDone(_ step: UpgradeStep) -> Bool { done.contains(step) }
+
+    func isDone(_ node: String) -> Bool { upgraded.contains(node) || skipped.contains(node) }
+
+    /// Our location constraints that may be in the CIB.
+    var constraints: [CIBSetting] { settings.map(\.setting).filter { $0.constraintID != nil } }
+
+    /// Names the present run of a hook.
+    func run(of hook: Hook, for node: UpgradePlan.Node) -> String {
+        hook == .prepare ? "prepare-\(node.id)-\(endedDownloads + 1)" : visit?.run(of: hook) ?? hook.rawValue
+    }
+
+    /// The id that `node` has, or takes when it next starts.
+    func id(of node: UpgradePlan.Node) -> UInt32 {
+        let isNew = renumbered.contains(node.name) || (visit?.node == node.name && visit?.hasStarted(.renumber) == true)
+        return isNew ? node.newID ?? node.id : node.id
+    }
+
+    /// The node that the driver has taken its services from, and has yet to stop.
+    var nodeInStandby: String? {
+        visit.flatMap { ($0.hasStarted(.standby) || $0.hasStarted(.switchover)) && !$0.hasDone(.stop) ? $0.node : nil }
+    }
+
+    /// The value that `setting` had before the driver changed it; nil if it is unchanged.
+    func original(of setting: CIBSetting) -> CIBChange? { settings.first { $0.setting == setting } }
+
+    /// False if every upgraded node is known to have kept this property of its system.
+    func mayHaveChanged(_ property: (NodeReport.System) -> some Equatable) -> Bool {
+        upgraded.contains { newSystems[$0].map(property) != (originals[$0]?.system).map(property) }
+    }
+
+    /// The files that `node` has while it is in the cluster.
+    func files(of node: UpgradePlan.Node, in plan: UpgradePlan) -> [UpgradePlan.File] {
+        if plan.method == .reload, hasDone(.verify) { return plan.stages[verifiedStage].files }
+        guard let relay = plan.relay, node.kind == .cluster, upgraded.contains(node.name) else {
+            return oldFiles(of: node, in: plan)
+        }
+        return hasStarted(.retire) ? [relay.final] + relay.files.filter(\.isSecret) : relay.files
+    }
+
+    /// The files that `node` has while it is not upgraded.
+    func oldFiles(of node: UpgradePlan.Node, in plan: UpgradePlan) -> [UpgradePlan.File] {
+        guard plan.method == .relay, node.kind == .cluster, !renumbered.isEmpty else { return node.files }
+        return plan.stages[renumbered.count - 1].files + node.files.filter(\.isSecret)
+    }
+
+    mutating func add(_ entry: JournalEntry) {
+        if entry.state == .done, entry.step != .remember, entry.step != .hold { history.append(entry) }
+        if entry.step == .download || entry.step == .skip, let node = entry.node {
+            return addBeforeVisit(entry, of: node)
+        }
+        if entry.step == .begin, let node = entry.node, let purpose = entry.purpose {
+            if let visit { abandoned.append(visit) }
+            downloads[node] = nil
+            visits += 1
+            // A rollback replaces an unfinished upgrade, and restores what that has changed in the CIB.
+            let remembered = visit?.entries.filter { $0.step == .remember } ?? []
+            visit = Visit(
+                number: visits,
+                node: node,
+                purpose: purpose,
+                departure: entry.departure,
+                entries: remembered,
+                absentSince: visit?.absentSince
+            )
+        }
+        if let original = entry.original { settings = settings.filter { $0.setting != original.setting } + [original] }
+        guard var current = visit, entry.node == current.node else { return addToCluster(entry) }
+        current.entries.append(entry)
+        if entry.step == .stop, current.absentSince == nil { current.absentSince = entry.time }
+        if [.join, .startPacemaker, .online].contains(entry.step), entry.state == .done { current.absentSince = nil }
+        visit = current
+        if entry.step == .upgradeSystem { changedSystems.insert(current.node) }
+        guard entry.state == .done, entry.step == .end || entry.step == .abandon else { return }
+        // The next visit reads these again: the administrator may have changed them since.
+        settings.removeAll { original in current.entries.contains { $0.original?.setting == original.setting } }
+        visit = nil
+        if entry.step == .end { complete(current) } else { abandoned.append(current) }
+    }
+
+    /// A download from an earlier change window may lack updates, or no longer fit the node.
+    mutating func expireDownloads(at now: Double) {
+        let lifetime = 3600.0
+        for (node, state) in downloads where state == .done {
+            let ended = history.last { $0.step == .download && $0.node == node }?.time ?? now
+            if now - ended > lifetime { downloads[node] = nil }
+        }
+    }
+
+    private mutating func addBeforeVisit(_ entry: JournalEntry, of node: String) {
+        if entry.step == .skip { skipped.insert(node) } else { downloads[node] = entry.state }
+        if entry.step == .download, entry.state != .started { endedDownloads += 1 }
+    }
+
+    private mutating func addToCluster(_ entry: JournalEntry) {
+        started.insert(entry.step)
+        if entry.state == .done { done.insert(entry.step) }
+        if entry.step == .failback, entry.state == .done { settings.removeAll { $0.setting.constraintID != nil } }
+        csyncNodes = csyncNodes ?? entry.names
+        if originals.isEmpty { originals = entry.originals ?? [:] }
+        if let stage = entry.stage, entry.step == .write {
+            writtenStage = stage
+            isStageSettled = false
+        }
+        if let stage = entry.stage, entry.step == .verify, entry.state == .done {
+            verifiedStage = stage
+            isStageSettled = true
+        }
+        if entry.purpose == .rollback { isBeingAbandoned = true }
+        if entry.step == .release, entry.state == .done { ending = entry.purpose }
+    }
+
+    private mutating func complete(_ visit: Visit) {
+        var visit = visit
+        visit.leftSystemUnrestored =
+            visit.purpose == .rollback && changedSystems.contains(visit.node) && !visit.hasDone(.restoreSystem)
+        completed.append(visit)
+        newSystems[visit.node] = visit.entries.last?.system
+        switch visit.purpose {
+        case .upgrade: upgraded.insert(visit.node)
+        case .renumber: renumbered.insert(visit.node)
+        case .restart: restarted.insert(visit.node)
+        case .rollback:
+            upgraded.remove(visit.node)
+            changedSystems.remove(visit.node)
+        }
+    }
+}

@@ -1,0 +1,87 @@
+/// One entry of the procedure. The driver waits for its gates, performs its actions, and journals it.
+struct Step: Sendable {
+    /// An entry of the journal.
+    enum Milestone: Sendable {
+        case started(UpgradeStep)
+        case done(UpgradeStep)
+    }
+
+    var id: UpgradeStep
+    var title: String
+    /// The step is skipped unless this holds.
+    var condition: Condition?
+    var gates: [GateDefinition]
+    var actions: [Action]
+    /// A resumed run repeats the step, with its gates, until the journal has one of these.
+    var completedBy: [Milestone]
+    /// Nil for a step of the whole cluster.
+    var node: UpgradePlan.Node?
+    var purpose: VisitPurpose?
+    /// The index of the reload stage that it belongs to.
+    var stage: Int?
+    /// Whether a failure returns the node to service, through `VisitProcedure.abandonment`, and removes our constraints.
+    var isUndoneOnFailure = false
+
+    init(
+        _ id: UpgradeStep,
+        _ title: String? = nil,
+        if condition: Condition? = nil,
+        gates: [GateDefinition] = [],
+        actions: [Action] = [],
+        completedBy: [Milestone]? = nil
+    ) {
+        self.id = id
+        self.title = title ?? id.title
+        self.condition = condition
+        self.gates = gates
+        self.actions = actions
+        self.completedBy = completedBy ?? [.done(id)]
+    }
+
+    func entry(_ state: JournalEntry.State, at time: Double) -> JournalEntry {
+        var entry = JournalEntry(time: time, step: id, state: state, node: node?.name)
+        entry.stage = stage
+        if id == .begin || node == nil { entry.purpose = purpose }
+        return entry
+    }
+}
+
+/// Something that a step does.
+indirect enum Action: Sendable {
+    /// The nodes that receive a change.
+    enum Target: Sendable {
+        case nodes([String])
+        /// One member of each ring. A node that has restarted with another key has a ring of its own.
+        case eachRing
+
+        static func node(_ node: UpgradePlan.Node) -> Target { .nodes([node.name]) }
+    }
+
+    case send(NodeChange, to: Target)
+    /// Changes the CIB, after journalling the value that this replaces.
+    case set(CIBChange)
+    /// Puts the journalled value back, if there is one.
+    case restore(CIBSetting)
+    /// Recreates a node in the CIB under a new id, from its journalled definition.
+    case renumber(node: String, id: UInt32)
+    case saveCIB(from: String)
+    case hook(Hook)
+    /// Ends the run, so that the administrator can do the work of a hook that the site does not have.
+    case manual(Hook)
+    case wait(GateDefinition)
+    case when(Condition, Action)
+}
+
+extension UpgradeProgress {
+    /// Whether `step` is never to be run again.
+    func isComplete(_ step: Step) -> Bool {
+        let ownVisit = visit.flatMap { $0.node == step.node?.name && $0.purpose == step.purpose ? $0 : nil }
+        if step.id == .download { return ownVisit != nil || step.node.flatMap { downloads[$0.name] } == .done }
+        return step.completedBy.contains { milestone in
+            switch milestone {
+            case .started(let id): step.node == nil ? hasStarted(id) : ownVisit?.hasStarted(id) == true
+            case .done(let id): step.node == nil ? hasDone(id) : ownVisit?.hasDone(id) == true
+            }
+        }
+    }
+}

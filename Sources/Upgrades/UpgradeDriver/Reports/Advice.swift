@@ -1,0 +1,137 @@
+/// The words with which a run ends.
+extension Driver {
+    /// `snapshot` shows whether a rollback is still possible. Without it, the journal does.
+    func failure(at gate: Gate?, _ node: UpgradePlan.Node?, _ seen: [Obstacle], on snapshot: ClusterSnapshot? = nil)
+        -> DriverOutcome
+    {
+        let summary = gate.map { "The gate `\($0.rawValue)`, \($0.purpose), has failed" } ?? "A step has failed"
+        var outcome = DriverOutcome(.failed, "\(summary)\(node.map { " for \($0.name)" } ?? ""):", node: node?.name)
+        outcome.gate = gate
+        outcome.seen = seen
+        outcome.remedy = "Fix the cause, then repeat the command."
+        guard let node, let visit = progress.visit, visit.purpose == .upgrade, visit.hasStarted(.stop) else {
+            return outcome
+        }
+        let known = snapshot ?? ClusterSnapshot(plan: plan, progress: progress, survey: ClusterSurvey())
+        if !known.isPastPointOfNoReturn, !known.isLastOldNode(node) {
+            outcome.remedy?.append(" To roll the node back, run `ringbridge upgrade rollback` with its name.")
+        }
+        return outcome
+    }
+
+    func waitingOutcome(for hook: Hook, node: UpgradePlan.Node?) -> DriverOutcome {
+        let release = plan.system?.release.map { " to \($0)" } ?? ""
+        let task =
+            hook == .upgradeSystem
+            ? "Upgrade or reinstall its operating system\(release)"
+            : "Restore its old operating system, but do not start corosync or Pacemaker"
+        let reboot = plan.system?.needsReboot == true ? ", and reboot it" : ""
+        return DriverOutcome(
+            .waiting,
+            "\(node?.name ?? "The node") has left the cluster, and there is no hook \(hook.rawValue).",
+            node: node?.name,
+            remedy: "\(task)\(reboot). Keep its name and its addresses.\nThen repeat the command with --system-done."
+        )
+    }
+
+    /// The outcome of a plan that has ended.
+    func finalOutcome(_ purpose: VisitPurpose) -> DriverOutcome {
+        let removed = "and Ringbridge is removed from the nodes."
+        guard purpose != .rollback else {
+            let ids = progress.renumbered.isEmpty ? nil : "The nodes keep their new ids."
+            return DriverOutcome(.rolledBack, "The upgrade is rolled back, \(removed)", remedy: ids)
+        }
+        let rest = plan.method == .reload ? 0 : plan.order.count { !progress.isDone($0) }
+        let state = rest == 0 ? "is finished" : "has ended with \(rest) of \(plan.nodes.count) nodes left out"
+        let remedy = remainingTasks.isEmpty ? nil : remainingTasks.joined(separator: "\n")
+        return DriverOutcome(
+            .finished,
+            "The \(plan.isPatchRun ? "patch run" : "upgrade") \(state), \(removed)",
+            remedy: remedy
+        )
+    }
+
+    private var remainingTasks: [String] {
+        var lines: [String] = []
+        if plan.method == .relay, !progress.upgraded.isEmpty, progress.restarted.count < plan.clusterNodes.count {
+            lines.append(
+                "Each node keeps the relay's smaller netmtu until corosync restarts there, "
+                    + "which can wait for the next maintenance."
+            )
+        }
+        if plan.pointOfNoReturn != nil, procedure.nextVisit == nil, progress.mayHaveChanged(\.featureSet) {
+            lines.append("Save the CIB, and upgrade its schema with `cibadmin --upgrade --force`.")
+        }
+        if plan.stages.last?.addresses.isEmpty == false {
+            lines.append("corosync no longer uses the old addresses. They stay on the nodes.")
+        }
+        return lines
+    }
+}
+
+extension DriverOutcome {
+    static func held(_ reason: Reason, _ summary: String, node: String? = nil, remedy: String) -> DriverOutcome {
+        var outcome = DriverOutcome(.held, summary, node: node, remedy: remedy)
+        outcome.reason = reason
+        return outcome
+    }
+
+    static func pointOfNoReturn(_ node: UpgradePlan.Node, hasPassed: Bool) -> DriverOutcome {
+        let command = "`ringbridge upgrade apply` with --past-point-of-no-return"
+        guard !hasPassed else {
+            let summary = "The point of no return has passed: \(node.name) has left, and must be upgraded to rejoin."
+            return held(.pointOfNoReturn, summary, node: node.name, remedy: "Run \(command).")
+        }
+        let summary =
+            "\(node.name) is the last node with the old Pacemaker. "
+            + "Once it stops, for any reason, no old Pacemaker can rejoin."
+        let remedy = "Test every service on an upgraded node, then run \(command). Do not wait long."
+        return held(.pointOfNoReturn, summary, node: node.name, remedy: remedy)
+    }
+
+    static func needsOperator(_ obstacles: [Obstacle]) -> DriverOutcome {
+        let commands = obstacles.map { Command(node: $0.node ?? "", command: $0.command ?? "") }
+        let lines = commands.flatMap { ["As root on \($0.node):", "    \($0.command)"] } + ["Then repeat the command."]
+        let summary = "A replica stays stopped until you have prepared it:"
+        var outcome = held(.application, summary, node: obstacles.first?.node, remedy: lines.joined(separator: "\n"))
+        outcome.seen = obstacles
+        outcome.commands = commands
+        return outcome
+    }
+
+    static func irreversible(_ summary: String) -> DriverOutcome {
+        var outcome = DriverOutcome(.failed, summary)
+        let cost = "a rollback now needs downtime, and loses all changes to the CIB since it was saved"
+        outcome.seen = [Obstacle(.pointOfNoReturn, cost)]
+        outcome.gate = .pointOfNoReturn
+        outcome.remedy = """
+            1. Stop Pacemaker and corosync on all nodes.
+            2. Restore the old system and corosync.conf on each, without Ringbridge's drop-ins; \
+            unmask corosync and Pacemaker, and delete /var/lib/ringbridge*.
+            3. On each, move /var/lib/pacemaker/cib/cib* away, and install the plan's \(Driver.lastCIB), \
+            or else its cib.xml, as cib.xml there, for hacluster:haclient with mode 0600.
+            4. Start all nodes together. docs/rollback.md has the commands.
+            """
+        return outcome
+    }
+}
+
+extension UpgradeProgress {
+    /// The state in which an interrupted driver leaves the cluster, and how to go on.
+    package func interruptionNotice(hooks: Set<Hook>) -> String {
+        let resume = "Repeat the command to continue"
+        guard let visit else {
+            guard constraints.isEmpty else { return "The constraints of the failback stay in the CIB. \(resume)." }
+            guard !isStageSettled else { return "The driver has no node in standby or stopped. \(resume)." }
+            return "The nodes may have different configurations, so do not restart any. \(resume)."
+        }
+        var state = "is in service"
+        if !constraints.isEmpty, !visit.hasDone(.unban) { state = "stays banned, and cannot take over" }
+        let hasSetStandby = original(of: .standby(node: visit.node)) != nil
+        if hasSetStandby, !visit.hasDone(.online) { state = "stays in standby, and cannot take over" }
+        if visit.absentSince != nil { state = "stays out of the cluster" }
+        let hook = hooks.first { $0.step.map(visit.isUnderWay) == true }
+        let running = hook.map { " The hook \($0.rawValue) keeps running." } ?? ""
+        return "\(visit.node) \(state).\(running) \(resume); `ringbridge upgrade status` shows the steps."
+    }
+}

@@ -1,0 +1,107 @@
+import Reporting
+
+/// A step as `apply --dry-run` shows it.
+package struct StepListing: Encodable, Sendable {
+    struct GateListing: Encodable, Sendable {
+        var gate: Gate
+        var checks: [Check]
+        var condition: String?
+        var duration: GateDefinition.Duration?
+
+        init(_ definition: GateDefinition, accepted: [Check]) {
+            gate = definition.name
+            checks = definition.checks.filter { !accepted.contains($0) }
+            condition = definition.condition?.text
+            duration = definition.duration
+        }
+
+        var text: String {
+            let time = duration.map { $0 == .trial ? ", for --settle and a monitor interval" : ", for --settle" } ?? ""
+            let names = checks.map(\.rawValue).joined(separator: ", ")
+            return "gate \(gate.rawValue)\(time): \(names)\(suffix(condition))"
+        }
+    }
+
+    struct Command: Encodable, Sendable {
+        enum Place: String, Encodable, Sendable {
+            case nodes, workstation
+            case anyNode = "any-node"
+            case eachRing = "each-ring"
+        }
+
+        var place: Place
+        var nodes: [String]?
+        /// As the command log will have it.
+        var command: String
+        var condition: String?
+
+        var text: String { "\(nodes?.joined(separator: ",") ?? place.rawValue)# \(command)\(suffix(condition))" }
+    }
+
+    private enum CodingKeys: CodingKey {
+        case step, node, purpose, text, condition, gates, commands
+    }
+
+    var step: UpgradeStep
+    package var node: String?
+    var purpose: VisitPurpose?
+    var text: String
+    var condition: String?
+    var gates: [GateListing] = []
+    var commands: [Command] = []
+    /// The gates and the commands, in the order in which they come.
+    package private(set) var details: [String] = []
+
+    init(_ step: Step, in plan: UpgradePlan, accepted: [Check] = []) {
+        self.step = step.id
+        node = step.node?.name
+        purpose = step.purpose
+        text = step.title
+        condition = step.condition?.text
+        for action in step.gates.map(Action.wait) + step.actions {
+            if case .wait(let definition) = action {
+                let gate = GateListing(definition, accepted: accepted)
+                gates.append(gate)
+                details.append(gate.text)
+            }
+            let added = Self.commands(of: action, on: step.node, in: plan)
+            commands += added
+            details += added.map(\.text)
+        }
+    }
+
+    package var title: String { text + suffix(condition) }
+
+    var lines: [String] {
+        (["\(node ?? "cluster"): \(title)"] + details.map { "    \($0)" }).map(\.visible)
+    }
+
+    private static func commands(of action: Action, on node: UpgradePlan.Node?, in plan: UpgradePlan) -> [Command] {
+        func list(_ change: NodeChange, _ place: Command.Place, _ nodes: [String]? = nil) -> [Command] {
+            change.operations.map {
+                Command(place: place, nodes: nodes, command: $0.text, condition: $0.condition?.text)
+            }
+        }
+        switch action {
+        case .send(let change, .nodes(let names)): return list(change, .nodes, names)
+        case .send(let change, .eachRing): return list(change, .eachRing)
+        case .set(let change): return list(.set(change), .anyNode)
+        case .restore(let setting): return list(.set(CIBChange(setting, "ORIGINAL")), .anyNode)
+        case .renumber(let name, let id): return list(.renumber(node: name, id: id, definition: ""), .anyNode)
+        case .hook(let hook):
+            guard let node else { return [] }
+            return [
+                Command(place: .workstation, command: Shell.line(hook.command(in: plan.directory(of: hook), for: node)))
+            ]
+        case .saveCIB, .manual, .wait: return []
+        case .when(let condition, let action):
+            return commands(of: action, on: node, in: plan).map { command in
+                var command = command
+                command.condition = [condition.text, command.condition].compactMap(\.self).joined(separator: " and ")
+                return command
+            }
+        }
+    }
+}
+
+private func suffix(_ condition: String?) -> String { condition.map { "  [if \($0)]" } ?? "" }

@@ -1,0 +1,1 @@
+../../../../packaging/hooks/patch/job.sh

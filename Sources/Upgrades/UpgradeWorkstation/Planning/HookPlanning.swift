@@ -1,0 +1,110 @@
+import FoundationEssentials
+import LinuxRuntime
+import Reporting
+import UpgradeDriver
+
+extension Planner {
+    /// Records the hooks in the plan, so that `apply` notices one that goes missing.
+    func planHooks() throws {
+        let found = Hooks.present(in: plan.hooks)
+        plan.hookNames = found
+        if let directory = plan.hooks { findings += try Self.findings(ofHooks: found, in: directory) }
+        if plan.isPatchRun { try shipHooks(besides: found) }
+        site.learn(plan)
+        guard let system = plan.system else { return }
+        if !site.hooks.contains(.upgradeSystem) {
+            note("hooks", "without an upgrade-system hook, `apply` waits for you to upgrade each node")
+        }
+        if system.release == nil, plan.method == .relay {
+            let remedy = "pass --release, so that a failed upgrade is noticed"
+            note("release", "any release is accepted after the reboot", remedy: remedy)
+        }
+    }
+
+    private func shipHooks(besides own: [Hook]) throws {
+        let needed = ShippedHooks.needed(besides: own)
+        guard !needed.isEmpty else { return }
+        for node in plan.nodes where survey[node.name]?.system.packageManager == nil {
+            let summary =
+                "\(node.name) runs \(survey[node.name]?.system.release ?? ""), whose package manager is unknown"
+            fail("hooks", summary, remedy: "pass your own upgrade-system hook with --hooks")
+        }
+        try ShippedHooks.install(in: directory)
+        plan.shippedHooks = needed
+        plan.shippedHookDirectory = directory.shippedHooksPath
+        if !FilePaths.isExecutable("\(directory.shippedHooksPath)/\(needed[0].rawValue)") {
+            fail(
+                "hooks",
+                "the hooks cannot run in \(directory.path)",
+                remedy: "choose an --output that is not mounted noexec"
+            )
+        }
+    }
+
+    /// Runs the hooks that change nothing, on every node.
+    func consultHooks() {
+        for hook in plan.system == nil ? [Hook.healthy] : [.healthy, .check] where site.hooks.contains(hook) {
+            progress("running the hook \(hook.rawValue) on \(plan.nodes.count) nodes")
+            let results = site.consult(hook, about: plan.nodes, standby: nil, timeout: Driver.Options().timeout)
+            let before = findings.count
+            for (node, result) in zip(plan.order, results) {
+                switch result {
+                case .failed(let text), .running(let text):
+                    findings.append(Finding(.critical, about: "hooks", "\(node): \(text)"))
+                case .succeeded(let output):
+                    findings += output.warnings.map { Finding(.warning, about: "hooks", "\(node): \($0)") }
+                    guard hook == .check else { continue }
+                    updates[node] = output.updates
+                    if plan.hasNothingToDo(output) { plan.idleNodes = (plan.idleNodes ?? []) + [node] }
+                }
+            }
+            guard !findings[before...].contains(where: { $0.severity == .critical }) else { continue }
+            findings.append(.ok("the hook \(hook.rawValue) succeeds on every node", about: "hooks"))
+        }
+    }
+
+    /// What each node would install.
+    var updateLines: [String] {
+        let shown = 10
+        let lines = plan.order.flatMap { node -> [String] in
+            guard let list = updates[node], plan.idleNodes?.contains(node) != true else { return [] }
+            guard !list.isEmpty else { return ["\(node) installs nothing, and only reboots."] }
+            if let same = plan.order.first(where: { updates[$0] == list }), same != node {
+                return ["\(node) installs the same as \(same)."]
+            }
+            let rest =
+                list.count > shown ? ["  and \(list.count - shown) more, which \(PlanDirectory.planPage) lists"] : []
+            return ["\(node) installs \(PackageChange.count(list)):"] + list.prefix(shown).map { "  \($0.text)" } + rest
+        }
+        return lines.isEmpty ? [] : lines.map(\.visible) + [""]
+    }
+
+    static func findings(ofHooks found: [Hook], in directory: String) throws -> [Finding] {
+        func list(_ hooks: [Hook]) -> String { hooks.map(\.rawValue).joined(separator: ", ") }
+        func letters(_ name: String) -> String { name.lowercased().filter(\.isLetter) }
+        var findings: [Finding] = [
+            found.isEmpty
+                ? .fail(nil, "\(directory) contains no hooks", remedy: "name the files \(list(Hook.allCases))")
+                : .ok("\(directory) has \(list(found))")
+        ]
+        for hook in found where !FilePaths.isExecutable("\(directory)/\(hook.rawValue)") {
+            findings.append(
+                .fail(nil, "the hook \(hook.rawValue) is not an executable file", remedy: "run `chmod +x` on it")
+            )
+        }
+        let absent = Hook.allCases.filter { !found.contains($0) }
+        for name in try FileManager.default.contentsOfDirectory(atPath: directory).sorted() {
+            // Many a script has "check" or "prepare" somewhere in its name.
+            let hook = absent.first { hook in
+                let isCommonWord = hook == .check || hook == .prepare
+                return isCommonWord
+                    ? letters(name).hasPrefix(hook.rawValue) : letters(name).contains(letters(hook.rawValue))
+            }
+            guard let hook else { continue }
+            findings.append(
+                .warn(nil, "\(name) will not run", remedy: "if it is a hook, rename it to \(hook.rawValue)")
+            )
+        }
+        return findings.map { $0.about("hooks") }
+    }
+}

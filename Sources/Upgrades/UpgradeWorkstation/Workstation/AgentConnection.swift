@@ -1,0 +1,111 @@
+import CLinuxNet
+import EngineKit
+import Glibc
+import LinuxRuntime
+import UpgradeAgent
+import UpgradeDriver
+
+/// One run of ssh. Whatever the other end prints, or fails to read, memory and time stay bounded.
+final class AgentConnection {
+    private static let keptErrorBytes = 2000
+
+    private let process: ChildProcess
+    /// The reading end of its standard error; negative once that has ended.
+    private var errors: Int32 = -1
+    private var errorTail: [UInt8] = []
+    private var errorCount = 0
+    private var output = AgentOutput()
+    private var hasEnded = false
+    private var buffer = [UInt8](repeating: 0, count: 65_536)
+
+    init(_ executable: String, _ arguments: [String]) throws {
+        var reading: Int32 = -1
+        var writing: Int32 = -1
+        try SystemCallError.check(linuxnet_pipe(&reading, &writing), "create a pipe")
+        defer { close(writing) }
+        do {
+            let errors = ChildProcess.Stream.file("/proc/self/fd/\(writing)")
+            process = try ChildProcess(executable, arguments, input: .pipe, output: .pipe, error: errors)
+        } catch {
+            close(reading)
+            throw error
+        }
+        errors = reading
+        for descriptor in [errors, input] { _ = fcntl(descriptor, F_SETFL, O_NONBLOCK) }
+    }
+
+    /// The agent ends when its input does, and completes its step first.
+    deinit {
+        process.closeInput()
+        process.send(signal: SIGTERM)
+        if errors >= 0 { close(errors) }
+    }
+
+    var isOpen: Bool { !hasEnded && process.exitStatus() == nil }
+
+    private var input: Int32 { process.input?.descriptor.number ?? -1 }
+
+    /// Returns early if the other end has gone. `receive` then shows why.
+    func send(_ bytes: UnsafeRawBufferPointer, until deadline: Instant) throws {
+        var offset = 0
+        while offset < bytes.count, !hasEnded {
+            let count = write(input, bytes.baseAddress?.advanced(by: offset), bytes.count - offset)
+            guard count >= 0 || errno == EAGAIN || errno == EINTR else { return }
+            if count > 0 { offset += count } else { try wait(toWrite: true, until: deadline) }
+        }
+    }
+
+    /// Nil when the output has ended.
+    func receive(until deadline: Instant) throws -> AgentOutput.Message? {
+        defer { errorCount = 0 }
+        while true {
+            if let message = output.next() { return message }
+            guard !hasEnded else { return nil }
+            try wait(toWrite: false, until: deadline)
+        }
+    }
+
+    /// The last lines that ssh, sudo or the shell has printed as errors.
+    func lastError() -> String? {
+        // ssh closes its output before it prints why.
+        for _ in 0..<50 where errors >= 0 {
+            if !readErrors() { usleep(10_000) }
+        }
+        let lines = String(decoding: errorTail, as: UTF8.self).split(whereSeparator: \.isNewline)
+        return lines.isEmpty ? nil : String(lines.suffix(2).joined(separator: " ").suffix(300))
+    }
+
+    private func wait(toWrite: Bool, until deadline: Instant) throws {
+        guard MonotonicClock.now() < deadline else {
+            throw Obstacle(.unreachable, "did not answer over ssh in time: check the node")
+        }
+        var descriptors = [
+            pollfd(fd: process.output?.descriptor.number ?? -1, events: Int16(POLLIN), revents: 0),
+            pollfd(fd: errors, events: Int16(POLLIN), revents: 0),
+            pollfd(fd: toWrite ? input : -1, events: Int16(POLLOUT), revents: 0),
+        ]
+        poll(&descriptors, nfds_t(descriptors.count), 1000)
+        if descriptors[1].revents != 0, readErrors(), errorCount > AgentOutput.noiseLimit {
+            throw Obstacle(
+                .stepFailed,
+                "it keeps printing errors (\(lastError() ?? "")): check the user's login scripts"
+            )
+        }
+        let count = read(descriptors[0].fd, &buffer, buffer.count)
+        hasEnded = count == 0
+        if count > 0 { try buffer[..<count].withUnsafeBytes { try output.append($0) } }
+    }
+
+    /// Returns whether there were any.
+    private func readErrors() -> Bool {
+        let count = read(errors, &buffer, buffer.count)
+        if count == 0 {
+            close(errors)
+            errors = -1
+        }
+        guard count > 0 else { return false }
+        errorCount += count
+        errorTail = Array((errorTail + buffer[..<count]).suffix(Self.keptErrorBytes))
+        return true
+    }
+}

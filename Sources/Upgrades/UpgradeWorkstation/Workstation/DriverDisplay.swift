@@ -1,0 +1,141 @@
+import Glibc
+import LinuxRuntime
+import Reporting
+import Synchronization
+import UpgradeDriver
+
+/// Shows the driver's progress. In a terminal the last line is live; in a pipe each event is a plain line.
+package final class DriverDisplay: Sendable {
+    /// What the driver is waiting for.
+    private struct Wait {
+        var text: String
+        var since: Double
+        var shownAt: Double
+        var isProgress = false
+    }
+
+    private struct State {
+        var wait: Wait?
+        /// The log of the latest hook.
+        var log: String?
+        /// Whether the cursor is on a line that the next one replaces.
+        var isLineOpen = false
+    }
+
+    /// After how many seconds a pipe gets the waiting line again.
+    private static let reminderInterval = 30.0
+
+    private let json: Bool
+    private let width: @Sendable () -> Int
+    private let isTerminal = isatty(STDOUT_FILENO) == 1
+    private let state = Mutex(State())
+
+    /// `width` returns that of the terminal.
+    package init(json: Bool, width: @escaping @Sendable () -> Int) {
+        self.json = json
+        self.width = width
+    }
+
+    /// Keeps the waiting line's clock running. At SIGINT or SIGTERM it prints `notice`, and the signal ends the
+    /// process. Call it before any other thread starts.
+    package func start(notice: @escaping @Sendable () -> String) throws {
+        var signals = sigset_t()
+        for number in [SIGINT, SIGTERM] {
+            // A shell starts a background job with SIGINT ignored.
+            let inherited = signal(number, SIG_DFL)
+            if inherited == nil { sigaddset(&signals, number) } else { signal(number, inherited) }
+        }
+        pthread_sigmask(SIG_BLOCK, &signals, nil)
+        try BackgroundThread.start { [self, signals] in
+            var signals = signals
+            var second = timespec(tv_sec: 1, tv_nsec: 0)
+            while true {
+                let number = sigtimedwait(&signals, nil, &second)
+                guard number > 0 else {
+                    tick()
+                    continue
+                }
+                // A second signal ends the process at once, even if its output is blocked.
+                pthread_sigmask(SIG_UNBLOCK, &signals, nil)
+                // The driver reports each step before it acts, so the lock keeps the notice true.
+                state.withLock { _ in
+                    _ = SmallFile.write("\nInterrupted. \(notice().visible)\n".utf8, to: STDERR_FILENO)
+                    raise(number)
+                }
+            }
+        }
+    }
+
+    package func show(_ event: DriverEvent) {
+        state.withLock { state in
+            if json { return put((try? JSON.line(event)) ?? "", &state) }
+            if event.event == .output { return showOutput(event, &state) }
+            if event.event == .waiting {
+                guard event.line != state.wait?.text else { return }
+                // The progress of a resynchronisation changes every few seconds, which would flood a log.
+                if !isTerminal, event.seen?.first?.isCatchingUp == true, state.wait?.isProgress == true {
+                    state.wait?.text = event.line
+                    return
+                }
+                state.wait = Wait(text: event.line, since: event.since ?? event.time, shownAt: event.time)
+                state.wait?.isProgress = event.seen?.first?.isCatchingUp == true
+                return showWait(at: event.time, &state)
+            }
+            state.wait = nil
+            // A step is shown when it starts. These three are only ever done.
+            guard event.state == .started || [.begin, .end, .skip].contains(event.step) else { return }
+            put("\(Self.clock(event.time))  \(event.line)\n", &state)
+            guard event.state == .started else { return }
+            state.wait = Wait(text: "\(event.line): still running", since: event.time, shownAt: event.time)
+        }
+    }
+
+    package func show(_ outcome: DriverOutcome) {
+        state.withLock { state in
+            state.wait = nil
+            put(json ? (try? JSON.line(outcome)) ?? "" : outcome.text, &state)
+        }
+    }
+
+    private func showOutput(_ event: DriverEvent, _ state: inout State) {
+        let node = event.node ?? ""
+        if let log = event.log, log != state.log {
+            put("\(Self.clock(event.time))  \("\(node): the hook's log is \(log)".visible)\n", &state)
+            state.log = log
+        }
+        let text = event.text.isEmpty ? "\(node): \(event.step?.title ?? "hook"): still running".visible : event.line
+        state.wait = Wait(text: text, since: event.since ?? event.time, shownAt: state.wait?.shownAt ?? event.time)
+    }
+
+    private func tick() {
+        let now = Double(WallClock.now()) / 1e9
+        state.withLock { state in
+            guard let wait = state.wait, now - wait.shownAt >= (isTerminal ? 1 : Self.reminderInterval) else { return }
+            showWait(at: now, &state)
+        }
+    }
+
+    private func showWait(at now: Double, _ state: inout State) {
+        guard let wait = state.wait else { return }
+        let line = "\(Self.clock(now))  \(wait.text)"
+        let elapsed = " (\(elapsedTime(now - wait.since)))"
+        put(isTerminal ? line.prefix(max(0, width() - elapsed.count - 1)) + elapsed : "\(line)\(elapsed)\n", &state)
+        state.isLineOpen = isTerminal
+        state.wait?.shownAt = now
+    }
+
+    private func put(_ text: String, _ state: inout State) {
+        _ = SmallFile.write(((state.isLineOpen ? "\r\u{1B}[K" : "") + text).utf8, to: STDOUT_FILENO)
+        state.isLineOpen = false
+    }
+
+    /// Seconds since 1970 in local time, with a format of strftime(3).
+    package static func clock(_ seconds: Double, format: String = "%T") -> String {
+        var time = time_t(exactly: seconds.rounded(.down)) ?? 0
+        var parts = tm()
+        localtime_r(&time, &parts)
+        var text = [UInt8](repeating: 0, count: 64)
+        let count = strftime(&text, text.count, format, &parts)
+        return String(decoding: text[..<count], as: UTF8.self)
+    }
+}

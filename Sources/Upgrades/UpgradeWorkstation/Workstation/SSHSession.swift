@@ -1,0 +1,143 @@
+import EngineKit
+import Glibc
+import LinuxRuntime
+import UpgradeAgent
+import UpgradeDriver
+
+/// The connection to one node, through the system's `ssh` with the user's own configuration. It stays open between
+/// requests.
+///
+/// The remote commands are fixed texts. Whatever comes from a file or a node travels as JSON on standard input.
+final class SSHSession: @unchecked Sendable {
+    struct Settings: Sendable {
+        /// What `ringbridge --version` must print on the node.
+        var version: String
+        var configuration: String?
+        /// The executable for a node that lacks that version; nil for this one.
+        var program: String?
+    }
+
+    private static let uploadTimeout = Interval.seconds(600)
+
+    private let destination: String
+    private let settings: Settings
+    /// One thread at a time uses it.
+    private var connection: AgentConnection?
+
+    init(to destination: String, _ settings: Settings) {
+        self.destination = destination
+        self.settings = settings
+    }
+
+    /// Whether `text` is a user and host, and can be nothing else to ssh or to a ProxyCommand.
+    static func isDestination(_ text: String) -> Bool {
+        !text.isEmpty && !text.hasPrefix("-") && !text.contains("@-")
+            && text.unicodeScalars.allSatisfy {
+                $0.isASCII && ($0.properties.isAlphabetic || "0123456789._-@:[]/+%".unicodeScalars.contains($0))
+            }
+    }
+
+    /// Sends `line` and returns the reply. A request that changes something is sent at most once.
+    func ask(_ line: [UInt8], isRepeatable: Bool, timeout: Interval) -> AgentProtocol.Response {
+        if connection?.isOpen == false { connection = nil }
+        let wasConnected = connection != nil
+        do {
+            var current = try connection ?? connect(Launcher.packaged(version: settings.version))
+            var message = try exchange(line, over: current, timeout: timeout)
+            if case .notice(.missing, let architecture) = message, !wasConnected {
+                current = try upload(for: architecture)
+                message = try exchange(line, over: current, timeout: timeout)
+            }
+            guard case .response(let response) = message else { throw failure(message, over: current) }
+            connection = current
+            return response
+        } catch {
+            connection = nil
+            if wasConnected, isRepeatable { return ask(line, isRepeatable: false, timeout: timeout) }
+            let obstacle = error as? Obstacle ?? Obstacle(.stepFailed, "the program cannot be run there: \(error)")
+            return AgentProtocol.Response(.failure(obstacle), log: nil)
+        }
+    }
+
+    private func exchange(_ line: [UInt8], over connection: AgentConnection, timeout: Interval) throws -> AgentOutput
+        .Message?
+    {
+        let deadline = MonotonicClock.now() + timeout
+        try line.withUnsafeBytes { try connection.send($0, until: deadline) }
+        return try connection.receive(until: deadline)
+    }
+
+    /// Returns a connection to our own copy of the program.
+    private func upload(for architecture: String) throws -> AgentConnection {
+        guard settings.program != nil || architecture == ThisHost.architecture else {
+            let remedy =
+                ["x86_64", "aarch64"].contains(architecture)
+                ? "build Ringbridge on such a machine, and pass that executable with --program"
+                : "Ringbridge does not support that architecture, because Swift has no release for it"
+            let difference = "is a \(architecture) machine, and this one is \(ThisHost.architecture)"
+            throw Obstacle(.stepFailed, "\(difference): \(remedy)")
+        }
+        let source = settings.program ?? ThisProcess.executable
+        let (digest, size) = try ProgramFile.identify(source)
+        let path = NodePaths.program(digest: digest)
+        let connection = try connect(
+            Launcher.uploading(to: path, digest: digest, size: size, version: settings.version)
+        )
+        let deadline = MonotonicClock.now() + Self.uploadTimeout
+        var message = try connection.receive(until: deadline)
+        if case .notice(.send, _) = message {
+            try ProgramFile.read(source) { try connection.send($0, until: deadline) }
+            message = try connection.receive(until: deadline)
+        }
+        guard case .notice(.ready, _) = message else { throw failure(message, over: connection) }
+        return connection
+    }
+
+    private func connect(_ script: String) throws -> AgentConnection {
+        guard let ssh = ClusterTool.path(of: "ssh") else {
+            throw Obstacle(.stepFailed, "ssh is not installed on this host: install it")
+        }
+        guard Self.isDestination(destination) else {
+            throw Obstacle(.stepFailed, "`\(destination)` is not a valid ssh destination: pass one with --ssh-node")
+        }
+        let options = ["BatchMode=yes", "ConnectTimeout=10", "ServerAliveInterval=5", "ServerAliveCountMax=4"]
+        var arguments = settings.configuration.map { ["-F", $0] } ?? []
+        arguments += options.flatMap { ["-o", $0] }
+        arguments += ["-T", "-x", "-a", "--", destination, Launcher.asRoot(script)]
+        return try AgentConnection(ssh, arguments)
+    }
+
+    /// Explains a message that is not the expected one, or the end of the output.
+    private func failure(_ message: AgentOutput.Message?, over connection: AgentConnection) -> Obstacle {
+        let error = connection.lastError()
+        switch message {
+        case .notice(.untrusted, let path):
+            let remedy = "check what it holds, then run `chown root` and `chmod go-w` on it"
+            return Obstacle(.stepFailed, "another user than root could replace the program through \(path): \(remedy)")
+        case .notice(.refused, _):
+            let cause = error ?? "it is not version \(settings.version)"
+            let remedy =
+                "use the static executable of `make package`; if /opt is read-only or noexec, "
+                + "install Ringbridge's package on the nodes"
+            return Obstacle(.stepFailed, "the program cannot be installed there (\(cause)): \(remedy)")
+        case .notice, .response:
+            return Obstacle(.stepFailed, "its messages are out of order: check the user's login scripts")
+        case nil: break
+        }
+        // ssh exits with 255 for every failure of its own, so only its message has the cause.
+        let words = error ?? "it ended without a reply"
+        if words.contains("Host key verification failed") {
+            let remedy = "verify it on the node's console, then update known_hosts; a reinstalled node has a new one"
+            return Obstacle(.hostKey, "ssh does not trust the host key of \(destination): \(remedy)")
+        }
+        if words.contains("sudo:"), words.contains("must have a tty") {
+            let remedy = "add `Defaults:USER !requiretty` for that user with visudo, or log in as root"
+            return Obstacle(.stepFailed, "\(words): \(remedy)")
+        }
+        if words.contains("sudo:") {
+            return Obstacle(.stepFailed, "\(words): log in as root, or allow sudo without a password")
+        }
+        let remedy = "make sure that it works without a prompt"
+        return Obstacle(.unreachable, "`ssh \(destination)` has failed (\(words)): \(remedy)")
+    }
+}

@@ -1,0 +1,174 @@
+import Dispatch
+import EngineKit
+import Glibc
+import LinuxRuntime
+import Reporting
+import Synchronization
+import UpgradeAgent
+import UpgradeDriver
+
+/// The real surroundings of the driver: nodes over ssh, hooks, and the plan's directory.
+package final class Workstation: UpgradeSite {
+    private final class Results<Value: Sendable>: Sendable {
+        let byIndex = Mutex<[Int: Value]>([:])
+    }
+
+    private let directory: PlanDirectory
+    private let settings: SSHSession.Settings
+    private let owner: AgentProtocol.Owner
+    package private(set) var hooks: Set<Hook> = []
+    private var hookRunner: Hooks
+    private let listener: (DriverEvent) -> Void
+    private var nodes: [String: UpgradePlan.Node] = [:]
+    private var sessions: [String: SSHSession] = [:]
+
+    /// `version` is what `ringbridge --version` prints.
+    package init(
+        for plan: UpgradePlan,
+        in directory: PlanDirectory,
+        version: String,
+        listener: @escaping (DriverEvent) -> Void
+    ) {
+        // A handler, because hooks would inherit an ignored signal.
+        signal(SIGPIPE) { _ in }
+        self.directory = directory
+        self.listener = listener
+        settings = SSHSession.Settings(version: version, configuration: plan.sshConfiguration, program: plan.program)
+        owner = AgentProtocol.Owner(plan: plan.id, driver: "\(ThisHost.name):\(directory.path)")
+        hookRunner = Hooks(plan: plan, planDirectory: directory.path)
+        learn(plan)
+    }
+
+    /// `plan` builds its plan while it uses this.
+    func learn(_ plan: UpgradePlan) {
+        for node in plan.nodes { nodes[node.name] = node }
+        hooks = Set(Hooks.expected(by: plan))
+        hookRunner = Hooks(plan: plan, planDirectory: directory.path)
+    }
+
+    package var now: Double { Double(WallClock.now()) / 1e9 }
+
+    package var isPauseRequested: Bool { directory.isPauseRequested }
+
+    package func sleep(_ seconds: Double) { usleep(UInt32(seconds * 1e6)) }
+
+    package func exchange(_ request: AgentRequest, with names: [String]) -> [String: AgentReply] {
+        let names = Array(Set(names))
+        let jobs = names.map { name -> @Sendable () -> AgentProtocol.Response in
+            let session = sessions[name] ?? SSHSession(to: nodes[name]?.destination ?? name, settings)
+            sessions[name] = session
+            do {
+                let line = try line(request, for: name)
+                return { session.ask(line, isRepeatable: request.isRepeatable, timeout: request.timeout) }
+            } catch {
+                let failure = Obstacle(.stepFailed, "\(error)")
+                return { .init(.failure(failure), log: []) }
+            }
+        }
+        var responses = Dictionary(uniqueKeysWithValues: zip(names, Self.inParallel(jobs)))
+        if case .change(let change) = request {
+            for name in names {
+                do { try log(responses[name]?.log, of: change, on: name) } catch {
+                    responses[name]?.reply = .failure(Obstacle(.stepFailed, "on the workstation: \(error)"))
+                }
+            }
+        }
+        return responses.mapValues(\.reply)
+    }
+
+    private func line(_ request: AgentRequest, for name: String) throws -> [UInt8] {
+        let contents = try Dictionary(request.files.map { ($0.name, try directory.content(of: $0)) }) { first, _ in
+            first
+        }
+        var envelope = AgentProtocol.Envelope(
+            request,
+            owner: owner,
+            node: name,
+            host: nodes[name]?.host,
+            contents: contents
+        )
+        envelope.addresses = nodes[name]?.addresses ?? []
+        return Array(try JSON.line(envelope).utf8)
+    }
+
+    /// Without `records` from the node, any of the change's commands may have run.
+    private func log(_ records: [CommandRecord]?, of change: NodeChange, on node: String) throws {
+        let note = "no reply: \(NodePaths.commandLog) on the node shows whether it ran"
+        let unconfirmed = change.operations.map { CommandRecord(node: node, command: $0.text, status: nil, note: note) }
+        for var record in records ?? unconfirmed {
+            record.node = node
+            try record.append(to: "\(directory.path)/\(PlanDirectory.commandLog)")
+        }
+    }
+
+    package func call(_ hook: Hook, for node: UpgradePlan.Node, run: String, timeout: Double) -> HookResult {
+        // The hook may reboot the node, and a dead connection takes long to notice.
+        if hook != .prepare { sessions[node.name] = nil }
+        let start = now
+        return hookRunner.run(hook, for: node, named: run, timeout: .seconds(Int64(timeout))) { line, log in
+            listener(.output(line, of: hook, on: node.name, log: log, since: start, at: now))
+        }
+    }
+
+    package func state(ofRun run: String) -> HookRunState { hookRunner.state(ofRun: run) }
+
+    package func consult(_ hook: Hook, about nodes: [UpgradePlan.Node], standby: String?, timeout: Double) -> [HookResult] {
+        let runner = hookRunner
+        return Self.inParallel(
+            nodes.map { node in
+                { runner.ask(hook, about: node, standby: standby, timeout: .seconds(Int64(timeout))) }
+            }
+        )
+    }
+
+    /// Returns the results in the order of `jobs`. A job that gets no thread runs on this one.
+    private static func inParallel<Value: Sendable>(_ jobs: [@Sendable () -> Value]) -> [Value] {
+        let results = Results<Value>()
+        let group = DispatchGroup()
+        for (index, job) in jobs.enumerated() {
+            group.enter()
+            let work: @Sendable () -> Void = {
+                let value = job()
+                results.byIndex.withLock { $0[index] = value }
+                group.leave()
+            }
+            do { try BackgroundThread.start(work) } catch { work() }
+        }
+        group.wait()
+        return results.byIndex.withLock { values in jobs.indices.compactMap { values[$0] } }
+    }
+
+    package func load<Record: PlanRecord>() -> Record { directory.load() }
+
+    package func store(_ record: some PlanRecord) throws { try directory.store(record: record) }
+
+    package func save(_ step: StepStatus?) throws { try directory.save(step) }
+
+    package func record(_ entry: JournalEntry) throws { try directory.append(entry) }
+
+    package func save(cib: String, as name: String) throws -> String {
+        try directory.write(Array(cib.utf8), as: name)
+        return "\(directory.path)/\(name)"
+    }
+
+    package func report(_ event: DriverEvent) { listener(event) }
+}
+
+extension AgentRequest {
+    /// Whether it may be sent again without a gate in between.
+    fileprivate var isRepeatable: Bool {
+        switch self {
+        case .query, .change(.claim): true
+        case .change: false
+        }
+    }
+
+    /// ssh notices a dead connection by itself. This is for an agent that hangs.
+    fileprivate var timeout: Interval {
+        switch self {
+        case .query(.observe): .seconds(60)
+        case .change(.stop), .change(.start), .change(.removeRelay), .change(.claim): .seconds(2000)
+        case .query, .change: .seconds(600)
+        }
+    }
+}

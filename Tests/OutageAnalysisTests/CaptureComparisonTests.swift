@@ -1,0 +1,23 @@
+import Captures
+import TestSupport
+import Testing
+
+@testable import OutageAnalysis
+
+/// Outages that were captured on both sides of the fault, without encryption.
+@Suite struct CaptureComparisonTests {
+    @Test(
+        arguments: [
+            ("two-ends-isolated", "node-isolated", [1]), ("two-ends-split", "partition", [2, 4]), ("two-ends-deaf", "one-way", [3]),
+            ("two-ends-mute", "one-way", [2]),
+        ] as [(String, String, [UInt32])]
+    )
+    func whatArrivedWhereDecides(_ name: String, _ cause: String, _ nodes: [UInt32]) throws {
+        let source = MergedPackets(
+            try ["a", "b"].map { try PacketReader(path: TestSupport.path(of: "outages/generated/\(name)-\($0).pcap")) }
+        )
+        let analysis = try RebuiltOutageTests.analysis(of: source, keys: [])
+        let alarms = RebuiltOutageTests.alarms(analysis.report())
+        #expect(alarms.map(\.cause) == [cause] && alarms.first?.nodes == nodes, "\(alarms.map(\.summary))")
+    }
+}

@@ -1,0 +1,68 @@
+import Captures
+import Dissection
+import Reporting
+import TestSupport
+import Testing
+import WireFormat
+
+@testable import OutageAnalysis
+
+/// The same traffic recorded by two hosts whose clocks differ.
+@Suite struct SeveralPlacesTests {
+    static let hosts = (IPAddress(ipv4: 0x0A4D_0201), IPAddress(ipv4: 0x0A4D_0202))
+    static let second: Int64 = 1_000_000_000
+    /// By how much the second host's clock is ahead, and how long a packet takes either way.
+    static let ahead = 3 * second
+    static let delay: Int64 = 200_000
+
+    /// Writes what both hosts record of pings back and forth, of which the second host does not get every tenth.
+    static func record(in folder: String) throws -> [String] {
+        let paths = ["\(folder)/a.pcap", "\(folder)/b.pcap"]
+        let writers = try paths.map { try CaptureWriter(path: $0) }
+        for number in 0..<200 {
+            let isForth = number % 2 == 0
+            let (from, to) = isForth ? hosts : (hosts.1, hosts.0)
+            let sent = second + Int64(number) * 10_000_000
+            let time = isForth ? (sent, sent + delay + ahead) : (sent + delay, sent + ahead)
+            // A ping of knet: node, link 0, the sender's clock, number, timed.
+            let node: UInt8 = isForth ? 1 : 2
+            let payload: [UInt8] = [1, 0x81, 0, node, 0, 0, 0] + [UInt8](repeating: UInt8(number), count: 16) + [0, UInt8(number), 1]
+            try payload.withUnsafeBytes { bytes in
+                try writers[0].write(bytes, from: Endpoint(from, 5405), to: Endpoint(to, 5405), time: time.0)
+                if isForth, number % 20 == 10 {
+                    // Something else comes instead, so that both hosts go on with the same identification.
+                    let stranger = IPAddress(ipv4: 0x0A4D_0909)
+                    return try writers[1].write(bytes, from: Endpoint(stranger, 9), to: Endpoint(hosts.1, 9), time: time.1)
+                }
+                try writers[1].write(bytes, from: Endpoint(from, 5405), to: Endpoint(to, 5405), time: time.1)
+            }
+        }
+        return paths
+    }
+
+    @Test func clocksAreAlignedAndLossesFound() throws {
+        let folder = try TemporaryFolder()
+        let paths = try Self.record(in: folder.path)
+        let offsets = ClockAlignment.offsets(of: paths)
+        #expect(offsets.count == 2 && offsets[0] == 0)
+        let offset = try #require(offsets[1])
+        #expect(abs(offset + Self.ahead) < 1000)
+
+        let readers = try paths.map { try PacketReader(path: $0) }
+        let source = MergedPackets([readers[0], AlignedPackets(readers[1], offset: offset)])
+        var dissector = PacketDissector(source: source)
+        dissector.interest = CaptureAnalysis.interest
+        let dissection = Dissection()
+        var analysis = CaptureAnalysis(inputs: source.inputs, clockOffsets: offsets)
+        while let packet = try source.next() {
+            dissector.dissect(packet, into: dissection)
+            analysis.take(dissection)
+        }
+        let losses = analysis.places.losses()
+        #expect(losses.map(\.source) == [Self.hosts.0, Self.hosts.1])
+        #expect(losses.map(\.lost) == [10, 0])
+        #expect(abs(losses[0].passage.shortest - Self.delay) < 1000 && abs(losses[0].passage.longest - Self.delay) < 1000)
+        let findings = analysis.findings().map(\.finding)
+        #expect(findings.contains { $0.subject == "clock" } && findings.flatMap(\.details).contains { $0.hasPrefix("10 of ") })
+    }
+}

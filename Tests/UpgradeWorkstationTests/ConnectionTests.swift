@@ -1,0 +1,85 @@
+import EngineKit
+import Foundation
+import LinuxRuntime
+import TestSupport
+import Testing
+import UpgradeDriver
+
+@testable import UpgradeAgent
+@testable import UpgradeWorkstation
+
+/// The launcher and a node's output, with a local shell in place of ssh.
+@Suite struct ConnectionTests {
+    private static let done = #"ringbridge-reply {"log":[],"reply":{"done":{}}}"#
+    private let deadline = MonotonicClock.now() + .seconds(300)
+
+    private func notice(from connection: AgentConnection) throws -> AgentOutput.Notice? {
+        if case .notice(let notice, _) = try connection.receive(until: deadline) { notice } else { nil }
+    }
+
+    @Test(arguments: [
+        ("exec yes 'a long line from a login script that never ends'", "keeps printing"),
+        ("exec cat /dev/zero", "keeps printing"),
+        ("exec 3>&1 >&2; exec yes broken", "broken"),
+        ("echo 'ringbridge-reply '", "malformed"), ("echo 'ringbridge-reply {}'", "malformed"),
+    ])
+    func badOutputIsAClearError(script: String, message: String) throws {
+        let connection = try AgentConnection("/bin/sh", ["-c", script])
+        #expect(
+            #expect(throws: Obstacle.self) { try connection.receive(until: deadline) }?.text.contains(message) == true
+        )
+    }
+
+    @Test func aNodeThatDoesNotReadTimesOut() throws {
+        let connection = try AgentConnection("/bin/sleep", ["600"])
+        let request = [UInt8](repeating: 0, count: 1 << 21)
+        #expect(throws: Obstacle.self) {
+            try request.withUnsafeBytes { try connection.send($0, until: MonotonicClock.now()) }
+        }
+    }
+
+    @Test(arguments: 1...20 as ClosedRange<UInt64>) func aReplyIsFoundInAnyNoiseAndAnyPieces(seed: UInt64) throws {
+        var random = RandomSource(seed: seed)
+        let noise = (0..<Int.random(in: 0..<2000, using: &random)).map { _ in UInt8.random(in: 0...255, using: &random)
+        }
+        var rest = (noise + "\n\(Self.done)\n".utf8 + noise)[...]
+        var output = AgentOutput()
+        while !rest.isEmpty {
+            let piece = rest.prefix(Int.random(in: 1...100, using: &random))
+            try piece.withUnsafeBytes { try output.append($0) }
+            rest = rest.dropFirst(piece.count)
+        }
+        let messages = [output.next(), output.next()]
+        #expect(messages.map { if case .response = $0 { true } else { false } } == [true, false])
+        output.lineLimit = 10
+        #expect(throws: Obstacle.self) { try Array("\n\(Self.done)".utf8).withUnsafeBytes { try output.append($0) } }
+    }
+
+    @Test(.enabled(if: geteuid() == 0)) func onlyAnIntactProgramOfRootIsRun() throws {
+        let folder = try TemporaryFolder()
+        let source = try folder.writeScript("program", #"[ "$1" = --version ] && echo 1.0 || echo '\#(Self.done)'"#)
+        let (digest, size) = try ProgramFile.identify(source)
+        let path = "\(folder.path)/bin/ringbridge"
+        func launch(_ digest: String) throws -> AgentConnection {
+            let script = Launcher.uploading(to: path, in: folder.path, digest: digest, size: size, version: "1.0")
+            return try AgentConnection("/bin/sh", ["-c", "printf 'no final newline'; \(Launcher.asRoot(script))"])
+        }
+        for (announced, expected) in [(digest, AgentOutput.Notice.ready), ("0", .refused)] {
+            let connection = try launch(announced)
+            try #require(try notice(from: connection) == .send)
+            try ProgramFile.read(source) { try connection.send($0, until: deadline) }
+            #expect(try notice(from: connection) == expected)
+            #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path) == ["program"])
+        }
+        try folder.writeScript("bin/ringbridge", "touch \(folder.path)/ran")
+        #expect(try notice(from: launch(digest)) == .send)
+        try #require(chown(path, 65534, 0) == 0)
+        #expect(try notice(from: launch(digest)) == .untrusted)
+        try #require(chown(path, 0, 0) == 0 && chmod("\(folder.path)/bin", 0o777) == 0)
+        let packaged = "PATH=\(folder.path)/bin:$PATH; \(Launcher.packaged(version: "1.0"))"
+        #expect(try notice(from: AgentConnection("/bin/sh", ["-c", packaged])) == .untrusted)
+        #expect(access("\(folder.path)/ran", F_OK) != 0)
+        try #require(chmod("\(folder.path)/bin", 0o755) == 0 && rename(source, path) == 0)
+        #expect(try notice(from: launch(digest)) == .ready)
+    }
+}
