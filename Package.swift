@@ -13,7 +13,7 @@ let settings: [SwiftSetting] = [
 /// faster than it would run. (Unsafe flags keep a package from being used by others, who don't set the variable.)
 let optimised: [SwiftSetting] = Context.environment["RINGBRIDGE_OPTIMISED"] == nil ? [] : [.unsafeFlags(["-O", "-assert-config", "Debug"])]
 
-/// The directories of Sources, which are the sections of docs/architecture.md.
+/// The directories of Sources, which are the sections of docs/internals/architecture.md.
 enum Layer: String {
     case foundations = "Foundations"
     case protocols = "Protocols"

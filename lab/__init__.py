@@ -1,1 +1,1 @@
-"""The laboratory: real daemons under generated faults. See docs/laboratory.md."""
+"""The laboratory: real daemons under generated faults. See docs/internals/laboratory.md."""

@@ -1,4 +1,4 @@
-"""Upgrades a cluster of lab.driver with the example playbook of packaging/ansible. See docs/upgrade-hooks.md#ansible."""
+"""Upgrades a cluster of lab.driver with the example playbook of packaging/ansible. See docs/upgrade/hooks.md#ansible."""
 
 import json
 import os

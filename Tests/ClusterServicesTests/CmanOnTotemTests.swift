@@ -75,7 +75,7 @@ import WireFormat
     }
 
     /// Real cman2 counts the votes of such a node only after it has left once more
-    /// (docs/known-defects.md#daemons-beside-ringbridge).
+    /// (docs/limitations.md#daemons-beside-ringbridge).
     @Test(arguments: [CmanOnTotemConfiguration.Release.cman2, .cman3])
     func aNodeThatLeavesAndIsBackBeforeTheRingNotices(_ release: CmanOnTotemConfiguration.Release) {
         var ensemble = Self.cluster([1, 2, 3], release)
@@ -116,7 +116,7 @@ import WireFormat
         events.compactMap { if case .cman(.newerConfiguration(let version, _)) = $0 { version } else { nil } }.max()
     }
 
-    /// As real daemons beside each other do (docs/interop.md#cman-on-totem).
+    /// As real daemons beside each other do (docs/internals/interop.md#cman-on-totem).
     @Test(arguments: [CmanOnTotemConfiguration.Release.cman2, .cman3])
     func aNodeWithANewerFileWaitsForTheOthers(_ release: CmanOnTotemConfiguration.Release) {
         var ensemble = Self.cluster([1, 2, 3], release) { if $1 == 3 { $0.configVersion = 2 } }

@@ -5,7 +5,7 @@ import Testing
 import TotemWire
 import WireFormat
 
-/// The contract of docs/decoding.md.
+/// The contract of docs/analysis/decoding.md.
 @Suite struct NDJSONTests {
     static let keys = [
         "frame", "time", "source", "destination", "protocols", "dialect", "alternatives", "message", "node", "ring", "length", "carries",

@@ -3,7 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// docs/wireshark-names.md against our catalogue and Wireshark's.
+/// docs/reference/wireshark-names.md against our catalogue and Wireshark's.
 @Suite struct WiresharkNamesTests {
     /// What `tshark -G fields | grep corosync` of 4.0.17 lists, without the protocol and the dot.
     static let totemsrp = """

@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    /// Comments, messages and plain text name files by their path from the top, and sections of pages as links do: docs/formats.md#ek.
+    /// Comments, messages and plain text name files by their path from the top, and sections of pages as links do: docs/reference/formats.md#ek.
     @Test func citedFilesAreThere() throws {
         let folders = ["docs", "captures", "fixtures", "Sources", "Tests", "scripts"]
         for file in try checkout.writtenTexts() {
@@ -83,8 +83,8 @@ import Testing
         for file in try checkout.writtenTexts() {
             for place in file.places(of: "reference" + "/") {
                 let before = file.excerpt(from: place - 8, count: min(place, 8))
-                // Addresses on the web, and words that end so.
-                if before.contains(/[\w\/]$/), !before.contains(/(\.\.|shared)\/$/) { continue }
+                // URLs, longer words, and relative links, which `linksOfPagesResolve` checks.
+                if before.contains(/([\w\/]|\]\()$/), !before.hasSuffix("shared/") { continue }
                 Issue.record("\(file.position(of: place)): cites a page that is not in this checkout; cite one of docs/protocol")
             }
         }
@@ -92,13 +92,13 @@ import Testing
 
     /// Who begins at the README, or looks for a module, finds it.
     @Test func everyPageAndModuleIsListed() throws {
-        let readme = MarkdownPage(try checkout.text("README.md"))
-        for page in checkout.paths where page.hasSuffix(".md") && page.hasPrefix("docs/") && page.split(separator: "/").count == 2 {
-            if !readme.links.contains(where: { $0.target == page }) {
-                Issue.record("README.md: \(page) is in no table; add it to the one of its readers")
-            }
+        let index = MarkdownPage(try checkout.text("docs/README.md"))
+        let listed = Set(index.links.map { "docs/\($0.target)" } + ["docs/README.md"])
+        // The protocol reference has its own index.
+        for page in checkout.paths where page.hasSuffix(".md") && page.hasPrefix("docs/") && !page.hasPrefix("docs/protocol/") {
+            #expect(listed.contains(page), "docs/README.md does not list \(page); add it to the table for its readers")
         }
-        let architecture = try checkout.text("docs/architecture.md")
+        let architecture = try checkout.text("docs/internals/architecture.md")
         let sources = checkout.paths.filter { $0.hasPrefix("Sources/") }.map { $0.split(separator: "/") }
         for layer in Set(sources.map { $0[1] }) where architecture.places(of: "### \(layer)\n").isEmpty {
             Issue.record("\(architecture.path): Sources/\(layer) has no section")

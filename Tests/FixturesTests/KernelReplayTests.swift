@@ -5,7 +5,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The simulator's kernel profile in the roles of the recorded kernels (docs/replay.md#the-kernel-module).
+/// The simulator's kernel profile in the roles of the recorded kernels (docs/internals/replay.md#the-kernel-module).
 @Suite struct KernelReplayTests {
     static let table = "cman-kernel"
 

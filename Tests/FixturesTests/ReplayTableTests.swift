@@ -5,7 +5,7 @@ import Testing
 
 /// The page about replays.
 enum ReplayPage {
-    private static let file = "\(LibraryUnderTest.catalogue.folder)/docs/replay.md"
+    private static let file = "\(LibraryUnderTest.catalogue.folder)/docs/internals/replay.md"
 
     /// Puts `totals` in place of the rows that begin with the same dialect and engine.
     static func renew(_ totals: [String]) throws {
@@ -48,7 +48,7 @@ enum ReplayPage {
     @Test(arguments: dialects) func thePageHasTheTotals(_ dialect: String) throws {
         let page = try ReplayPage.rows.map { "| \($0.joined(separator: " | ")) |" }
         for row in try ReplayTable(dialect: dialect).totals(of: dialect) {
-            #expect(page.contains(row), "docs/replay.md lacks: \(row)")
+            #expect(page.contains(row), "docs/internals/replay.md lacks: \(row)")
         }
     }
 

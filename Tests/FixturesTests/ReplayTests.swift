@@ -4,7 +4,7 @@ import Foundation
 import Synchronization
 import Testing
 
-/// Our engines in the roles of all recorded daemons. What comes out stands in Tests/DaemonReplay/Results; docs/replay.md tells how to read
+/// Our engines in the roles of all recorded daemons. What comes out stands in Tests/DaemonReplay/Results; docs/internals/replay.md tells how to read
 /// and renew it.
 @Suite struct ReplayTests {
     private static let variable = "RINGBRIDGE_RENEW_REPLAYS"

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 /// A bridge that fails at every step of an upgrade, between real corosync daemons and legacy members: nobody leaves who was not told to, and it
-/// never calls a cluster healthy that is not. What the cman daemon of 2005 made of the same is told in docs/interop.md#the-cman-of-2005.
+/// never calls a cluster healthy that is not. What the cman daemon of 2005 made of the same is told in docs/internals/interop.md#the-cman-of-2005.
 @Suite(Lanes(8), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct BridgeFailureInteropTests {
     private static let everybody: Set<UInt32> = [1, 2, 3, 4, 5]

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Rings of real corosync daemons and our own members. docs/interop.md tells what each scenario is and how to run all of them.
+/// Rings of real corosync daemons and our own members. docs/internals/interop.md tells what each scenario is and how to run all of them.
 @Suite(Lanes(Requirements.ringsAtATime), .enabled(if: Requirements.missing == nil, Comment(rawValue: Requirements.missing ?? "")))
 struct RingInteropTests {
     /// The scenarios of this run: those of CI, or what RINGBRIDGE_INTEROP asks for, `all` or words that their names hold.

@@ -24,7 +24,7 @@ import Testing
     }
 
     @Test func thePageDescribesThemAll() throws {
-        #expect(Self.metrics(in: try Self.text(of: "docs/watching.md")) == MetricsTests.names)
+        #expect(Self.metrics(in: try Self.text(of: "docs/monitoring.md")) == MetricsTests.names)
     }
 
     @Test func theBoardIsJSON() throws {

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 import UpgradeModel
 
-/// The model against what `corosync-quorumtool` said of generated configurations (docs/laboratory.md).
+/// The model against what `corosync-quorumtool` said of generated configurations (docs/internals/laboratory.md).
 @Suite struct QuorumTableTests {
     struct Row: Decodable {
         struct Node: Decodable {

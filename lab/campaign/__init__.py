@@ -1,1 +1,1 @@
-"""Campaigns: seeded upgrades of real clusters under faults. See docs/laboratory.md."""
+"""Campaigns: seeded upgrades of real clusters under faults. See docs/internals/laboratory.md."""

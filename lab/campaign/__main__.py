@@ -1,4 +1,4 @@
-"""Runs upgrades of real clusters under faults that are drawn from seeds. See docs/laboratory.md."""
+"""Runs upgrades of real clusters under faults that are drawn from seeds. See docs/internals/laboratory.md."""
 
 import argparse
 import io

@@ -1,1 +1,1 @@
-"""The reference cluster of campaigns, the driver's tests and the outage generator. See docs/laboratory.md."""
+"""The reference cluster of campaigns, the driver's tests and the outage generator. See docs/internals/laboratory.md."""

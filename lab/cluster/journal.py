@@ -1,4 +1,4 @@
-"""The laboratory's own record of a run, which the judge reads. docs/laboratory.md lists the events."""
+"""The laboratory's own record of a run, which the judge reads. docs/internals/laboratory.md lists the events."""
 
 import json
 import threading

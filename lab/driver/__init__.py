@@ -1,1 +1,1 @@
-"""Runs `ringbridge upgrade` from a workstation against real clusters in namespaces. See docs/laboratory.md."""
+"""Runs `ringbridge upgrade` from a workstation against real clusters in namespaces. See docs/internals/laboratory.md."""

@@ -33,7 +33,7 @@ def named_pacemaker1() -> Path | None:
     """The root that RINGBRIDGE_PACEMAKER names."""
     name = os.environ.get("RINGBRIDGE_PACEMAKER")
     if name and not Path(name, "usr/sbin/pacemakerd").exists():
-        remedy = "name a root with corosync 2 and Pacemaker 1.1 (docs/interop.md)"
+        remedy = "name a root with corosync 2 and Pacemaker 1.1 (docs/internals/interop.md)"
         raise LaboratoryError(f"RINGBRIDGE_PACEMAKER is {name}, which has no usr/sbin/pacemakerd: {remedy}")
     return Path(name).resolve() if name else None
 

@@ -1,4 +1,4 @@
-"""Types the commands of docs/rolling-upgrade.md, word for word."""
+"""Types the commands of docs/upgrade/rolling-upgrade.md, word for word."""
 
 import re
 import shlex
@@ -10,7 +10,7 @@ from lab.driver.installation import HOOKS
 from lab.driver.site import Site
 from lab.harness import REPOSITORY, LaboratoryError
 
-PAGE = REPOSITORY / "docs/rolling-upgrade.md"
+PAGE = REPOSITORY / "docs/upgrade/rolling-upgrade.md"
 
 
 def commands(page: str) -> list[tuple[str, str]]:

@@ -1,1 +1,1 @@
-"""Cluster tests on guests that have their own kernel. docs/machines.md is the manual."""
+"""Cluster tests on guests that have their own kernel. docs/internals/machines.md is the manual."""

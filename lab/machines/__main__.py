@@ -1,4 +1,4 @@
-"""Runs cluster scenarios on guests that have their own kernel. See docs/machines.md."""
+"""Runs cluster scenarios on guests that have their own kernel. See docs/internals/machines.md."""
 
 import argparse
 import os

@@ -1,4 +1,4 @@
-"""Runs the example hooks of packaging/hooks/apt on a guest whose root file system is a logical volume. See docs/machines.md.
+"""Runs the example hooks of packaging/hooks/apt on a guest whose root file system is a logical volume. See docs/internals/machines.md.
 
 The apt repository has one package, which stands for a release: it has a configuration file, and changes os-release and the kernels.
 """

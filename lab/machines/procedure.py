@@ -1,4 +1,4 @@
-"""The rolling upgrade of docs/manual-upgrade.md and the rollback of docs/rollback.md, with the Debian package.
+"""The rolling upgrade of docs/upgrade/manual-upgrade.md and the rollback of docs/upgrade/rollback.md, with the Debian package.
 
 crm_attribute and cibadmin stand in for crmsh, which is slow to start in a guest.
 """

@@ -1,1 +1,1 @@
-"""Patch runs with the shipped hooks and real package managers. See docs/patching.md."""
+"""Patch runs with the shipped hooks and real package managers. See docs/upgrade/patching.md."""

@@ -29,7 +29,7 @@ SPARE_SOURCE = "/etc/apt/sources.list.d/vendor.list"
 
 
 class Administrator:
-    """Types the commands of docs/patching.md, and repairs the trouble once it has stopped them."""
+    """Types the commands of docs/upgrade/patching.md, and repairs the trouble once it has stopped them."""
 
     def __init__(self, site: PatchedSite, directory: Path, uses_checkout: bool) -> None:
         assert site.mirror

@@ -1,4 +1,4 @@
-"""Records what corosync-quorumtool says about quorum configurations that are drawn from seeds. See docs/laboratory.md."""
+"""Records what corosync-quorumtool says about quorum configurations that are drawn from seeds. See docs/internals/laboratory.md."""
 
 import argparse
 import json

@@ -1,4 +1,4 @@
-"""Runs the regression suite: named faults of relay, guard and status on real clusters. See docs/laboratory.md."""
+"""Runs the regression suite: named faults of relay, guard and status on real clusters. See docs/internals/laboratory.md."""
 
 import argparse
 import fnmatch

@@ -1,4 +1,4 @@
-"""Judges `ringbridge check` on a directory of CIBs by the real tools of Pacemaker 2.1.5 and 3.0.0. See docs/laboratory.md."""
+"""Judges `ringbridge check` on a directory of CIBs by the real tools of Pacemaker 2.1.5 and 3.0.0. See docs/internals/laboratory.md."""
 
 import argparse
 import json

@@ -91,7 +91,7 @@ public struct LogInput: Sendable, Hashable {
     private static let searchedBytes = 64 << 20
 }
 
-/// How much is read (docs/logs.md#limits). Reaching a limit is always a remark.
+/// How much is read (docs/analysis/logs.md#limits). Reaching a limit is always a remark.
 public struct LogLimits: Sendable {
     public var files = 500_000
     public var directoryDepth = 32

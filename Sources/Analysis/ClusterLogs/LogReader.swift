@@ -1,6 +1,6 @@
 import Glibc
 
-/// Reads logs onto one timeline (docs/logs.md).
+/// Reads logs onto one timeline (docs/analysis/logs.md).
 public struct LogReader: Sendable {
     /// The zone of times that have none.
     public var zone: LogZone?

@@ -4,7 +4,7 @@ import LinuxRuntime
 import Reporting
 import WireFormat
 
-/// Everything `ringbridge run` has to be told: bridge.yaml and the two files that it names (docs/configuration.md).
+/// Everything `ringbridge run` has to be told: bridge.yaml and the two files that it names (docs/reference/configuration.md).
 public struct BridgeSettings: Sendable {
     /// A node of the cluster with its place on both sides.
     public struct Node: Sendable, Hashable {

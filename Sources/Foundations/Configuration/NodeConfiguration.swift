@@ -7,7 +7,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// Everything `ringbridge node` has to be told about the one member that it runs (docs/configuration.md).
+/// Everything `ringbridge node` has to be told about the one member that it runs (docs/reference/configuration.md).
 public struct NodeConfiguration: Sendable {
     /// A member of the ring as every member knows it.
     public struct Peer: Sendable, Hashable {

@@ -1,6 +1,6 @@
 import TotemSecurity
 
-/// What `totem.netmtu` of corosync 3 may be while a relay translates its packets for corosync 2 (docs/preparing.md#packet-size).
+/// What `totem.netmtu` of corosync 3 may be while a relay translates its packets for corosync 2 (docs/reference/preflight.md#packet-size).
 extension RelaySettings {
     /// The largest `netmtu` whose packets always reach old nodes. corosync 2 receives 10,000 bytes (FRAME_SIZE_MAX). Of them go a second
     /// header, with which a ring sends a packet again after a change, what both headers are longer in its form, and its envelope with sha512.

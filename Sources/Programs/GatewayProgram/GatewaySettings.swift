@@ -6,7 +6,7 @@ import Reporting
 import RingGateway
 import WireFormat
 
-/// A gateway.yaml, together with the files that it names (docs/gateway.md#configuration).
+/// A gateway.yaml, together with the files that it names (docs/upgrade/gateway.md#configuration).
 public struct GatewaySettings {
     struct Ring {
         var gateway: GatewayConfiguration

@@ -4,7 +4,7 @@ import Reporting
 import TotemWire
 
 extension NodeConfiguration {
-    /// The ring of this node, unless one more member would harm it (docs/gateway.md#rings-that-are-refused).
+    /// The ring of this node, unless one more member would harm it (docs/upgrade/gateway.md#rings-that-are-refused).
     func ringForGateway() throws(ConfigurationError) -> Totem {
         func refusal(_ problem: String, _ remedy: String) -> ConfigurationError {
             ConfigurationError(ConfigurationPlace(file: place.file), problem, remedy: remedy)

@@ -1,6 +1,6 @@
 import EngineKit
 
-/// How fast messages of this member go round the ring and come back to it (docs/interop.md#measuring).
+/// How fast messages of this member go round the ring and come back to it (docs/internals/interop.md#measuring).
 struct Measurement {
     /// What is measured.
     enum Kind: Equatable {

@@ -1,4 +1,4 @@
-/// A line of input to a member (docs/configuration.md#line-interface).
+/// A line of input to a member (docs/reference/configuration.md#line-interface).
 enum NodeCommand: Equatable {
     /// A cman port or a CPG group.
     enum Channel: Equatable {
@@ -10,7 +10,7 @@ enum NodeCommand: Equatable {
     case send(Channel, node: UInt32, payload: [UInt8], count: Int)
     /// Send `count` messages of `size` bytes that begin with a tag and their number.
     case load(Channel, count: Int, size: Int, tag: [UInt8])
-    /// Find out how fast messages go round (docs/interop.md#measuring).
+    /// Find out how fast messages go round (docs/internals/interop.md#measuring).
     case measure(Measurement.Kind, Channel, count: Int, size: Int)
     /// Take what comes for a port or group.
     case listen(Channel)

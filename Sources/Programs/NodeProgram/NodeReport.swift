@@ -1,6 +1,6 @@
 import Reporting
 
-/// Something that a member reports on its output: a name, and fields in a fixed order (docs/configuration.md#line-interface).
+/// Something that a member reports on its output: a name, and fields in a fixed order (docs/reference/configuration.md#line-interface).
 struct NodeReport {
     /// The value of a field.
     enum Value {

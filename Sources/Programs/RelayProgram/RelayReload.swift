@@ -2,7 +2,7 @@ import Configuration
 import Reporting
 import RingRelay
 
-/// What a running relay does about an edit of its files (docs/relay.md#configuration-changes).
+/// What a running relay does about an edit of its files (docs/upgrade/relay.md#configuration-changes).
 struct RelayReload: Equatable {
     /// What the relay runs with from now on.
     private(set) var saved: SavedRelay

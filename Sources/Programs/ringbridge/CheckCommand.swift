@@ -12,7 +12,7 @@ struct CheckCommand: ParsableCommand {
         discussion: """
             Run it as root before the first node is upgraded: on a node, or with --config on the bridge's host. It changes nothing, and \
             sends no packets without --network. Exit status: 0 the upgrade can begin, 1 a check failed, 2 a file or an argument cannot be \
-            used. See docs/preparing.md.
+            used. See docs/reference/preflight.md.
             """
     )
 

@@ -11,7 +11,7 @@ struct DecodeCommand: ParsableCommand {
         discussion: """
             Reads pcap and pcapng files, plain or compressed, or captures live, and decodes every packet. It prints one line per packet; \
             -V adds all fields, -x a hex dump, and -T and -e select machine-readable output. -Y filters, -z prints statistics. Options \
-            follow tshark's. `ringbridge fields` lists the names for -e and -Y. See docs/decoding.md.
+            follow tshark's. `ringbridge fields` lists the names for -e and -Y. See docs/analysis/decoding.md.
             """
     )
 

@@ -13,7 +13,7 @@ struct ExtcapCommand: ParsableCommand {
         abstract: "Provide Wireshark with capture interfaces that show only cluster traffic.",
         discussion: """
             Wireshark runs this command through a link to ringbridge in its extcap directory, which `tshark -G folders` shows. See \
-            docs/wireshark.md.
+            docs/analysis/wireshark.md.
             """
     )
 

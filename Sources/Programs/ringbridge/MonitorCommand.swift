@@ -9,7 +9,7 @@ struct MonitorCommand: ParsableCommand {
         abstract: "Serve an admin page, metrics and events of a running bridge or relay.",
         discussion: """
             Serves read-only HTTP on this host: / is a status page, /metrics is for Prometheus, /events reports events, and /healthz shows \
-            whether the bridge or relay is running. Logs to standard error. See docs/watching.md.
+            whether the bridge or relay is running. Logs to standard error. See docs/monitoring.md.
             """
     )
 

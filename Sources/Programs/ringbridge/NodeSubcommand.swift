@@ -12,7 +12,7 @@ struct NodeSubcommand: ParsableCommand {
             Reads commands from standard input, one per line: send PORT|GROUP NODE|all TEXT, burst COUNT PORT|GROUP NODE|all PREFIX, \
             listen PORT, join GROUP, close PORT|GROUP, probe NODE PORT, barrier NAME NODES, members, quorum, expected VOTES, votes VOTES, \
             track [off], status, kill NODE, leave [removed], start, reenable, reread, quit. Writes one line per event. At the end of its \
-            input, and at SIGTERM, it leaves its cluster cleanly. See docs/configuration.md.
+            input, and at SIGTERM, it leaves its cluster cleanly. See docs/reference/configuration.md.
             """
     )
 

@@ -12,7 +12,7 @@ struct RehearseCommand: ParsableCommand {
         discussion: """
             Plans the order of the nodes, then simulates every step and the rollback, also with injected faults. Needs no root, sends no \
             packets and changes nothing. Exit status: 0 no critical finding, 1 at least one, 2 a file or an argument cannot be used. See \
-            docs/preparing.md.
+            docs/reference/preflight.md.
             """
     )
 

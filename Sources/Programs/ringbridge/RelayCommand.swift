@@ -9,7 +9,7 @@ struct RelayCommand: ParsableCommand {
         discussion: """
             Old nodes, with corosync 2 or with corosync 3 over udpu, and upgraded ones with corosync 3 form one ring. Start it before \
             corosync, with the same two files on every upgraded node. Logs to standard error. SIGTERM stops it once corosync has exited. \
-            Exit status: 0 it was stopped, 1 another relay has taken over, 2 a file or a port cannot be used. See docs/relay.md.
+            Exit status: 0 it was stopped, 1 another relay has taken over, 2 a file or a port cannot be used. See docs/upgrade/relay.md.
 
             Files:
               /etc/corosync/corosync-old.conf  the --old file of the systemd services

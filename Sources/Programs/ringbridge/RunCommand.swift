@@ -10,7 +10,7 @@ struct RunCommand: ParsableCommand {
         discussion: """
             Gives every native member of one side a proxy on the other. Logs to standard error. SIGTERM withdraws all \
             proxies cleanly and releases their addresses; SIGHUP reloads the configuration. Exit status: 0 it was stopped, 1 it exited \
-            before all proxies were withdrawn, 2 a file or an address cannot be used. See docs/operating.md.
+            before all proxies were withdrawn, 2 a file or an address cannot be used. See docs/upgrade/cman-to-corosync.md.
 
             Files:
               /etc/ringbridge/NAME.yaml          the configuration of the service ringbridge-bridge@NAME
@@ -20,7 +20,7 @@ struct RunCommand: ParsableCommand {
         aliases: ["bridge"]
     )
 
-    @Option(help: ArgumentHelp("bridge.yaml; see docs/configuration.md.", valueName: "file"), completion: .file())
+    @Option(help: ArgumentHelp("bridge.yaml; see docs/reference/configuration.md.", valueName: "file"), completion: .file())
     var config: String
 
     @Flag(help: ArgumentHelp("Shut down cleanly when standard input ends.", visibility: .hidden))

@@ -11,7 +11,7 @@ struct SetCIBAsideCommand: ParsableCommand {
         discussion: """
             Older Pacemakers reject a CIB that an upgraded Pacemaker has written alone, and resources would be left unmanaged. The files \
             are moved only while corosync has an old node's Pacemaker in its process groups, and no symbolic link is followed that root does \
-            not own. See docs/relay.md.
+            not own. See docs/upgrade/relay.md.
             """
     )
 

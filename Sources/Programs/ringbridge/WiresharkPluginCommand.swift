@@ -11,7 +11,7 @@ struct WiresharkPluginCommand: ParsableCommand {
         abstract: "Write a dissector for Wireshark and tshark, in Lua.",
         discussion: """
             Put the file into one of Wireshark's plugin directories; `tshark -G folders` lists
-            them. See docs/wireshark.md.
+            them. See docs/analysis/wireshark.md.
             """
     )
 

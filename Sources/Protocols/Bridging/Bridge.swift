@@ -5,7 +5,7 @@ import EngineKit
 /// A value without I/O: `take` gets what sides report, the address calls get the runtime's answers, `advance` gets the time; each
 /// appends what is to be done to `actions`, to be carried out in order. The caller never hands in a time that goes backwards.
 ///
-/// The rules (docs/bridge.md):
+/// The rules (docs/upgrade/bridge.md):
 /// - A node that is a native member of one side, and not of the other, has a proxy on the other. Its address is held first.
 /// - Native on both sides: the node has no proxy, and an alarm says so.
 /// - When the native member goes, its proxy sends what is left of the node's messages, leaves, and gives the address back.

@@ -64,7 +64,7 @@ public struct SideTraits: Sendable, Hashable {
 
 /// Times and bounds of the bridge.
 public struct BridgeLimits: Sendable, Hashable {
-    /// An acknowledgement is given after this even though the message is not ordered yet (docs/bridge.md#messages).
+    /// An acknowledgement is given after this even though the message is not ordered yet (docs/upgrade/bridge.md#messages).
     public var acknowledgeAfter = Interval.milliseconds(2500)
     /// How long a proxy whose node has gone may take to send what is left of that node's messages.
     public var drain = Interval.seconds(15)

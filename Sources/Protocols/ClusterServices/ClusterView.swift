@@ -1,4 +1,4 @@
-/// Who is in the cluster, in the terms of the SA Forum's membership service, saClm (docs/clients.md#who-is-in-the-cluster).
+/// Who is in the cluster, in the terms of the SA Forum's membership service, saClm (docs/reference/clients.md#who-is-in-the-cluster).
 public struct ClusterView: Sendable, Hashable, Codable {
     /// A member (`SaClmClusterNodeT`).
     public struct Node: Sendable, Hashable, Codable {

@@ -4,7 +4,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// One half of a gateway, without I/O: a member of one ring, and the channel to the half in the other ring (docs/gateway.md).
+/// One half of a gateway, without I/O: a member of one ring, and the channel to the half in the other ring (docs/upgrade/gateway.md).
 ///
 /// All groups share one stream in the ring's delivery order, and the far half multicasts it in that order. Between two rings, that preserves
 /// causal order. A gap is announced in CPG's own terms: the gateway's process is replaced by one with another pid.

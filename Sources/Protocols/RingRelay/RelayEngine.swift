@@ -5,7 +5,7 @@ import WireFormat
 /// The relay beside one upgraded node, without sockets: it makes the node's corosync 3 and the old nodes members of one ring.
 ///
 /// To old nodes it is the node, to the node's daemon it is all others. Packets between upgraded nodes pass from relay to relay as they are, as
-/// long as any node is old, so that a relay that fails takes its own node out of the ring and nobody else (docs/relay.md). Old nodes run
+/// long as any node is old, so that a relay that fails takes its own node out of the ring and nobody else (docs/upgrade/relay.md). Old nodes run
 /// corosync 2, whose packets are translated, or corosync 3 over udpu, whose packets are not: the first one tells. Security envelopes are the
 /// caller's affair.
 public struct RelayEngine: Sendable {

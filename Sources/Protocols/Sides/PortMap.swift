@@ -1,4 +1,4 @@
-/// Which CPG group stands for which cman port, and how payloads travel in it (docs/bridge.md#messages).
+/// Which CPG group stands for which cman port, and how payloads travel in it (docs/upgrade/bridge.md#messages).
 public struct PortMap: Sendable, Hashable {
     /// How a payload travels in a group.
     public enum Mapping: String, Sendable, Hashable, CaseIterable {

@@ -70,7 +70,7 @@ enum EnvelopeRecognition {
     /// Whether `plaintext` is what the envelope of `scheme` holds.
     static func isPlausible(_ plaintext: UnsafeRawBufferPointer, in envelope: SecurityEnvelope) -> Bool {
         guard envelope == .knet else { return isTotemHeader(plaintext, at: 0) }
-        // Relays use knet's envelope for bare Totem packets and for their greetings (docs/formats.md#datagrams-between-relays).
+        // Relays use knet's envelope for bare Totem packets and for their greetings (docs/reference/formats.md#datagrams-between-relays).
         return isKnetHeader(plaintext) || isCorosync3Header(plaintext) || RelayDatagram.isGreeting(plaintext)
     }
 
@@ -92,7 +92,7 @@ enum EnvelopeRecognition {
     }
 }
 
-/// The datagrams between relays (docs/formats.md#datagrams-between-relays).
+/// The datagrams between relays (docs/reference/formats.md#datagrams-between-relays).
 package enum RelayDatagram {
     /// Whether `bytes` begin with the magic number, version and progress of a greeting.
     package static func isGreeting(_ bytes: UnsafeRawBufferPointer) -> Bool {

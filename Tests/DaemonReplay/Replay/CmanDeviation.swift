@@ -2,7 +2,7 @@ import CmanNode
 import CmanWire
 import EngineKit
 
-/// In what a profile does not do as a recorded daemon, one case for each rule (`CmanProfileRules`) that differs. docs/replay.md says
+/// In what a profile does not do as a recorded daemon, one case for each rule (`CmanProfileRules`) that differs. docs/internals/replay.md says
 /// why.
 ///
 /// A difference between a replay and a recording has this reason when it is there with the rule and is gone when the rule is the daemon's.

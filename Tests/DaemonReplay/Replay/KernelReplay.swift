@@ -4,7 +4,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// `CmanNode` with the kernel's rules in the role of a recorded kernel (docs/replay.md#the-kernel-module).
+/// `CmanNode` with the kernel's rules in the role of a recorded kernel (docs/internals/replay.md#the-kernel-module).
 ///
 /// In captures/kernel, node N is called nodeN and has the address 10.79.1.N, in the cluster alpha.
 public struct KernelReplay: Sendable {

@@ -51,7 +51,7 @@ enum Program {
     }
 }
 
-/// The parts of a line of text, in any of the formats of docs/logs.md#formats.
+/// The parts of a line of text, in any of the formats of docs/analysis/logs.md#formats.
 struct LogLine {
     var time: Timestamp
     /// Empty if the line names none.

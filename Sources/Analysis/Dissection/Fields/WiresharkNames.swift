@@ -1,4 +1,4 @@
-/// Wireshark's names of what has another name here (docs/wireshark-names.md). They are told to who asks for them, and stand for nothing:
+/// Wireshark's names of what has another name here (docs/reference/wireshark-names.md). They are told to who asks for them, and stand for nothing:
 /// Wireshark has one name for several fields.
 package enum WiresharkNames {
     /// What is called `name` there.

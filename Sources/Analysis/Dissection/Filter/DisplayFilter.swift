@@ -1,7 +1,7 @@
 import WireFormat
 
 /// A display filter: says which packets are shown. It is compiled once and evaluated without allocating. The language is a part of
-/// Wireshark's; docs/filters.md tells which.
+/// Wireshark's; docs/reference/filters.md tells which.
 public struct DisplayFilter: Sendable {
     enum Node: Sendable {
         case and(Int, Int)

@@ -1,7 +1,7 @@
 import Captures
 import WireFormat
 
-/// One JSON object a packet, on one line. The keys, their order and their meaning are a contract: docs/decoding.md.
+/// One JSON object a packet, on one line. The keys, their order and their meaning are a contract: docs/analysis/decoding.md.
 public struct NDJSONRenderer {
     private let fields = JSONFieldWriter()
 

@@ -3,7 +3,7 @@ import Glibc
 import WireFormat
 
 /// A sign of life that one process gives and another one watches: a time in a memory-mapped file, so that a beat is one memory write and
-/// a process that hangs is as silent as one that is dead (docs/formats.md#the-heartbeat-file).
+/// a process that hangs is as silent as one that is dead (docs/reference/formats.md#the-heartbeat-file).
 public final class Heartbeat {
     /// What a process of release 3a82cd2 does not say of itself.
     public struct Details: Sendable, Equatable {

@@ -2,7 +2,7 @@ import EngineKit
 import Reporting
 import UpgradeModel
 
-/// What a gateway reports (docs/gateway.md#monitoring).
+/// What a gateway reports (docs/upgrade/gateway.md#monitoring).
 public struct GatewayStatus: Codable, Sendable, Equatable {
     /// A ring as the gateway's member in it sees it.
     package struct Ring: Codable, Sendable, Equatable {

@@ -2,7 +2,7 @@ import Glibc
 import LinuxRuntime
 import Reporting
 
-/// The record that the guard has failed this node, and what the operator may do next (docs/formats.md#the-record-of-the-guards-action).
+/// The record that the guard has failed this node, and what the operator may do next (docs/reference/formats.md#the-record-of-the-guards-action).
 ///
 /// It is a file of its own, written by the guard alone, because the relay may be dead, hung or of an earlier version.
 public struct GuardAction: Codable, Sendable, Equatable {

@@ -42,7 +42,7 @@ enum BridgeWords {
         }
     }
 
-    /// What a refusal means and what to do about it, where an operator can do something (docs/bridge.md#what-is-refused).
+    /// What a refusal means and what to do about it, where an operator can do something (docs/upgrade/bridge.md#what-is-refused).
     private static func explain(_ refusal: Refusal) -> String {
         switch refusal {
         case .tooLarge: "; cman carries 1480 bytes at most: make the application split the message"

@@ -3,7 +3,7 @@ import Configuration
 import LinuxRuntime
 import WireFormat
 
-/// The sockets of Totem proxies on the second network of a redundant ring (docs/bridge.md#two-networks).
+/// The sockets of Totem proxies on the second network of a redundant ring (docs/upgrade/bridge.md#two-networks).
 ///
 /// Whatever leaves over the first network leaves here too, and what comes here counts as if its sender had sent it there. So proxies need no
 /// state about networks, which those that talk in memory could not keep.

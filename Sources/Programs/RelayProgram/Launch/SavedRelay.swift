@@ -6,7 +6,7 @@ import Reporting
 import RingRelay
 
 /// What a relay runs with, kept in memory-backed `/run` for as long as corosync depends on it. Its successor needs nothing else
-/// (docs/formats.md#the-saved-settings).
+/// (docs/reference/formats.md#the-saved-settings).
 struct SavedRelay: Codable, Equatable {
     /// The timeouts that the running daemon may have. Whether it has reloaded an edited file is not known, so all that were seen count.
     struct Timeouts: Codable, Equatable {

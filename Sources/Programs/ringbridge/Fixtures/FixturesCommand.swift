@@ -7,7 +7,7 @@ struct FixturesCommand: ParsableCommand {
         commandName: "fixtures",
         abstract: "Manage test fixtures: captures together with their expected results.",
         discussion: """
-            A library has two directories: captures/ with the packets, and fixtures/ with the expected results. See docs/fixtures.md.
+            A library has two directories: captures/ with the packets, and fixtures/ with the expected results. See docs/reference/fixtures.md.
             """,
         subcommands: [
             FixturesListCommand.self, FixturesShowCommand.self, FixturesVerifyCommand.self, FixturesAddCommand.self,

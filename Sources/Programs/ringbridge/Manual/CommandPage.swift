@@ -2,7 +2,7 @@
 ///
 /// The discussion of a command may hold, beside sentences, what has sections of its own in a manual page:
 ///
-///     Exit status: 0 all is well, 1 something needs attention. See docs/relay.md.
+///     Exit status: 0 all is well, 1 something needs attention. See docs/upgrade/relay.md.
 ///
 ///     Files:
 ///       /run/ringbridge  sockets

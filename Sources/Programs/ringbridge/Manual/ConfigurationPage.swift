@@ -1,4 +1,4 @@
-/// The manual page of a configuration file, made of its section in docs/configuration.md and of those to which that one links.
+/// The manual page of a configuration file, made of its section in docs/reference/configuration.md and of those to which that one links.
 struct ConfigurationPage {
     private let lines: [Substring]
     private var page = ManualText()
@@ -23,7 +23,7 @@ struct ConfigurationPage {
         }
         page.macro("Sh", "SEE ALSO")
         page.macro("Xr", "ringbridge 1 ,")
-        page.macro("Pa", "/usr/share/doc/ringbridge/docs/configuration.md")
+        page.macro("Pa", "/usr/share/doc/ringbridge/docs/reference/configuration.md")
     }
 
     var text: String { page.text }

@@ -10,7 +10,7 @@ struct ManualCommand: ParsableCommand {
         abstract: "Write the manual pages, and completions for bash, zsh and fish.",
         discussion: """
             The packages include them. After a manual installation, `ringbridge manual /usr/local/share` puts them where man and the \
-            shells look. See docs/installing.md.
+            shells look. See docs/install.md.
             """
     )
 
@@ -22,7 +22,7 @@ struct ManualCommand: ParsableCommand {
 
     @Option(
         name: .customLong("configuration"),
-        help: ArgumentHelp("Also write pages for bridge.yaml and node.yaml, from docs/configuration.md.", valueName: "file"),
+        help: ArgumentHelp("Also write pages for bridge.yaml and node.yaml, from docs/reference/configuration.md.", valueName: "file"),
         completion: .file()
     )
     var document: String?

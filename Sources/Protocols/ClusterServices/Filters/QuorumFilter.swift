@@ -2,7 +2,7 @@ import EngineKit
 import TotemNode
 import WireFormat
 
-/// Stands between a `ClusterProcessor` and a client that wants the ring's messages only in a quorate membership (docs/clients.md).
+/// Stands between a `ClusterProcessor` and a client that wants the ring's messages only in a quorate membership (docs/reference/clients.md).
 ///
 /// While a ring changes nobody knows whether the next one is quorate. Messages of that time wait for the answer, and changes of membership
 /// wait behind them, so that the client sees everything in the ring's order. All other events pass at once. The filter must see every event

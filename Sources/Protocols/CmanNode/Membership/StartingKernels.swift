@@ -3,7 +3,7 @@ import EngineKit
 import WireFormat
 
 /// What a node on a shared link does so that it neither hangs nor crashes a kernel that starts
-/// (docs/bridge.md#a-kernel-that-starts).
+/// (docs/upgrade/bridge.md#a-kernel-that-starts).
 extension CmanNode {
     /// Whether only nodes on the shared link are left in the cluster. They are about to leave, so they say no HELLO: a
     /// starting kernel would ask to join, and sleep until it gets an answer (membership.c:373-377@cman-kernel).

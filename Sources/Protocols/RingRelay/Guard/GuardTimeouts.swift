@@ -1,6 +1,6 @@
 import EngineKit
 
-/// For how long a relay may be silent before each step of the guard (docs/relay.md#when-a-relay-fails).
+/// For how long a relay may be silent before each step of the guard (docs/upgrade/relay.md#when-a-relay-fails).
 public struct GuardTimeouts: Sendable, Hashable {
     /// After this a guard of 3a82cd2 kills the cluster stack. The earlier steps are fractions of it.
     public let patience: Interval

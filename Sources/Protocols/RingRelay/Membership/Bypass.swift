@@ -1,6 +1,6 @@
 import EngineKit
 
-/// Decides when the relays get out of the daemons' way, and when they come back (docs/relay.md#the-bypass).
+/// Decides when the relays get out of the daemons' way, and when they come back (docs/upgrade/relay.md#the-bypass).
 ///
 /// A relay votes for the bypass, as `complete`, once every node is upgraded and every path of its own node has just been proven. It
 /// commits when all have voted, or when another relay has committed.

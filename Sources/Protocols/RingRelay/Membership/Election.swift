@@ -6,7 +6,7 @@ import WireFormat
 ///
 /// corosync 2 elects the member with the lowest address, corosync 3 the one with the lowest node id. Where the first is upgraded and the
 /// second is old, nobody takes itself for elected, and no ring forms; the other way round two do. Every relay hears every JOIN, and the
-/// relay beside one of the two settles it (docs/relay.md#representative).
+/// relay beside one of the two settles it (docs/upgrade/relay.md#representative).
 struct Election: Sendable {
     /// What is to be done about a JOIN.
     enum Verdict: Sendable {

@@ -1,6 +1,6 @@
 import WireFormat
 
-/// What follows a `RelayGreeting` (docs/formats.md#datagrams-between-relays). Relays of 3a82cd2 neither send nor read it.
+/// What follows a `RelayGreeting` (docs/reference/formats.md#datagrams-between-relays). Relays of 3a82cd2 neither send nor read it.
 struct GreetingExtension: WireStructure, Hashable {
     /// Names one greeting of one relay process. A greeting that echoes a recent stamp of its receiver cannot be an old recording.
     struct Stamp: Sendable, Hashable {

@@ -5,7 +5,7 @@ import WireFormat
 /// Rewrites packets of one ring between the wire forms of corosync 2 and corosync 3.
 ///
 /// Membership, token, total order and the services above are the same protocol in both; only names and envelopes differ
-/// (docs/relay.md#translation). What it remembers is soft: a new translator goes on where another one has ended.
+/// (docs/upgrade/relay.md#translation). What it remembers is soft: a new translator goes on where another one has ended.
 public struct RingTranslator: Sendable {
     var memory: TranslationMemory
     private var upgrading = DatagramTranslator<Upgrading>()

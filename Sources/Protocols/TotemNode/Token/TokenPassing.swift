@@ -61,7 +61,7 @@ extension TotemNode {
         if passing.tokenSequence != .max, passing.target != nodeID { rotations.add(now - passing.lastVisit) }
         passing.lastVisit = now
         // The daemons do it for copies as well, whose `aru` then counts for two visits: what somebody lacks is gone
-        // (docs/known-defects.md#daemons-beside-ringbridge).
+        // (docs/limitations.md#daemons-beside-ringbridge).
         if state == .operational { releaseMessages(upTo: token.allReceivedUpTo) }
         flushPacker()
         let previousAllReceivedUpTo = passing.lastAllReceivedUpTo

@@ -98,7 +98,7 @@ public struct FixtureProposal {
         guard settings.reports.isEmpty || reported?.hasEvents == true else {
             throw FixtureError(
                 settings.reports.joined(separator: ", "),
-                "yields no expectation within the capture; see docs/fixtures.md for the format, or use --behaviour instead of --report"
+                "yields no expectation within the capture; see docs/reference/fixtures.md for the format, or use --behaviour instead of --report"
             )
         }
         try draft.write(full, settings, reported ?? reading.timeline.draft(), summary: reading.summary)

@@ -184,7 +184,7 @@ package final class BridgedCluster {
         schedule(.sampleStatus, at: network.now + .seconds(1))
         // `ringbridge status` recognises a stopped process by the age of its answer.
         guard let bridge, !network.isPaused(2 * count) else { return }
-        // RHEL 5 members tell nobody whom they have disallowed (docs/known-defects.md#the-bridge).
+        // RHEL 5 members tell nobody whom they have disallowed (docs/limitations.md#the-bridge).
         let isSplit = !isWhole && !totemHosts.contains { $0.engine?.cmanDisallowed.isEmpty == false }
         statusSamples.append(StatusSample(time: network.now, status: bridge.status(at: network.now), isSplit: isSplit))
     }

@@ -6,7 +6,7 @@ import TotemNode
 import TotemWire
 import VirtualNetworking
 
-/// Clusters half way through an upgrade, judged by the bridge's promises (docs/bridge.md#messages).
+/// Clusters half way through an upgrade, judged by the bridge's promises (docs/upgrade/bridge.md#messages).
 public struct BridgedScenario: Scenario {
     public let name: String
     /// Native legacy members at the beginning.

@@ -3,7 +3,7 @@ import EngineKit
 import Sides
 import VirtualNetworking
 
-/// Why a run that loses a healthy kernel does not fail (docs/simulation.md#kernels-beside-a-failing-bridge).
+/// Why a run that loses a healthy kernel does not fail (docs/internals/simulation.md#kernels-beside-a-failing-bridge).
 public enum KernelLoss: String, Sendable, Hashable, CaseIterable {
     /// The datagrams show that a stale acknowledgement made another kernel drop it.
     case staleAcknowledgement

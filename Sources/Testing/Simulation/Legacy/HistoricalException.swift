@@ -1,6 +1,6 @@
 /// What originals do that breaks an invariant. Each case is as narrow as the history allows, and each has a seed of a cluster without ours
-/// that shows it (docs/simulation.md#what-is-excused). What they do is told in docs/protocol/cman-membership.md#known-bugs; what users can do
-/// about it, and seeds that no case explains, stand in docs/known-defects.md.
+/// that shows it (docs/internals/simulation.md#what-is-excused). What they do is told in docs/protocol/cman-membership.md#known-bugs; what users can do
+/// about it, and seeds that no case explains, stand in docs/limitations.md.
 public enum HistoricalException: String, Sendable, Hashable, CaseIterable {
     /// An original delivers a message again: it recognises copies of the last reliable message only
     /// (docs/protocol/cman.md#acknowledgements).

@@ -4,7 +4,7 @@ import Reporting
 
 extension UpgradeCheck {
     /// Settings that the ring itself does not compare, but that votequorum and the programs above corosync must find equal on all nodes
-    /// (docs/preparing.md#settings-that-other-programs-read).
+    /// (docs/reference/preflight.md#settings-that-other-programs-read).
     static let sharedSettingChecks = [
         UpgradeCheck(subject: "quorum", run: QuorumComparison.results),
         UpgradeCheck(subject: "cluster_name", run: clusterName),

@@ -2,7 +2,7 @@ import Configuration
 
 /// What is done on a node that moves, step by step.
 enum MoveInstructions {
-    /// From cman to corosync, with a bridge between them (docs/operating.md#the-upgrade-step-by-step).
+    /// From cman to corosync, with a bridge between them (docs/upgrade/cman-to-corosync.md#the-upgrade-step-by-step).
     static func fromCman(_ node: UInt32, legacyAddress: String, totemAddress: String, _ settings: BridgeSettings) -> [String] {
         func add(_ address: String, to interface: String?) -> String {
             let name = interface ?? "INTERFACE"
@@ -19,7 +19,7 @@ enum MoveInstructions {
         ]
     }
 
-    /// From corosync 2 to corosync 3, beside a relay, in a cluster of `count` nodes (docs/manual-upgrade.md#upgrade-the-first-node).
+    /// From corosync 2 to corosync 3, beside a relay, in a cluster of `count` nodes (docs/upgrade/manual-upgrade.md#upgrade-the-first-node).
     static func besideRelay(_ node: String, address: String, count: Int) -> [String] {
         [
             "`crm node standby` or `pcs node standby`, until no resource runs here",

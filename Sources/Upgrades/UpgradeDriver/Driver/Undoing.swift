@@ -52,7 +52,7 @@ extension Driver {
             visit.departure?.instances.filter { $0.isPromoted && $0.node == node.name }.map(\.resource) ?? []
         for service in plan.replicated where service.mayNeedOperator && primaries.contains(service.resource) {
             lines.append(
-                "If \(service.resource) was demoted there, it needs you before it starts: see docs/applications.md."
+                "If \(service.resource) was demoted there, it needs you before it starts: see docs/upgrade/applications.md."
             )
         }
         return lines.joined(separator: "\n")

@@ -1,4 +1,4 @@
-/// What a hook has printed. docs/upgrade-hooks.md defines the lines that are meant for the driver.
+/// What a hook has printed. docs/upgrade/hooks.md defines the lines that are meant for the driver.
 public struct HookOutput: Sendable {
     private enum Keyword: String {
         case update = "ringbridge-update"

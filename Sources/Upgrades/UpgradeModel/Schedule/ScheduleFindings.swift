@@ -37,7 +37,7 @@ extension UpgradeSchedule {
         return nil
     }
 
-    /// With a bridge, no step of two nodes is safe (docs/operating.md#two-nodes).
+    /// With a bridge, no step of two nodes is safe (docs/upgrade/cman-to-corosync.md#two-nodes).
     package static let bridgedPairRemedy = "add a third node first, or stop both nodes and start both with corosync"
 
     private func findings(of side: Side) -> [Finding] {
