@@ -29,7 +29,7 @@ package enum UpgradeCautions {
             "\(found), and more than \(safe) can crash the cman kernel module of 2005 when a node or a proxy joins",
             remedy:
                 "if all these nodes have been members at the same time, their kernels do not have this bug: set legacy.allowUnsafeSizes. "
-                + "Otherwise remove unused nodes from cluster.conf, or shorten the names (docs/upgrade/bridge.md#unsafe-sizes)"
+                + "Otherwise remove unused nodes from cluster.conf, or shorten the names (\(Documentation.path("docs/upgrade/bridge.md#unsafe-sizes")))"
         )
     }
 
@@ -54,7 +54,7 @@ package enum UpgradeCautions {
                 isGrave: true,
                 at: clusterConf.twoNode ? clusterConf.place : corosyncConf.place,
                 "with two_node, stopping the bridge causes a split brain: each node runs all services",
-                "add a third node first, or stop both nodes and start both with corosync (docs/upgrade/cman-to-corosync.md#two-nodes)"
+                "add a third node first, or stop both nodes and start both with corosync (\(Documentation.path("docs/upgrade/cman-to-corosync.md#two-nodes")))"
             )
         }
         // Without a fence device fenced switches nobody off.

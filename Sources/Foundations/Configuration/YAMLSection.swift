@@ -22,7 +22,7 @@ package struct YAMLSection {
         }
         let place = ConfigurationPlace(file: file, line: 1)
         guard let root, root.mapping != nil else {
-            throw ConfigurationError(place, "is not a mapping of keys to values", remedy: "see docs/reference/configuration.md for the keys")
+            throw ConfigurationError(place, "is not a mapping of keys to values", remedy: "see \(Documentation.path("docs/reference/configuration.md")) for the keys")
         }
         self.init(node: root, file: file, path: "", place: place)
     }

@@ -22,7 +22,7 @@ struct AnalyzeCommand: ParsableCommand {
         discussion: """
             Reports each incident with its cause, the evidence, who was fenced and which services were down, worst first. Where the evidence cannot decide, it lists \
             the possible causes and what to record next. Several captures are treated as one cluster, recorded on different hosts. See \
-            docs/analysis/outages.md.
+            \(Documentation.path("docs/analysis/outages.md")).
             """
     )
 

@@ -3,6 +3,7 @@ import BridgeProgram
 import Configuration
 import PacemakerPreflight
 import Preflight
+import Reporting
 
 /// `ringbridge check`: whether an upgrade can begin.
 struct CheckCommand: ParsableCommand {
@@ -12,7 +13,7 @@ struct CheckCommand: ParsableCommand {
         discussion: """
             Run it as root before the first node is upgraded: on a node, or with --config on the bridge's host. It changes nothing, and \
             sends no packets without --network. Exit status: 0 the upgrade can begin, 1 a check failed, 2 a file or an argument cannot be \
-            used. See docs/reference/preflight.md.
+            used. See \(Documentation.path("docs/reference/preflight.md")).
             """
     )
 

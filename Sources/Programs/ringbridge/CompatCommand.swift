@@ -1,6 +1,7 @@
 import ArgumentParser
 import Compat
 import FoundationEssentials
+import Reporting
 
 /// `ringbridge compat`: whether builds of corosync can share a cluster.
 struct CompatCommand: ParsableCommand {
@@ -11,7 +12,7 @@ struct CompatCommand: ParsableCommand {
             Runs mixed clusters of the builds in namespaces, through upgrades and faults, and prints a matrix of the results and the \
             differences on the wire. A build is an install prefix, a root directory such as /, or 'ours' for Ringbridge's own member. Needs \
             root, iproute2 and nftables. Exit status: 0 every cell passed, is unsupported, or has its known result, 1 a cell has another \
-            result, 2 the arguments cannot be used or the laboratory failed. See docs/reference/compat.md.
+            result, 2 the arguments cannot be used or the laboratory failed. See \(Documentation.path("docs/reference/compat.md")).
             """
     )
 

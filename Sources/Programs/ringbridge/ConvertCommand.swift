@@ -12,7 +12,7 @@ struct ConvertCommand: ParsableCommand {
         abstract: "Convert the corosync.conf of a corosync 2 cluster for corosync 3.",
         discussion: """
             For a rolling upgrade. Writes the new file to standard output, and what changed, why, and what is left to do to standard \
-            error. It never overwrites its input. Run it once, and copy the result to every node. See docs/reference/preflight.md.
+            error. It never overwrites its input. Run it once, and copy the result to every node. See \(Documentation.path("docs/reference/preflight.md")).
             """
     )
 

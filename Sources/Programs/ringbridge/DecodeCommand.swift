@@ -1,6 +1,7 @@
 import ArgumentParser
 import Captures
 import Dissection
+import Reporting
 import TotemSecurity
 
 /// `ringbridge decode`: packets to text, fields or JSON.
@@ -11,7 +12,7 @@ struct DecodeCommand: ParsableCommand {
         discussion: """
             Reads pcap and pcapng files, plain or compressed, or captures live, and decodes every packet. It prints one line per packet; \
             -V adds all fields, -x a hex dump, and -T and -e select machine-readable output. -Y filters, -z prints statistics. Options \
-            follow tshark's. `ringbridge fields` lists the names for -e and -Y. See docs/analysis/decoding.md.
+            follow tshark's. `ringbridge fields` lists the names for -e and -Y. See \(Documentation.path("docs/analysis/decoding.md")).
             """
     )
 

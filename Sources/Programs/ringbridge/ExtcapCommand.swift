@@ -2,6 +2,7 @@ import ArgumentParser
 import Captures
 import Dissection
 import Glibc
+import Reporting
 import TotemSecurity
 
 /// `ringbridge extcap`: an interface of Wireshark that has a cluster's packets only.
@@ -13,7 +14,7 @@ struct ExtcapCommand: ParsableCommand {
         abstract: "Provide Wireshark with capture interfaces that show only cluster traffic.",
         discussion: """
             Wireshark runs this command through a link to ringbridge in its extcap directory, which `tshark -G folders` shows. See \
-            docs/analysis/wireshark.md.
+            \(Documentation.path("docs/analysis/wireshark.md")).
             """
     )
 

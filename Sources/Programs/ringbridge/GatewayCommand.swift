@@ -2,6 +2,7 @@ import ArgumentParser
 import Configuration
 import GatewayProgram
 import LinuxRuntime
+import Reporting
 
 /// `ringbridge gateway`: carries CPG groups between two rings.
 struct GatewayCommand: ParsableCommand {
@@ -11,7 +12,7 @@ struct GatewayCommand: ParsableCommand {
         discussion: """
             Joins each ring as a member without votes. Keeps each sender's order and causal order, but no total order, so it is not for \
             Pacemaker, the DLM or pmxcfs. Exit status: 0 stopped, 1 an address or a file is unavailable, 2 the configuration or a ring is \
-            unsuitable, or another gateway carries the groups. See docs/upgrade/gateway.md.
+            unsuitable, or another gateway carries the groups. See \(Documentation.path("docs/upgrade/gateway.md")).
 
             Files:
               /etc/ringbridge/NAME.yaml  the configuration of the service ringbridge-gateway@NAME

@@ -1,5 +1,6 @@
 import ArgumentParser
 import RelayProgram
+import Reporting
 
 /// `ringbridge guard`: no corosync without its relay.
 struct GuardCommand: ParsableCommand {
@@ -10,7 +11,7 @@ struct GuardCommand: ParsableCommand {
             A node that is cut off could stay quorate and have healthy ones fenced. If no relay comes back in time, the guard therefore kills \
             corosync. If SBD or a DLM lockspace is active, it also resets the host, so that the node cannot write after it counts as fenced. \
             It reads the same files as the relay. Exit status: 0 it was stopped, 1 the system is temporarily out of resources, 2 a file \
-            cannot be used. See docs/upgrade/relay.md.
+            cannot be used. See \(Documentation.path("docs/upgrade/relay.md")).
 
             Files:
               /etc/corosync/corosync-old.conf  the --old file of the systemd services

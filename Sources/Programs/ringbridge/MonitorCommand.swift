@@ -1,6 +1,7 @@
 import ArgumentParser
 import LinuxRuntime
 import MonitorProgram
+import Reporting
 
 /// `ringbridge monitor`: a bridge or relay for browsers and monitoring systems.
 struct MonitorCommand: ParsableCommand {
@@ -9,7 +10,7 @@ struct MonitorCommand: ParsableCommand {
         abstract: "Serve an admin page, metrics and events of a running bridge or relay.",
         discussion: """
             Serves read-only HTTP on this host: / is a status page, /metrics is for Prometheus, /events reports events, and /healthz shows \
-            whether the bridge or relay is running. Logs to standard error. See docs/monitoring.md.
+            whether the bridge or relay is running. Logs to standard error. See \(Documentation.path("docs/monitoring.md")).
             """
     )
 

@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterServices
 import Configuration
 import NodeProgram
+import Reporting
 
 /// `ringbridge node`: one member by itself, with a line interface.
 struct NodeSubcommand: ParsableCommand {
@@ -12,7 +13,7 @@ struct NodeSubcommand: ParsableCommand {
             Reads commands from standard input, one per line: send PORT|GROUP NODE|all TEXT, burst COUNT PORT|GROUP NODE|all PREFIX, \
             listen PORT, join GROUP, close PORT|GROUP, probe NODE PORT, barrier NAME NODES, members, quorum, expected VOTES, votes VOTES, \
             track [off], status, kill NODE, leave [removed], start, reenable, reread, quit. Writes one line per event. At the end of its \
-            input, and at SIGTERM, it leaves its cluster cleanly. See docs/reference/configuration.md.
+            input, and at SIGTERM, it leaves its cluster cleanly. See \(Documentation.path("docs/reference/configuration.md")).
             """
     )
 

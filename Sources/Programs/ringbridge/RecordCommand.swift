@@ -1,5 +1,6 @@
 import ArgumentParser
 import RecorderProgram
+import Reporting
 
 /// `ringbridge record`: a flight recorder for any corosync cluster.
 struct RecordCommand: ParsableCommand {
@@ -10,7 +11,7 @@ struct RecordCommand: ParsableCommand {
             Captures the cluster's traffic into a ring buffer in memory. When the local corosync reports a new ring or a change of quorum, or \
             stops or hangs, the buffer and what follows are saved as a pcapng file for `ringbridge analyze`. SIGUSR1 saves it too. Logs to \
             standard error. Exit status: 0 it was stopped, 1 the capture failed, 2 an option, the interface or the directory cannot be \
-            used. See docs/analysis/recording.md.
+            used. See \(Documentation.path("docs/analysis/recording.md")).
 
             Files:
               /etc/corosync/corosync.conf     the ports that are captured

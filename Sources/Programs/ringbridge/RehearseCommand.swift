@@ -3,6 +3,7 @@ import Configuration
 import Glibc
 import PacemakerPreflight
 import Rehearsal
+import Reporting
 
 /// `ringbridge rehearse`: the whole upgrade in the simulator, with the operator's own files.
 struct RehearseCommand: ParsableCommand {
@@ -12,7 +13,7 @@ struct RehearseCommand: ParsableCommand {
         discussion: """
             Plans the order of the nodes, then simulates every step and the rollback, also with injected faults. Needs no root, sends no \
             packets and changes nothing. Exit status: 0 no critical finding, 1 at least one, 2 a file or an argument cannot be used. See \
-            docs/reference/preflight.md.
+            \(Documentation.path("docs/reference/preflight.md")).
             """
     )
 

@@ -1,5 +1,6 @@
 import ArgumentParser
 import RelayProgram
+import Reporting
 
 /// `ringbridge relay`: one ring of old and upgraded nodes.
 struct RelayCommand: ParsableCommand {
@@ -9,7 +10,7 @@ struct RelayCommand: ParsableCommand {
         discussion: """
             Old nodes, with corosync 2 or with corosync 3 over udpu, and upgraded ones with corosync 3 form one ring. Start it before \
             corosync, with the same two files on every upgraded node. Logs to standard error. SIGTERM stops it once corosync has exited. \
-            Exit status: 0 it was stopped, 1 another relay has taken over, 2 a file or a port cannot be used. See docs/upgrade/relay.md.
+            Exit status: 0 it was stopped, 1 another relay has taken over, 2 a file or a port cannot be used. See \(Documentation.path("docs/upgrade/relay.md")).
 
             Files:
               /etc/corosync/corosync-old.conf  the --old file of the systemd services

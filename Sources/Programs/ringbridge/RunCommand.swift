@@ -1,6 +1,7 @@
 import ArgumentParser
 import BridgeProgram
 import Configuration
+import Reporting
 
 /// `ringbridge run`: the bridge.
 struct RunCommand: ParsableCommand {
@@ -10,7 +11,7 @@ struct RunCommand: ParsableCommand {
         discussion: """
             Gives every native member of one side a proxy on the other. Logs to standard error. SIGTERM withdraws all \
             proxies cleanly and releases their addresses; SIGHUP reloads the configuration. Exit status: 0 it was stopped, 1 it exited \
-            before all proxies were withdrawn, 2 a file or an address cannot be used. See docs/upgrade/cman-to-corosync.md.
+            before all proxies were withdrawn, 2 a file or an address cannot be used. See \(Documentation.path("docs/upgrade/cman-to-corosync.md")).
 
             Files:
               /etc/ringbridge/NAME.yaml          the configuration of the service ringbridge-bridge@NAME
@@ -20,7 +21,7 @@ struct RunCommand: ParsableCommand {
         aliases: ["bridge"]
     )
 
-    @Option(help: ArgumentHelp("bridge.yaml; see docs/reference/configuration.md.", valueName: "file"), completion: .file())
+    @Option(help: ArgumentHelp("bridge.yaml; see \(Documentation.path("docs/reference/configuration.md")).", valueName: "file"), completion: .file())
     var config: String
 
     @Flag(help: ArgumentHelp("Shut down cleanly when standard input ends.", visibility: .hidden))

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Glibc
 import RelayProgram
+import Reporting
 import StatusAPI
 
 /// `ringbridge set-cib-aside`: what has to happen before Pacemaker starts on an upgraded node.
@@ -11,7 +12,7 @@ struct SetCIBAsideCommand: ParsableCommand {
         discussion: """
             Older Pacemakers reject a CIB that an upgraded Pacemaker has written alone, and resources would be left unmanaged. The files \
             are moved only while corosync has an old node's Pacemaker in its process groups, and no symbolic link is followed that root does \
-            not own. See docs/upgrade/relay.md.
+            not own. See \(Documentation.path("docs/upgrade/relay.md")).
             """
     )
 

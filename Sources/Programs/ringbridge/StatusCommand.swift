@@ -1,6 +1,7 @@
 import ArgumentParser
 import Glibc
 import MonitorProgram
+import Reporting
 import StatusAPI
 
 /// `ringbridge status`: the state of the cluster, and the next step.
@@ -11,7 +12,7 @@ struct StatusCommand: ParsableCommand {
         discussion: """
             Asks the bridge, or the relay together with corosync, Pacemaker, SBD and the DLM, and answers within 3 s. What it could not \
             learn is shown as unknown. Exit status: 0 the next step is safe now, 1 something needs attention or is unknown, 2 no bridge or \
-            relay answers. See docs/monitoring.md.
+            relay answers. See \(Documentation.path("docs/monitoring.md")).
 
             Files:
               /run/ringbridge/*.sock  the sockets of bridges and relays

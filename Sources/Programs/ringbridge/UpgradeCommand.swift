@@ -15,7 +15,7 @@ struct UpgradeCommand: ParsableCommand {
         discussion: """
             Run it on a workstation outside the cluster. Every subcommand can be interrupted and repeated. \
             Exit status: 0 done or holding as planned, 1 a check, gate or hook failed, 2 the arguments or the plan cannot be used, \
-            3 a node waits for you to upgrade its system, 4 a replica waits for a command of yours. See docs/upgrade/rolling-upgrade.md.
+            3 a node waits for you to upgrade its system, 4 a replica waits for a command of yours. See \(Documentation.path("docs/upgrade/rolling-upgrade.md")).
             """,
         subcommands: [UpgradePlanCommand.self, Apply.self, Status.self, Pause.self, Rollback.self, Finish.self, Step.self]
     )

@@ -28,7 +28,7 @@ struct UpgradePlanCommand: ParsableCommand {
     var output: String
 
     @Option(
-        help: ArgumentHelp("The hooks that upgrade a node's system; see docs/upgrade/hooks.md.", valueName: "directory"),
+        help: ArgumentHelp("The hooks that upgrade a node's system; see \(Documentation.path("docs/upgrade/hooks.md")).", valueName: "directory"),
         completion: .directory
     )
     var hooks: String?

@@ -10,7 +10,7 @@ struct WaitForRingCommand: ParsableCommand {
         discussion: """
             A DLM lockspace that is joined while the node is still alone never merges with the cluster's. \
             Exit status: 0 the node is in a ring with others, no other node sends packets for 10 s, or no relay carries the ring; \
-            1 other nodes are active, but this one has not joined them. See docs/upgrade/relay.md.
+            1 other nodes are active, but this one has not joined them. See \(Documentation.path("docs/upgrade/relay.md")).
             """
     )
 

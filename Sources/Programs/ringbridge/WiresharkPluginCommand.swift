@@ -2,6 +2,7 @@ import ArgumentParser
 import Captures
 import Dissection
 import Glibc
+import Reporting
 import WiresharkPlugin
 
 /// `ringbridge wireshark-plugin`: the dissector for Wireshark and tshark.
@@ -11,7 +12,7 @@ struct WiresharkPluginCommand: ParsableCommand {
         abstract: "Write a dissector for Wireshark and tshark, in Lua.",
         discussion: """
             Put the file into one of Wireshark's plugin directories; `tshark -G folders` lists
-            them. See docs/analysis/wireshark.md.
+            them. See \(Documentation.path("docs/analysis/wireshark.md")).
             """
     )
 

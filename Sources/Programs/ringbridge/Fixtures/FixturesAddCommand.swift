@@ -1,6 +1,7 @@
 import ArgumentParser
 import Fixtures
 import Glibc
+import Reporting
 
 /// `ringbridge fixtures add`.
 struct FixturesAddCommand: ParsableCommand {
@@ -10,7 +11,7 @@ struct FixturesAddCommand: ParsableCommand {
         discussion: """
             Decodes the capture, shows what it found, and writes a draft: fixture.yaml, summary.txt, expected.yaml. On a terminal, \
             it prompts for missing options. Without a report from the daemons, the expected values come from the \
-            decoder itself and are marked as a draft until you confirm them. See docs/reference/fixtures.md.
+            decoder itself and are marked as a draft until you confirm them. See \(Documentation.path("docs/reference/fixtures.md")).
             """
     )
 

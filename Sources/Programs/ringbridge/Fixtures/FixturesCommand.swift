@@ -1,5 +1,6 @@
 import ArgumentParser
 import Fixtures
+import Reporting
 
 /// `ringbridge fixtures`: the library of captures with all that they must mean.
 struct FixturesCommand: ParsableCommand {
@@ -7,7 +8,7 @@ struct FixturesCommand: ParsableCommand {
         commandName: "fixtures",
         abstract: "Manage test fixtures: captures together with their expected results.",
         discussion: """
-            A library has two directories: captures/ with the packets, and fixtures/ with the expected results. See docs/reference/fixtures.md.
+            A library has two directories: captures/ with the packets, and fixtures/ with the expected results. See \(Documentation.path("docs/reference/fixtures.md")).
             """,
         subcommands: [
             FixturesListCommand.self, FixturesShowCommand.self, FixturesVerifyCommand.self, FixturesAddCommand.self,

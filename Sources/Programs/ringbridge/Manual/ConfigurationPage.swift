@@ -1,3 +1,5 @@
+import Reporting
+
 /// The manual page of a configuration file, made of its section in docs/reference/configuration.md and of those to which that one links.
 struct ConfigurationPage {
     private let lines: [Substring]
@@ -23,7 +25,7 @@ struct ConfigurationPage {
         }
         page.macro("Sh", "SEE ALSO")
         page.macro("Xr", "ringbridge 1 ,")
-        page.macro("Pa", "/usr/share/doc/ringbridge/docs/reference/configuration.md")
+        page.macro("Pa", Documentation.path("docs/reference/configuration.md"))
     }
 
     var text: String { page.text }

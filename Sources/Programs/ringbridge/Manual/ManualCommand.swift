@@ -2,6 +2,7 @@ import ArgumentParser
 import Configuration
 import Glibc
 import Preflight
+import Reporting
 
 /// `ringbridge manual`: manual pages and completions, made of the commands' declarations.
 struct ManualCommand: ParsableCommand {
@@ -10,7 +11,7 @@ struct ManualCommand: ParsableCommand {
         abstract: "Write the manual pages, and completions for bash, zsh and fish.",
         discussion: """
             The packages include them. After a manual installation, `ringbridge manual /usr/local/share` puts them where man and the \
-            shells look. See docs/install.md.
+            shells look. See \(Documentation.path("docs/install.md")).
             """
     )
 

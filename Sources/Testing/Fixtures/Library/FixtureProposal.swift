@@ -1,4 +1,5 @@
 import FoundationEssentials
+import Reporting
 
 /// A fixture that is about to be added: what was found in the captures, and what the user tells.
 public struct FixtureProposal {
@@ -98,7 +99,7 @@ public struct FixtureProposal {
         guard settings.reports.isEmpty || reported?.hasEvents == true else {
             throw FixtureError(
                 settings.reports.joined(separator: ", "),
-                "yields no expectation within the capture; see docs/reference/fixtures.md for the format, or use --behaviour instead of --report"
+                "yields no expectation within the capture; see \(Documentation.path("docs/reference/fixtures.md")) for the format, or use --behaviour instead of --report"
             )
         }
         try draft.write(full, settings, reported ?? reading.timeline.draft(), summary: reading.summary)

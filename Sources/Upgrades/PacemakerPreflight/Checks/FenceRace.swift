@@ -54,7 +54,7 @@ struct FenceRace {
                 .warn(
                     cib.place,
                     "it is unknown whether \(last) wins a fence race, because \(error.reason)",
-                    remedy: "use plain values for the upgrade (docs/upgrade/two-node-clusters.md#make-the-old-node-win-a-fence-race)"
+                    remedy: "use plain values for the upgrade (\(Documentation.path("docs/upgrade/two-node-clusters.md#make-the-old-node-win-a-fence-race")))"
                 )
             ]
         }

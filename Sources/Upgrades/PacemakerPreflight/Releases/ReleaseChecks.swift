@@ -39,7 +39,7 @@ extension SystemRelease {
         let keepVersion = "keep the same major version on all nodes: a physical replica cannot follow another"
         guard let before = SystemRelease(named: old), let after = SystemRelease(named: new) else {
             let summary = "it is unknown whether \(new) changes PostgreSQL's major version or glibc's collation"
-            return [.warn(nil, "\(summary) under \(resource)", remedy: "compare them; see docs/upgrade/applications.md")]
+            return [.warn(nil, "\(summary) under \(resource)", remedy: "compare them; see \(Documentation.path("docs/upgrade/applications.md"))")]
         }
         var findings: [Finding] = []
         if let was = before.postgreSQL, let becomes = after.postgreSQL, was != becomes {
@@ -53,7 +53,7 @@ extension SystemRelease {
                 "\(new) has glibc's new collation, which corrupts the text indexes on a replica of \(resource)"
             let remedy =
                 "unless its databases use the C or an ICU collation, send no query to an upgraded replica, "
-                + "and REINDEX before clients use the new primary; see docs/upgrade/applications.md"
+                + "and REINDEX before clients use the new primary; see \(Documentation.path("docs/upgrade/applications.md"))"
             findings.append(.warn(nil, summary, remedy: remedy))
         }
         return findings

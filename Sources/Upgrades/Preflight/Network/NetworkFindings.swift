@@ -143,7 +143,7 @@ package struct NetworkFindings: Sendable {
             return [
                 .fail(
                     "packets of \(largestSize) bytes do not reach \(names(lost)), but small ones do: IP fragments are dropped",
-                    remedy: "allow IP fragments in the firewall, or lower netmtu in the new file (docs/reference/preflight.md#packet-size)",
+                    remedy: "allow IP fragments in the firewall, or lower netmtu in the new file (\(Documentation.path("docs/reference/preflight.md#packet-size")))",
                     about: subject
                 )
             ]

@@ -128,7 +128,7 @@ struct Diagnosis {
             "in a partition both nodes keep quorum, and each fences the other",
             cause: "two_node gives each node quorum on its own",
             remedy: plan.kind == .relay
-                ? "set pcmk_delay_base on the fence device of the old node, so that it wins (docs/upgrade/two-node-clusters.md)"
+                ? "set pcmk_delay_base on the fence device of the old node, so that it wins (\(Documentation.path("docs/upgrade/two-node-clusters.md")))"
                 : UpgradeSchedule.bridgedPairRemedy
         )
     }

@@ -1,4 +1,5 @@
 import Applications
+import Reporting
 import UpgradeModel
 
 /// What follows a failure that comes before the node has stopped.
@@ -52,7 +53,7 @@ extension Driver {
             visit.departure?.instances.filter { $0.isPromoted && $0.node == node.name }.map(\.resource) ?? []
         for service in plan.replicated where service.mayNeedOperator && primaries.contains(service.resource) {
             lines.append(
-                "If \(service.resource) was demoted there, it needs you before it starts: see docs/upgrade/applications.md."
+                "If \(service.resource) was demoted there, it needs you before it starts: see \(Documentation.path("docs/upgrade/applications.md"))."
             )
         }
         return lines.joined(separator: "\n")

@@ -1,3 +1,5 @@
+import Reporting
+
 /// The words with which a run ends.
 extension Driver {
     /// `snapshot` shows whether a rollback is still possible. Without it, the journal does.
@@ -110,7 +112,7 @@ extension DriverOutcome {
             unmask corosync and Pacemaker, and delete /var/lib/ringbridge*.
             3. On each, move /var/lib/pacemaker/cib/cib* away, and install the plan's \(Driver.lastCIB), \
             or else its cib.xml, as cib.xml there, for hacluster:haclient with mode 0600.
-            4. Start all nodes together. docs/upgrade/rollback.md has the commands.
+            4. Start all nodes together. \(Documentation.path("docs/upgrade/rollback.md")) has the commands.
             """
         return outcome
     }

@@ -198,7 +198,7 @@ extension Planner {
             let text =
                 "Pacemaker's maintenance-mode would do this more simply, "
                 + "if services may go without failover for some minutes"
-            note("method", text, remedy: "see docs/overview.md")
+            note("method", text, remedy: "see \(Documentation.path("docs/overview.md"))")
         }
     }
 }
