@@ -25,7 +25,7 @@ import UpgradeModel
 
         /// After a switchover, a node has nothing left for some of the other checks to object to.
         func exercises(_ check: Check) -> Bool {
-            self != .switchover || [.replication, .replicas, .replicaCanStart, .switchedOver].contains(check)
+            self != .switchover || [.replication, .replicas, .primaryRuns, .replicaCanStart, .switchedOver].contains(check)
         }
 
         func run(_ admin: Administrator) throws -> DriverOutcome {
@@ -100,8 +100,8 @@ import UpgradeModel
                     (outcome.gate == gate.gate || outcome.reason == .application)
                     && outcome.seen.contains { $0.check == check }
                 #expect(check == .consent && fault == .fails ? outcome.reason == .pointOfNoReturn : isClosed, place)
-                // After an abandoned visit, the driver only watches the services return.
-                let beforeWatch = later.filter { $0.gate != .next || gate.gate == .next }
+                // After an abandoned visit, the driver only ends the standby, and watches the services return.
+                let beforeWatch = later.filter { ![.online, .next].contains($0.gate) || $0.gate == gate.gate }
                 #expect(beforeWatch.allSatisfy { $0.step == .abandon || $0.step == .unban }, place)
             }
         }
@@ -184,6 +184,7 @@ import UpgradeModel
         case .dcKnown: report.system.featureSet = nil
         case .resourcesMoved, .switchedOver, .servicesHome:
             report.instances = [ResourceInstance("database", on: subject ?? "")]
+        case .primaryRuns: report.instances = []
         case .lockspacesReleased: report.observed.dlm = .unknown("dlm_tool hangs")
         case .stackStopped:
             report.units[.corosync]?.isActive = true

@@ -81,6 +81,34 @@ import UpgradeModel
         #expect(try admin.driver().rollBack(nil).outcome == .rolledBack && admin.cluster.now > 200)
     }
 
+    /// The replica is in standby or out of the cluster when its primary fails.
+    @Test(arguments: kinds, [UpgradeStep.standby, .startPacemaker])
+    func aStaleCopyStaysInStandbyUntilThereIsAPrimary(_ kind: ApplicationKind, after step: UpgradeStep) throws {
+        for givesUpWrites in [false, true] {
+            var admin = Administrator(.rolling, size: 2, replicating: kind)
+            admin.plan.system = nil
+            let primary = try #require(admin.cluster.nodes.firstIndex { $0.name == "node2" })
+            let units = admin.cluster.nodes[primary].active
+            admin.cluster.listener = { [cluster = admin.cluster] event in
+                guard event.step == step, event.state == .done else { return }
+                cluster.nodes[primary].active = []
+            }
+            let outcome = try admin.apply()
+            #expect(outcome.outcome == .failed && outcome.seen.contains { $0.check == .primaryRuns }, "\(outcome.text)")
+            #expect(admin.cluster.serviceNode == nil && admin.cluster.harm.isEmpty, "\(admin.cluster.harm)")
+            admin.cluster.listener = { _ in }
+            if givesUpWrites {
+                _ = try admin.driver { $0.accepted = [.primaryRuns] }.rollBack(nil)
+                #expect(admin.cluster.serviceNode == "node1")
+                #expect(admin.cluster.harm.contains("node1 was promoted with stale data"))
+            } else {
+                admin.cluster.nodes[primary].active = units
+                #expect(try admin.completeWithOperator().outcome == .finished)
+                #expect(admin.cluster.harm.isEmpty, "\(admin.cluster.harm)")
+            }
+        }
+    }
+
     @Test func allowStopDoesNotOverrideAReplica() throws {
         let admin = Administrator(.rolling, replicating: .pgsqlms)
         admin.cluster.replication?.broken = ["node1"]

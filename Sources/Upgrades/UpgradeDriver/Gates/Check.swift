@@ -2,6 +2,7 @@
 package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresentable {
     case consent, storage, scheduler, agents, resources, schema, disconnected, system, prerequisites, links, wire
     case replication, replicas, firewall, certificates, packages
+    case primaryRuns = "primary"
     case switchedOver = "switched-over"
     case replicaCanStart = "replica-can-start"
     case servicesHome = "failback"
@@ -42,7 +43,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
     /// The checks that the administrator may override.
     package static let acceptable: [Check] = [
         .scheduler, .agents, .takeover, .storage, .applicationInStandby, .servicesSurvive, .replication, .replicas,
-        .replicaCanStart, .servicesHome, .firewall, .certificates, .packages,
+        .primaryRuns, .replicaCanStart, .servicesHome, .firewall, .certificates, .packages,
     ]
 
     var phase: Phase {
@@ -51,7 +52,8 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
             .resourcesMoved, .servicesSurvive, .disconnected, .stackStopped, .system, .joinedRing, .joinedPacemaker,
             .relaysReopened, .links, .dcKnown, .switchedOver, .servicesHome:
             .always
-        case .consent, .canRejoin, .quorumMargin, .lockspacesReleased, .prerequisites, .relaysBypassed, .remainingLinks:
+        case .consent, .canRejoin, .quorumMargin, .lockspacesReleased, .prerequisites, .relaysBypassed, .remainingLinks,
+            .primaryRuns:
             .dependent
         case .storage, .takeover, .application, .applicationInStandby, .scheduler, .agents, .resources, .schema,
             .pacemakerVersion, .standbyEnded, .wire, .replication, .replicas, .replicaCanStart, .firewall,
@@ -76,6 +78,7 @@ package enum Check: String, Codable, Sendable, CaseIterable, CodingKeyRepresenta
         case .takeover: "crm_simulate finds another node for every resource"
         case .replication: "the applications report their replicas in sync"
         case .replicas: "the CIB shows the replicas in sync"
+        case .primaryRuns: "the returning copy has a primary to follow"
         case .switchedOver: "the replicas have taken over"
         case .replicaCanStart: "a former primary needs nothing more from the administrator"
         case .servicesHome: "the services are back on their nodes"

@@ -21,7 +21,9 @@ package struct ModelReplication {
         var harm: [String] = []
         let unready = states(at: now).filter { $0.value != .inSync }.keys
         if let primary, new != primary {
-            if let new, unready.contains(new) { harm.append("\(new) was promoted with stale data") }
+            if let new, unready.contains(new) || readyAt[new] == nil {
+                harm.append("\(new) was promoted with stale data")
+            }
             if kind.application.mayNeedOperator(service(primary: new)) { locked.insert(primary) }
         }
         for name in readyAt.keys where !copies.contains(name) {

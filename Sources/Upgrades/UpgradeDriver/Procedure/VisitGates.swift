@@ -44,8 +44,12 @@ extension VisitProcedure {
 
     var onlineGate: GateDefinition {
         let mayNeedOperator = plan.switchable(on: node).contains(where: \.mayNeedOperator)
-        return gate(.online, [.joinedPacemaker] + (mayNeedOperator ? [.replicaCanStart] : []))
+        return gate(.online, [.joinedPacemaker] + staleCopyChecks + (mayNeedOperator ? [.replicaCanStart] : []))
     }
+
+    /// What keeps a node in standby while its stale copy could be promoted. Galera has no single primary, and its agent
+    /// needs every node to find the newest copy.
+    var staleCopyChecks: [Check] { plan.switchable(on: node).isEmpty ? [] : [.primaryRuns] }
 
     var nextGate: GateDefinition {
         var checks: [Check] = [.clusterRecovered]
