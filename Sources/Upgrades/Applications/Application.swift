@@ -1,6 +1,6 @@
 import Reporting
 
-/// What Ringbridge knows about one replicated application. To add one, write a file in Agents, and list it below.
+/// The rules for one replicated application. To add one, write a file in Agents, and list it below.
 package protocol Application: Sendable {
     var switchover: Switchover { get }
     /// The nodes on which `ask` works.
@@ -9,7 +9,7 @@ package protocol Application: Sendable {
     var answersQuickly: Bool { get }
     /// Whether the agent would promote any replica that is in sync.
     var promotesAnyReplica: Bool { get }
-    /// What Ringbridge cannot verify, and a `healthy` hook should.
+    /// The part that Ringbridge cannot verify, and a `healthy` hook should.
     var blindSpot: String? { get }
     /// The resource parameters that it reads. None of them may be a secret.
     var parameterNames: [String] { get }
@@ -18,7 +18,7 @@ package protocol Application: Sendable {
     func manages(agentType: String) -> Bool
     /// False for an instance that is only a client of the others.
     func holdsData(_ copy: Copy, of service: ReplicatedService) -> Bool
-    /// What the agent has written to the CIB. `baseline` is the service before the upgrade, if that is known.
+    /// The state that the agent has written to the CIB. `baseline` is the service before the upgrade, if that is known.
     func state(of copy: Copy, in service: ReplicatedService, baseline: ServiceBaseline?) -> SyncState
     /// Asks the application itself, because the CIB can be stale.
     func ask(about service: ReplicatedService, on host: ApplicationHost) throws -> ApplicationAnswer
@@ -26,9 +26,9 @@ package protocol Application: Sendable {
     func mayNeedOperator(_ service: ReplicatedService) -> Bool
     /// When commits can wait although there is a primary.
     func commitPause(of service: ReplicatedService) -> CommitPause?
-    /// What the administrator must do before the stopped copy on `host` can start.
+    /// The step that the administrator must take before the stopped copy on `host` can start.
     func manualStep(for service: ReplicatedService, on host: ApplicationHost) throws -> ManualStep?
-    /// What the administrator must know before the upgrade.
+    /// Warnings for the administrator before the upgrade.
     func findings(for service: ReplicatedService) -> [Finding]
 }
 

@@ -44,7 +44,7 @@ struct QueryFailure: Error, CustomStringConvertible {
     static func unreadable(_ tool: String) -> QueryFailure { QueryFailure("the output of \(tool) cannot be read") }
 }
 
-/// What an application says of its copies.
+/// The state of the copies, as the application itself reports it.
 package struct ApplicationAnswer: Codable, Sendable, Equatable {
     /// The standbys that a commit waits for.
     package struct CommitQuorum: Codable, Sendable, Equatable {
@@ -74,7 +74,7 @@ package struct ApplicationAnswer: Codable, Sendable, Equatable {
     }
 }
 
-/// Something that Ringbridge never does by itself, because it can destroy data.
+/// A step that Ringbridge never takes automatically, because it can destroy data.
 package struct ManualStep: Codable, Sendable, Equatable {
     package var reason: String
     /// To be run as root on the node.

@@ -10,8 +10,8 @@ package struct ReplicaFault: Sendable, Equatable {
 
 /// The one rule of `check`, `status` and the driver: every copy that stays must be in sync.
 extension ReplicatedService {
-    /// What the CIB shows. The copy on `leaving` does not count. `hadCopy` says that this node has left with one,
-    /// which is all that is known of a bundle.
+    /// The faults that the CIB shows. The copy on `leaving` does not count. `hadCopy` means that this node has left
+    /// with one, which is all that is known of a bundle.
     package func faults(since baseline: ServiceBaseline?, leaving: String? = nil, hadCopy: Bool = false)
         -> [ReplicaFault]
     {
@@ -25,7 +25,8 @@ extension ReplicatedService {
         let staying = copies.filter { $0.node != leaving }
         var faults = staying.compactMap { fault(of: $0, application.state(of: $0, in: self, baseline: baseline)) }
         let takesCopy = leaving.map { hadCopy || baseline?.nodes.contains($0) == true } == true
-        let required = max(baseline?.copies.count ?? 0, 2) - (takesCopy || staying.count < copies.count ? 1 : 0)
+        let losesCopy = takesCopy || staying.count < copies.count
+        let required = max(baseline?.copies.count ?? 0, 2) - (losesCopy ? 1 : 0)
         if staying.count < required {
             let missing = baseline?.nodes.first { node in node != leaving && !copies.contains { $0.node == node } }
             let summary =
@@ -36,7 +37,7 @@ extension ReplicatedService {
         return faults
     }
 
-    /// What one respondent has said.
+    /// The faults in one respondent's answer.
     package func faults(in answer: ApplicationAnswer, from respondent: String, leaving: String? = nil) -> [ReplicaFault]
     {
         let covered = copies.filter { application.respondents == .primary || $0.node == respondent }

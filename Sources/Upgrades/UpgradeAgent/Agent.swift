@@ -9,7 +9,7 @@ import UpgradeDriver
 /// `ringbridge upgrade step`: carries out the driver's requests on a node. A step that has begun is completed even if
 /// the connection breaks.
 package final class Agent {
-    /// What only the relay's module can do.
+    /// The operations that need the relay's module.
     package struct RelayCommands {
         var reopen: () throws -> Void
         var moveCIBAside: () throws -> Void

@@ -4,7 +4,7 @@ import UpgradeDriver
 
 /// Finds the agent's messages in a node's standard output, which also has whatever login scripts print.
 public struct AgentOutput {
-    /// What the launcher script says before the agent runs.
+    /// A line that the launcher script prints before the agent runs.
     package enum Notice: String, CaseIterable {
         /// The node lacks this build's package. Its architecture follows.
         case missing = "ringbridge-missing"

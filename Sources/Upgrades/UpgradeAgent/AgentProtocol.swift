@@ -48,7 +48,7 @@ package enum AgentProtocol {
         }
     }
 
-    /// Starts each reply, which tells it from whatever login scripts print.
+    /// Starts each reply, to distinguish it from the output of login scripts.
     package static let marker = "ringbridge-reply "
 
     /// The longest line: the largest CIB, with room for escapes.

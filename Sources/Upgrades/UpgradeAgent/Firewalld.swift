@@ -18,7 +18,7 @@ final class Firewalld {
     init?(addresses: [String], ring: [String]) throws {
         guard ClusterTool.path(of: "firewall-cmd") != nil else { return nil }
         do { try Tool.run("firewall-cmd", ["--state"]) } catch let failure as Tool.Failure {
-            // Without D-Bus the tool cannot tell.
+            // firewall-cmd cannot answer without D-Bus.
             let state = try Tool.run("systemctl", ["show", "--property=ActiveState", "firewalld.service"])
             let isStopped = ["inactive", "failed"].contains { state.contains("=\($0)") }
             guard isStopped || failure.status == Self.notRunning && !state.contains("=activ") else { throw failure }

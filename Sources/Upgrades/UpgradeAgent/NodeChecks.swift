@@ -10,7 +10,7 @@ import UpgradeModel
 
 /// The preflight checks, with a node's own tools, resolver and network.
 enum NodeChecks {
-    /// What `ringbridge check --network` finds in the plan's files. They exist on the node only meanwhile.
+    /// Runs `ringbridge check --network` on the plan's files, which exist on the node only during the check.
     static func check(
         old: UpgradePlan.File,
         new: UpgradePlan.File,

@@ -11,12 +11,12 @@ import WireFormat
 
 /// Asks a node's system and daemons for its report.
 final class NodeObserver {
-    /// What the tools have printed for `DaemonQuery`, which reads only a part of it.
+    /// Keeps the tools' full output, of which `DaemonQuery` reads only a part.
     private final class Outputs: Sendable {
         let byTool = Mutex<[String: String]>([:])
     }
 
-    /// The output of a program that tells its version, and which file that program was.
+    /// The version output of each program, with the identity of its file.
     private var versions: [String: (file: [Int], text: String)] = [:]
 
     func report(paths: [String], withLinks: Bool) throws -> NodeReport {

@@ -14,7 +14,7 @@ import WireFormat
 /// Looks at the knet packets that arrive at a node. corosync's own tools show the configuration that it has read, not
 /// the one in use.
 enum WireListener {
-    /// Unless told otherwise, each of the eight links takes the next port.
+    /// By default, each of the eight links uses the next port.
     private static let knetPorts: ClosedRange<UInt16> = 5405...5412
 
     /// How the last packet from each source was protected, by the key in the node's corosync.conf.

@@ -4,7 +4,7 @@ struct PostgreSQL {
     private static let lagLimit: Int64 = 16 << 20
     /// Version 10 renamed the functions and columns.
     private static let firstVersionWithLSN = 100_000
-    /// Tells our rows from warnings.
+    /// Distinguishes our rows from warnings.
     private static let marker = "row"
 
     var user: String

@@ -85,7 +85,8 @@ struct SAPHANA: Application {
 
     func findings(for service: ReplicatedService) -> [Finding] {
         let topology = service.properties["\(Site(service: service, node: "").prefix)glob_topology"]
-        if topology == "ScaleOut" || service.copies.count > 2 || service.copies.isEmpty && service.cloneMax ?? 0 > 2 {
+        let instances = service.copies.isEmpty ? service.cloneMax ?? 0 : service.copies.count
+        if topology == "ScaleOut" || instances > 2 {
             let summary = "\(service.resource) is SAP HANA scale-out, which takes over by site and not by node"
             return [.fail(nil, summary, remedy: "follow SAPHanaSR_maintenance_examples(7)")]
         }

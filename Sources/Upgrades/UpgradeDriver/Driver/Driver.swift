@@ -55,7 +55,7 @@ package final class Driver {
     var options: Options
     var lastOpening: Opening?
     var currentStep: StepStatus?
-    /// What the hook of the current step has printed.
+    /// The output of the current step's hook.
     var hookOutput: HookOutput?
     var availability: Availability
     private(set) var progress: UpgradeProgress

@@ -1,6 +1,6 @@
 import UpgradeModel
 
-/// What the driver does about packages and the change window.
+/// Packages and the change window.
 extension Driver {
     /// How many seconds a node is expected to need before one has been timed.
     private static let assumedPatchTime = 1800.0

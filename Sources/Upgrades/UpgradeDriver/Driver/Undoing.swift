@@ -2,7 +2,7 @@ import Applications
 import Reporting
 import UpgradeModel
 
-/// What follows a failure that comes before the node has stopped.
+/// Recovery from a failure that comes before the node has stopped.
 extension Driver {
     /// For how many seconds the driver watches the services return, for its report.
     private static let recoveryWatch = 30.0

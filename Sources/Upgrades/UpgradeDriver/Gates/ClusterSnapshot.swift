@@ -50,7 +50,7 @@ struct ClusterSnapshot {
         }
     }
 
-    /// What Pacemaker on another node says of `node`.
+    /// The state of `node` according to Pacemaker on another node.
     func state(of node: UpgradePlan.Node) -> PacemakerState.NodeState? {
         nodesWithDC(besides: node).first?.pacemaker.nodes.first { $0.name == node.name }?.state
     }

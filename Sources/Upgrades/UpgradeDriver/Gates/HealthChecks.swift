@@ -2,7 +2,7 @@ import UpgradeModel
 
 /// The checks of the whole cluster.
 extension ClusterSnapshot {
-    /// What is wrong with the cluster, apart from the state of `excused`.
+    /// The cluster's problems, apart from the state of `excused`.
     func health(excusing excused: UpgradePlan.Node? = nil, toleratingFailures: Bool = false) -> [Obstacle] {
         var obstacles: [Obstacle] = []
         for node in plan.nodes where node.name != excused?.name {

@@ -32,7 +32,8 @@ extension GateEvaluation {
         return faults.map { incomplete(node, $0, .certificates) }
     }
 
-    /// What the upgrade has changed, and the rollback has not. A reinstalled system may differ in other ways.
+    /// The packages that the upgrade has changed and the rollback has not restored. A reinstalled system may differ in
+    /// other ways.
     func packages(of node: UpgradePlan.Node) throws(Obstacle) -> [Obstacle] {
         let history: PackageHistory = site.load()
         guard let before = history.before[node.name] else { return [] }

@@ -1,12 +1,12 @@
 import UpgradeModel
 
-/// The checks on a node's way back in.
+/// The checks of a node that rejoins the cluster.
 extension ClusterSnapshot {
     private var hasChangedSystem: Bool {
         [.upgradeSystem, .restoreSystem].contains { progress.visit?.hasStarted($0) == true }
     }
 
-    /// A hook that says nothing may have scheduled one.
+    /// A hook that reports nothing may have scheduled a reboot.
     private var needsReboot: Bool {
         let announced = progress.visit?.entries.last { $0.step == .upgradeSystem || $0.step == .restoreSystem }?.reboots
         return announced == true || plan.system?.reboot == .always

@@ -47,7 +47,7 @@ extension ClusterSnapshot {
     func others(sparing node: UpgradePlan.Node, toleratingFailures: Bool) -> [Obstacle] {
         let faults = health(excusing: node, toleratingFailures: toleratingFailures)
         guard progress.visit != nil else { return faults }
-        // A node that has crashed does not answer, so in a cluster of two only `node` can tell that it has left the
+        // A node that has crashed does not answer, so in a cluster of two only `node` can report that it has left the
         // ring.
         let ring = survey[node.name]?.observed.corosync.value?.members.map(\.id)
         let lost = plan.clusterNodes.filter { ring?.contains(progress.id(of: $0)) == false }.map(\.name)

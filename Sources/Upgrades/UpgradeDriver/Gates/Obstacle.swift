@@ -46,7 +46,7 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
     package var kind: Kind
     /// The node that it is about, or that has seen it.
     package var node: String?
-    /// What was seen, and the remedy.
+    /// The observation and its remedy.
     package var text: String
     /// The check that has found it.
     package var check: Check?
@@ -54,7 +54,7 @@ package struct Obstacle: Error, Codable, Sendable, Hashable {
     var timeout: Double?
     /// How far a replica has caught up.
     var progress: String?
-    /// What the administrator has to run on the node.
+    /// The command that the administrator has to run on the node.
     var command: String?
 
     package init(_ kind: DriverKind, node: String? = nil, _ text: String) {

@@ -7,7 +7,7 @@ extension GateEvaluation {
     /// minute.
     private static let standbyReplicaTimeout = 150.0
 
-    /// What the agents have written to the CIB.
+    /// Checks the state that the agents have written to the CIB.
     func replicas() throws(Obstacle) -> [Obstacle] {
         let departed = snapshot.progress.visit?.departure?.instances.filter { $0.node == leavingNode } ?? []
         return try protectedServices().flatMap { service in
@@ -19,7 +19,7 @@ extension GateEvaluation {
         }
     }
 
-    /// What the applications say themselves.
+    /// Asks the applications themselves.
     func replication() throws(Obstacle) -> [Obstacle] {
         var obstacles: [Obstacle] = []
         for service in try protectedServices() {

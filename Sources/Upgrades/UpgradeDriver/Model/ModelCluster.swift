@@ -2,7 +2,7 @@ import Applications
 import UpgradeModel
 
 /// A cluster with Pacemaker and one service, in memory and on a virtual clock. The demo and the tests run the real
-/// driver against it. It knows nothing of the gates: it does as it is told, and notes the harm.
+/// driver against it. It knows nothing of the gates: it carries out every request, and records the harm.
 package final class ModelCluster: UpgradeSite {
     package struct Node {
         package var name: String
@@ -23,14 +23,14 @@ package final class ModelCluster: UpgradeSite {
     package var nodes: [Node]
     package var settings: [CIBSetting: String] = [:]
     package private(set) var journal: [JournalEntry] = []
-    /// What must never happen, and has.
+    /// The invariants that have been violated.
     package private(set) var harm: [String] = []
     /// How often each hook has been started.
     package private(set) var hookRuns: [Hook: Int] = [:]
     package private(set) var now = 0.0
     package var isPauseRequested = false
     package var hooks: Set<Hook> = [.upgradeSystem, .restoreSystem]
-    /// Whether the service can run on a new system, where it may not, and what the new scheduler says.
+    /// Whether the service can run on a new system, where it is banned, and the new scheduler's verdict.
     package var isServicePortable = true
     package var bans: Set<String> = []
     package var scheduler = Verdict.passed
@@ -51,7 +51,7 @@ package final class ModelCluster: UpgradeSite {
     /// Makes the service a promotable clone with a copy on each node.
     package var replication: ModelReplication?
     package var hostSetup = HostSetup()
-    /// What a hook prints for a node.
+    /// The output of a hook for a node.
     package var hookOutput: (Hook, _ node: String) -> String = { _, _ in "" }
 
     private var records: [String: any PlanRecord] = [:]

@@ -32,7 +32,7 @@ package enum NodeQuery: Codable, Sendable {
     case check(old: UpgradePlan.File, new: UpgradePlan.File, key: UpgradePlan.File?, target: UpgradeTarget, order: [UInt32])
     /// The Pacemaker checks with this node's tools, on `cib` or else on the live CIB.
     case examine(cib: String?)
-    /// What the scheduler would do after each list of changes, on a copy of the CIB.
+    /// Asks for the scheduler's actions after each list of changes, on a copy of the CIB.
     case simulate([[PlannedChange]])
     case readServices
     case askApplication(ReplicatedService)
@@ -44,7 +44,7 @@ package enum NodeQuery: Codable, Sendable {
     case listen(sources: Int, addresses: [String])
 }
 
-/// What is known of the new systems.
+/// The known properties of the new systems.
 package struct UpgradeTarget: Codable, Sendable {
     /// `ID-VERSION_ID`.
     package var release: String?

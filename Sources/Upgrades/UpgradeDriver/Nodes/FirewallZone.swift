@@ -1,4 +1,4 @@
-/// What one zone of firewalld lets in.
+/// The traffic that one zone of firewalld admits.
 public struct FirewallZone: Codable, Sendable, Equatable {
     /// A range of ports, as in `5404-5412/udp`.
     package struct Ports: Codable, Sendable, Equatable {

@@ -1,4 +1,4 @@
-/// What a hook has printed. docs/upgrade/hooks.md defines the lines that are meant for the driver.
+/// The output of a hook. docs/upgrade/hooks.md defines the lines that are meant for the driver.
 public struct HookOutput: Sendable {
     private enum Keyword: String {
         case update = "ringbridge-update"
@@ -14,7 +14,7 @@ public struct HookOutput: Sendable {
 
     /// Nil unless the hook has listed them all.
     package var updates: [PackageChange]?
-    /// Whether a reboot is pending or scheduled; nil if the hook has not said.
+    /// Whether a reboot is pending or scheduled; nil if the hook has not reported that.
     package var reboots: Bool?
     package private(set) var warnings: [String] = []
     private var errors: [String] = []

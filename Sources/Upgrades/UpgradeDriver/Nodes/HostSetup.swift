@@ -1,6 +1,6 @@
 import UpgradeModel
 
-/// What a reinstallation loses, and neither corosync nor Pacemaker would report before it does harm.
+/// Settings that a reinstallation loses, and that neither corosync nor Pacemaker would miss before it does harm.
 package struct HostSetup: Codable, Sendable, Equatable {
     /// The NSS database of corosync-qdevice.
     package enum Certificates: String, Codable, Sendable {
@@ -13,14 +13,14 @@ package struct HostSetup: Codable, Sendable, Equatable {
 
     /// The zones of firewalld that the ring's interfaces are in; nil if it does not run.
     package var zones: [FirewallZone]?
-    /// What is open now, but not in the permanent configuration.
+    /// Ports and services that are open now, but not in the permanent configuration.
     package var unsaved: [String] = []
     /// Nil if there is no database.
     package var certificates: Certificates?
 
     package init() {}
 
-    /// What the firewall blocks, and must not. `before` is nil in a plan of release 159edb5.
+    /// The necessary traffic that the firewall blocks. `before` is nil in a plan of version 0.1.0.
     func faults(comparedTo before: HostSetup?, usesDLM: Bool, openedByDriver: [UInt16]) -> [String] {
         var faults: [String] = []
         for (ring, zone) in (zones ?? []).enumerated() where !zone.acceptsAll {

@@ -21,9 +21,9 @@ package enum ServiceUnit: String, Codable, Sendable, CaseIterable, CodingKeyRepr
     var name: String { String(rawValue.prefix { $0 != "." }) }
 }
 
-/// What a node says of itself, and what its daemons say of the cluster.
+/// A node's own state, and its daemons' view of the cluster.
 package struct NodeReport: Codable, Sendable {
-    /// What changes only with the operating system, or with a boot.
+    /// The properties that change only with the operating system, or with a boot.
     package struct System: Codable, Sendable, Equatable {
         /// `uname -n`.
         package var host = ""
@@ -101,7 +101,7 @@ package struct NodeReport: Codable, Sendable {
     /// For each knet link, the other nodes that it is connected to.
     package var links: [Int: [UInt32]] = [:]
     package var relay: Relay?
-    /// What `ringbridge status` says of the relay and the guard.
+    /// The problems that `ringbridge status` reports for the relay and the guard.
     package var relayProblems: [Obstacle] = []
     /// Whether a step is still running there, perhaps for a driver that is gone.
     package var isBusy = false

@@ -25,7 +25,7 @@ package struct PackageChange: Codable, Sendable, Equatable {
     }
 }
 
-/// What is installed on a node.
+/// The packages that are installed on a node.
 public struct PackageInventory: Codable, Sendable, Equatable {
     /// By name. rpm keeps several versions of a kernel.
     package var versions: [String: String]

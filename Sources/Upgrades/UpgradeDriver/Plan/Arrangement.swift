@@ -3,8 +3,8 @@ import Reporting
 import UpgradeModel
 
 extension UpgradePlan {
-    /// Takes the cluster nodes and their order from what one node's daemons say. `destination` tells how ssh reaches a
-    /// node.
+    /// Derives the cluster nodes and their order from the answers of one node's daemons. `destination` returns a node's
+    /// ssh destination.
     package mutating func arrange(by observation: ClusterObservation, destination: (String) -> String) {
         guard let corosync = observation.corosync.value else { return }
         cluster = corosync.cluster ?? ""

@@ -2,7 +2,8 @@ import Applications
 import Reporting
 import UpgradeModel
 
-/// What crm_simulate expects of every departure and return, each starting from the result of the one before.
+/// The moves that crm_simulate predicts for every departure and return, each starting from the result of the one
+/// before.
 package struct Forecast: Sendable {
     package struct Phase: Codable, Sendable {
         package enum Kind: String, Codable, Sendable {

@@ -46,7 +46,7 @@ struct Departure: Codable, Sendable {
     var system: NodeReport.System
     var active: [ServiceUnit]
     var enabled: [ServiceUnit]
-    /// What ran anywhere in the cluster.
+    /// The instances that ran anywhere in the cluster.
     var instances: [ResourceInstance]
 
     init(_ report: NodeReport, instances: [ResourceInstance]) {

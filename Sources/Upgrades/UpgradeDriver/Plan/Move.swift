@@ -1,6 +1,6 @@
 import UpgradeModel
 
-/// What a transition does to one resource.
+/// The effect of a transition on one resource.
 package struct Move: Codable, Sendable, Equatable {
     package enum Kind: String, Codable, Sendable {
         case move, migrate, switchover, restart, stop, start, promote, demote
@@ -61,7 +61,7 @@ package struct Move: Codable, Sendable, Equatable {
 }
 
 extension [ResourceInstance] {
-    /// Carries out one transition. `known` tells which resources are clones or fence devices.
+    /// Carries out one transition. `known` identifies the clones and fence devices.
     mutating func apply(_ operations: [ResourceOperation], like known: [ResourceInstance]) {
         let templates = Dictionary(known.map { ($0.resource, $0) }) { first, _ in first }
         var byResource = Dictionary(grouping: self, by: \.resource)

@@ -1,7 +1,7 @@
 import Applications
 import UpgradeModel
 
-/// What `ringbridge upgrade plan` has decided, as plan.json holds it.
+/// The result of `ringbridge upgrade plan`, as plan.json holds it.
 package struct UpgradePlan: Codable, Sendable {
     package enum Method: String, Codable, Sendable, CaseIterable {
         /// The wire protocol changes, and a relay runs on each upgraded node.
@@ -35,7 +35,7 @@ package struct UpgradePlan: Codable, Sendable {
         /// Its name in Pacemaker, or else in corosync.
         package var name: String
         package var kind = Kind.cluster
-        /// What `ssh` is given.
+        /// The destination argument of `ssh`.
         package var destination: String
         /// Its `uname -n`. A host with another one refuses this node's steps.
         package var host: String?
@@ -64,7 +64,7 @@ package struct UpgradePlan: Codable, Sendable {
         case ifNeeded = "if-needed"
     }
 
-    /// What the site does to each node's operating system.
+    /// The change that the site makes to each node's operating system.
     package struct SystemChange: Codable, Sendable {
         /// `ID-VERSION_ID` of the new /etc/os-release, or its start; nil if any will do.
         package var release: String?
@@ -98,7 +98,7 @@ package struct UpgradePlan: Codable, Sendable {
 
     /// The files and ports of the method `relay`.
     package struct Relay: Codable, Sendable {
-        /// What an upgraded node has while the relay runs.
+        /// The files of an upgraded node while the relay runs.
         package var files: [File]
         /// corosync.conf afterwards.
         package var final: File
@@ -117,7 +117,7 @@ package struct UpgradePlan: Codable, Sendable {
     package static let currentVersion = 1
 
     package var version = currentVersion
-    /// Tells this plan from any other in the nodes' locks.
+    /// Identifies this plan in the nodes' locks.
     package var id: String
     package var cluster = ""
     package var method: Method
@@ -151,7 +151,7 @@ package struct UpgradePlan: Codable, Sendable {
     package var idleNodes: [String]?
     /// The redundancy with which the upgrade begins.
     package var services: [ServiceBaseline]?
-    /// What the CIB's schema calls that role.
+    /// The name of that role in the CIB's schema.
     package var promotedRoleName: String?
     package var servesNFS: Bool?
     /// With `--failback`, where the services ran.

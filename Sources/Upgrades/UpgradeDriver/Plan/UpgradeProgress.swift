@@ -1,4 +1,4 @@
-/// What the journal says has happened so far.
+/// The state of an upgrade, derived from its journal.
 package struct UpgradeProgress: Sendable {
     /// The node that is away, or about to be.
     private(set) var visit: Visit?

@@ -1,6 +1,6 @@
 import UpgradeModel
 
-/// What decides at run time whether a step, a gate or an action applies to a node.
+/// Decides at run time whether a step, a gate or an action applies to a node.
 ///
 /// A condition on a step or a gate holds when its answer is unknown, so that no gate is skipped for lack of an answer.
 enum Condition: Sendable, Equatable {

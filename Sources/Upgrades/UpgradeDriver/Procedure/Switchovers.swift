@@ -106,7 +106,7 @@ extension VisitProcedure {
 }
 
 extension Procedure {
-    /// What follows the last node: the failback, and a last look at the replicas.
+    /// The steps after the last node: the failback, and a final check of the replicas.
     var verification: [Step] {
         guard !progress.upgraded.isEmpty, !progress.hasStarted(.detach) else { return [] }
         let gate = clusterGate(.next, [.clusterRecovered, .replication, .replicas])
@@ -132,7 +132,7 @@ extension Procedure {
         let bans = plan.replicated.flatMap(plan.failbackBans)
         let preferences = plan.failbackPreferences
         let gate = clusterGate(.leave, [.clusterHealthy, .replication, .replicas])
-        // What follows a primary is home by the second step.
+        // The primaries go first, because the resources that are colocated with them follow.
         var primaries = Step(
             .switchover,
             "return the primaries to their nodes",

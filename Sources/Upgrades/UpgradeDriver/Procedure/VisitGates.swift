@@ -47,8 +47,8 @@ extension VisitProcedure {
         return gate(.online, [.joinedPacemaker] + staleCopyChecks + (mayNeedOperator ? [.replicaCanStart] : []))
     }
 
-    /// What keeps a node in standby while its stale copy could be promoted. Galera has no single primary, and its agent
-    /// needs every node to find the newest copy.
+    /// The checks that keep a node in standby while its stale copy could be promoted. Galera has no single primary, and
+    /// its agent needs every node to find the newest copy.
     var staleCopyChecks: [Check] { plan.switchable(on: node).isEmpty ? [] : [.primaryRuns] }
 
     var nextGate: GateDefinition {

@@ -65,7 +65,7 @@ package struct Availability: PlanRecord, Equatable {
 
     package init() {}
 
-    /// What the administrator does between two runs is not the upgrade's doing.
+    /// Moves that the administrator makes between two runs do not count as interruptions.
     mutating func forgetPlacement() {
         let down = Set(interruptions.filter { $0.end == nil }.map(\.resource))
         runs = runs.filter { down.contains($0.key) }

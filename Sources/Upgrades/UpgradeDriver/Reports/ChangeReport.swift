@@ -1,6 +1,6 @@
 import Reporting
 
-/// What `plan` has found and expects, for the change ticket.
+/// The findings and the forecast of `plan`, for the change ticket.
 package struct PlanReport: PlanRecord {
     package struct Step: Codable, Sendable {
         package var node: String?
@@ -42,7 +42,7 @@ package struct PlanReport: PlanRecord {
     }
 }
 
-/// What all runs of a plan have done so far, for the change ticket.
+/// The record of all runs of a plan so far, for the change ticket.
 package struct RunReport: Encodable, Sendable {
     package struct Event: Encodable, Sendable {
         package var time: Double
@@ -56,7 +56,7 @@ package struct RunReport: Encodable, Sendable {
     package var time: Double
     package var plan: PlanReport
     package var result: DriverOutcome
-    /// What has changed on each node.
+    /// The package changes, by node.
     package var packages: [String: [PackageChange]]
     /// The steps, each at its end.
     package var timeline: [Event]

@@ -56,10 +56,10 @@ package struct DriverOutcome: Error, Encodable, Sendable {
     package var reason: Reason?
     package var node: String?
     package var gate: Gate?
-    /// What has happened, in a sentence.
+    /// The result, in a sentence.
     package var summary: String
     package var seen: [Obstacle] = []
-    /// What to do next.
+    /// The administrator's next step.
     package var remedy: String?
     package var report: [Row] = []
     package var commands: [Command]?

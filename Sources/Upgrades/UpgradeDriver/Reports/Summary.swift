@@ -1,7 +1,7 @@
 import Applications
 import UpgradeModel
 
-/// What every outcome says about the plan so far.
+/// The figures that every outcome includes.
 extension Driver {
     func addSummary(to outcome: inout DriverOutcome) {
         let visits = (progress.completed + progress.abandoned).sorted { $0.number < $1.number }
@@ -41,7 +41,7 @@ extension Driver {
         }
     }
 
-    /// What would keep the first gate of any node closed, as far as the applications are concerned.
+    /// The applications' obstacles to the first gate of any node.
     package func replicaObstacles() -> [Obstacle] {
         let snapshot = surveyCluster()
         let checks = [Check.replication, .replicas].filter { !options.accepted.contains($0) }

@@ -9,7 +9,7 @@ import UpgradeDriver
 import UpgradeModel
 import WireFormat
 
-/// What all methods need: the nodes, their files and the CIB.
+/// Reads the inputs of every method: the nodes, their files and the CIB.
 extension Planner {
     func discover(from first: ClusterObservation) throws {
         let user = request.ssh.lastIndex(of: "@").map { String(request.ssh[...$0]) } ?? ""

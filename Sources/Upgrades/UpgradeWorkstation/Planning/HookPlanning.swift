@@ -63,7 +63,7 @@ extension Planner {
         }
     }
 
-    /// What each node would install.
+    /// Lists the updates that each node would install.
     var updateLines: [String] {
         let shown = 10
         let lines = plan.order.flatMap { node -> [String] in

@@ -72,7 +72,7 @@ extension Planner {
         )
     }
 
-    /// Takes the findings of `check`, less what `apply` does by itself.
+    /// Adopts the findings of `check`, except those that `apply` handles automatically.
     func adopt(_ found: [Finding], mayRaiseFeatureSet: Bool) {
         let race = PacemakerUpgrade.Subject.fenceRace.rawValue
         let isRaceRelevant = mayRaiseFeatureSet && plan.system != nil

@@ -12,7 +12,7 @@ import UpgradeModel
 /// `ringbridge upgrade plan`: finds the cluster from one node, chooses the method, and checks it. It leaves nothing on
 /// the nodes.
 package final class Planner {
-    /// What the administrator has asked for.
+    /// The administrator's options.
     package struct Request: Sendable {
         package var ssh = ""
         package var output = ""
@@ -73,7 +73,7 @@ package final class Planner {
     var survey = ClusterSurvey()
     var findings: [Finding] = []
     var cib: PacemakerCIB?
-    /// What each node would install, as far as the hook `check` has listed it.
+    /// The updates that each node would install, as far as the hook `check` has listed them.
     var updates: [String: [PackageChange]] = [:]
     var forecast: Forecast?
     /// corosync.conf of each cluster node, in the order in which they were found.

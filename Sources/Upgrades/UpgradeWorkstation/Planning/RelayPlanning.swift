@@ -146,7 +146,7 @@ extension Planner {
         var merged = [Finding]()
         var seen = Set<Finding>()
         for (index, (node, found)) in zip(plan.clusterNodes, results).enumerated() {
-            // One node's good news stands for all. Bad news that not all have names its node.
+            // Passed checks are listed for the first node only. A warning that not all nodes have names its node.
             for var finding in found where (index == 0 || finding.severity <= .warning) && seen.insert(finding).inserted
             {
                 if finding.severity <= .warning, !results.allSatisfy({ $0.contains(finding) }) {

@@ -3,7 +3,7 @@ import PacemakerPreflight
 import Reporting
 import UpgradeDriver
 
-/// What follows from the new systems' release: the method, and Pacemaker's version.
+/// Derives the method and Pacemaker's version from the new systems' release.
 extension Planner {
     private var currentSystem: NodeReport.System? { survey[plan.nodes[0].name]?.system }
 

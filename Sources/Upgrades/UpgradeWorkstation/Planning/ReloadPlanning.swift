@@ -133,7 +133,7 @@ extension Planner {
         noteOtherUsers(of: conf)
     }
 
-    /// What else may depend on the old network. Nothing here changes it.
+    /// Warns of other users of the old network, which the upgrade does not change.
     private func noteOtherUsers(of conf: CorosyncConf) {
         let remedy = "before you remove the old addresses, make sure that every node reaches it without them"
         if let host = conf["quorum.device.net.host"] {

@@ -4,7 +4,7 @@ import Reporting
 import UpgradeDriver
 import UpgradeModel
 
-/// What the upgrade does to the services: their redundancy, the order of the nodes, and every move.
+/// The upgrade's effect on the services: their redundancy, the order of the nodes, and every move.
 extension Planner {
     /// Asks the nodes as `apply` would. It has no journal, and changes nothing.
     var driver: Driver {
@@ -23,7 +23,7 @@ extension Planner {
         plan.recordHomes(in: survey, catalog: catalog)
     }
 
-    /// What `apply` would refuse before the first node.
+    /// Refuses the replicas that `apply` would refuse before the first node.
     func checkReplicas() {
         guard !plan.replicated.isEmpty else { return }
         progress("asking the applications")

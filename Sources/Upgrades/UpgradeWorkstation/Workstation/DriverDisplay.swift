@@ -6,7 +6,7 @@ import UpgradeDriver
 
 /// Shows the driver's progress. In a terminal the last line is live; in a pipe each event is a plain line.
 package final class DriverDisplay: Sendable {
-    /// What the driver is waiting for.
+    /// The driver's current wait.
     private struct Wait {
         var text: String
         var since: Double

@@ -40,7 +40,7 @@ package final class PlanDirectory {
         }
         defer { free(resolved) }
         path = String(cString: resolved)
-        // Whoever can write here chooses the hooks and the program that root runs on the nodes.
+        // Write access to this directory controls the hooks and the program that root runs on the nodes.
         try StrictModes().checkWithEntries(given)
     }
 
@@ -170,7 +170,7 @@ package final class PlanDirectory {
         return bytes
     }
 
-    /// What the journal says. A last line that a crash has cut short records nothing that was acted on, and the driver
+    /// Reads the journal. A last line that a crash has cut short records nothing that was acted on, and the driver
     /// removes it.
     package func progress() throws -> UpgradeProgress {
         guard access(journalPath, F_OK) == 0 else { return UpgradeProgress() }

@@ -10,7 +10,7 @@ import UpgradeDriver
 /// The remote commands are fixed texts. Whatever comes from a file or a node travels as JSON on standard input.
 final class SSHSession: @unchecked Sendable {
     struct Settings: Sendable {
-        /// What `ringbridge --version` must print on the node.
+        /// The output that `ringbridge --version` must have on the node.
         var version: String
         var configuration: String?
         /// The executable for a node that lacks that version; nil for this one.

@@ -163,7 +163,7 @@ extension AgentRequest {
         }
     }
 
-    /// ssh notices a dead connection by itself. This is for an agent that hangs.
+    /// ssh detects a dead connection itself. This timeout is for an agent that hangs.
     fileprivate var timeout: Interval {
         switch self {
         case .query(.observe): .seconds(60)
