@@ -1,9 +1,9 @@
 import EngineKit
 import WireFormat
 
-/// Everything a legacy member has to be told before it joins.
+/// The settings that a legacy member needs before it joins.
 public struct CmanConfiguration: Sendable, Hashable {
-    /// Whose behaviour the node shows where implementations differ (docs/protocol/cman.md#implementations).
+    /// The implementation that the node imitates where they differ (docs/protocol/cman.md#implementations).
     public enum Profile: String, Sendable, Hashable, CaseIterable {
         /// The kernel module of 2004-2006.
         case kernel
@@ -17,7 +17,7 @@ public struct CmanConfiguration: Sendable, Hashable {
     public var clusterName: String
     /// Name of this node, at most 254 bytes.
     public var nodeName: String
-    /// The id to ask for, 1...4096, or 0 to be given one.
+    /// The id to request, 1...4096, or 0 to have one assigned.
     public var wantedNodeID: UInt32 = 0
     /// Votes of this node, 0...255.
     public var votes: UInt8 = 1
@@ -31,11 +31,11 @@ public struct CmanConfiguration: Sendable, Hashable {
     public var addresses: [Endpoint]
     /// Whether the node may form a new cluster when it hears none. A proxy never does: it waits for a HELLO.
     public var mayFormCluster = true
-    /// Whose behaviour to show.
+    /// The implementation to imitate.
     public var profile = Profile.ringbridge
-    /// Whether NODEDOWN and RECONFIG are obeyed whoever sent them, as all implementations of the time do (3 and 4 of
-    /// docs/protocol/cman-membership.md#unsafe-input). The profile `ringbridge` otherwise takes them from members only; the others never
-    /// ask.
+    /// Whether to obey NODEDOWN and RECONFIG from any sender, as all original implementations do (3 and 4 of
+    /// docs/protocol/cman-membership.md#unsafe-input). Otherwise the profile `ringbridge` accepts them only from
+    /// members. The other profiles never check.
     public var obeysStrangers = false
     /// Whether `CmanNode.unsafePayloads` may be sent, in messages and in views. Set it only if no member is a kernel with that bug.
     public var allowsUnsafeSizes = false
@@ -46,7 +46,7 @@ public struct CmanConfiguration: Sendable, Hashable {
     /// User ports whose broadcasts and unicasts are acknowledged only when `CmanNode.acknowledge` is called.
     public var heldPorts: Set<UInt8> = []
 
-    /// A node `nodeName` of `clusterName` at `addresses`; the rest has the protocol's defaults.
+    /// All other settings have the protocol's defaults.
     public init(clusterName: String, nodeName: String, addresses: [Endpoint]) {
         self.clusterName = clusterName
         self.nodeName = nodeName
@@ -66,7 +66,7 @@ public struct CmanTimers: Sendable, Hashable {
     public var joinConf = Interval.seconds(5)
     /// Period of HELLO.
     public var hello = Interval.seconds(5)
-    /// Silence after which a node is dead; looked at once per HELLO period.
+    /// How long a node may be silent before it is declared dead. Checked once per HELLO period.
     public var deadNode = Interval.seconds(21)
     /// Watchdog of a transition, and timeout of its completion barrier.
     public var transition = Interval.seconds(15)
@@ -82,7 +82,7 @@ public struct CmanTimers: Sendable, Hashable {
     public var generationGrace = Interval.seconds(5)
     /// The largest number of members.
     public var maxNodes = 128
-    /// Messages that may wait to be sent, once for ports up to 9 and once for the others.
+    /// The capacity of each send queue: one for ports up to 9, one for higher ports.
     public var queueLimit = 1024
 
     /// The kernel module's values.

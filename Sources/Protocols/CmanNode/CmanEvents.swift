@@ -32,9 +32,7 @@ public struct CmanMember: Sendable, Hashable {
 
     /// Node id, 1...4096.
     public var id: UInt32
-    /// Node name.
     public var name: String
-    /// Its votes.
     public var votes: UInt8
     /// The expected votes it announced.
     public var expectedVotes: UInt32
@@ -43,7 +41,6 @@ public struct CmanMember: Sendable, Hashable {
     /// Its addresses, one per interface.
     public var addresses: [Endpoint]
 
-    /// A record with all its values.
     public init(id: UInt32, name: String, votes: UInt8, expectedVotes: UInt32, state: State, addresses: [Endpoint]) {
         self.id = id
         self.name = name
@@ -62,10 +59,8 @@ public struct CmanQuorum: Sendable, Hashable {
     public var totalVotes: UInt32
     /// Votes expected.
     public var expectedVotes: UInt32
-    /// Whether the cluster may work.
     public var isQuorate: Bool { quorum <= totalVotes }
 
-    /// Quorum with all its numbers.
     public init(quorum: UInt32, totalVotes: UInt32, expectedVotes: UInt32) {
         self.quorum = quorum
         self.totalVotes = totalVotes
@@ -78,19 +73,18 @@ public struct CmanTag: Sendable, Hashable {
     /// Counts up; unique within one node.
     public var number: UInt64
 
-    /// The tag `number`.
     public init(_ number: UInt64) { self.number = number }
 }
 
 /// A user message that arrived.
 public struct CmanUserMessage: Sendable, Hashable {
-    /// Sender's node id; 0 for a sender that is no member.
+    /// The sender's node id; 0 for a non-member.
     public var source: UInt32
     /// 0 when it was sent to all, otherwise this node's id.
     public var target: UInt32
     /// Port of the sender, 0 when unbound.
     public var sourcePort: UInt8
-    /// Port it is for.
+    /// The destination port.
     public var targetPort: UInt8
     /// Sequence number of the packet; with `source` it identifies the message while the sender runs.
     public var sequence: UInt16
@@ -99,7 +93,6 @@ public struct CmanUserMessage: Sendable, Hashable {
     /// Set when the sender waits until `CmanNode.acknowledge` is called with it.
     public var heldAcknowledgement: CmanTag?
 
-    /// A message with all its values.
     public init(
         source: UInt32,
         target: UInt32,
@@ -125,13 +118,13 @@ public enum CmanEvent: Sendable {
     case state(CmanState)
     /// This node is a member now, under `id`.
     case joined(id: UInt32)
-    /// This node is no member any more, or could not become one.
+    /// This node left the cluster, or failed to join it.
     case left(CmanLeaveReason)
     /// Another node became a member.
     case memberUp(CmanMember)
     /// Another member is gone.
     case memberDown(CmanMember, CmanLeaveReason)
-    /// A HELLO of another node was heard while this one is no member (`members` and `generation` as the HELLO says).
+    /// This node received a HELLO while it is not a member. `members` and `generation` are those of the HELLO.
     case heard(id: UInt32, from: Endpoint, members: UInt16, generation: UInt32, isQuorate: Bool)
     /// A transition began: ports above 9 are blocked until it ends.
     case transitionBegan
@@ -141,10 +134,10 @@ public enum CmanEvent: Sendable {
     case quorum(CmanQuorum)
     /// A user message arrived.
     case message(CmanUserMessage)
-    /// A user message of `source` came for a port on which no program listens here: acknowledged as such, and dropped. `target` is 0
-    /// when it was sent to all.
+    /// A user message from `source` arrived for a port without a listener. It was acknowledged with that status and
+    /// dropped. `target` is 0 for a broadcast.
     case unheard(source: UInt32, target: UInt32, port: UInt8)
-    /// A message given to `send` is acknowledged by every node it was for that is still a member.
+    /// Every recipient that is still a member has acknowledged a message passed to `send`.
     case sent(CmanTag)
     /// A message given to `send` will not be delivered.
     case sendFailed(CmanTag, CmanSendError)
@@ -167,15 +160,15 @@ public enum CmanState: String, Sendable, Hashable, CaseIterable {
 
 /// Why a message was not sent.
 public enum CmanSendError: Error, Sendable, Hashable {
-    /// This node is no member.
+    /// This node is not a member.
     case notMember
-    /// The target is no member.
+    /// The target is not a member.
     case noSuchNode(UInt32)
-    /// Larger than a receiver takes (1480 bytes, docs/protocol/cman.md#sizes), or one of `CmanNode.unsafePayloads`.
+    /// Larger than a receiver accepts (1480 bytes, docs/protocol/cman.md#sizes), or one of `CmanNode.unsafePayloads`.
     case tooLarge(Int)
     /// The node's queue is full.
     case queueFull
-    /// Ports 0 to 2 are the protocol's own.
+    /// Ports 0 to 2 are reserved for the protocol.
     case reservedPort(UInt8)
 }
 
@@ -194,8 +187,8 @@ public enum CmanRefusal: Sendable, Hashable {
     case foreignCluster(number: UInt16, from: Endpoint)
     /// It claims the id of a member but comes from another address.
     case wrongAddress(id: UInt32, from: Endpoint)
-    /// A stranger sent what only a member may send.
+    /// A non-member sent a message that only members may send.
     case stranger(message: String, from: Endpoint)
-    /// A message that this node cannot take in its state or that breaks the protocol.
+    /// The message is not valid in this node's state, or violates the protocol.
     case unexpected(message: String, detail: String, from: Endpoint)
 }

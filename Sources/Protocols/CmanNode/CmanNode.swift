@@ -2,7 +2,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// What a legacy node wants done.
+/// The output of a legacy node.
 public typealias CmanEffects = Effects<CmanDestination, CmanEvent>
 
 /// One member of a legacy cman cluster (cman-5): reliable delivery, membership, quorum, barriers, ports, and the answers that the
@@ -11,7 +11,6 @@ public typealias CmanEffects = Effects<CmanDestination, CmanEvent>
 /// The parts live in extensions: `Delivery` sends, receives and acknowledges, `Membership` joins, follows and masters transitions,
 /// `Services` holds barriers, ports and the service manager's answers. Where implementations differ, `CmanProfileRules` says how.
 public struct CmanNode: NodeEngine {
-    /// What it was told.
     public let configuration: CmanConfiguration
 
     var rules: CmanProfileRules
@@ -19,7 +18,7 @@ public struct CmanNode: NodeEngine {
     let ownAddresses: [CmanSocketAddress]
     var random: RandomSource
     var timers = Deadlines<CmanTimer>()
-    /// The time of the input that is being worked on.
+    /// The time of the current input.
     var now = Instant.zero
 
     // Delivery
@@ -42,17 +41,18 @@ public struct CmanNode: NodeEngine {
     var currentGeneration: UInt32 = 1
     var quorumNow = CmanNode.noQuorum
     var configVersion: UInt32
-    /// Votes of a quorum device, and when its program last said that it works.
+    /// The votes of the quorum device, and the time of its last poll.
     var quorumDevice: (votes: UInt8, seen: Instant)?
     var newClusterValue: UInt32 = 0
     var transitionEnded = Instant.zero
-    /// When the next HELLO is due, kept to notice that this node did not run when it was.
+    /// When the next HELLO is due. A missed deadline shows that this process was stalled.
     var helloDue = Instant.zero
-    /// Whether somebody has said OK to this node's request since it began to listen, and a JOINCONF may still be for it.
+    /// Whether a member has answered JOINREQ with OK since this node began to listen, so that a JOINCONF may still
+    /// arrive.
     var isAdmitted = false
-    /// JOINCONF that came before anybody had said OK: the network may have turned the two round.
+    /// JOINCONF parts that arrived before any OK, because the network may reorder the two.
     var earlyConfirmations: [(list: CmanNodeList, sender: Sender)] = []
-    /// What came of JOINCONF so far.
+    /// The JOINCONF parts received so far.
     var joinList = JoinList()
     var lastAdmission: (name: [UInt8], at: Instant)?
     var pendingDeaths: [UInt32] = []
@@ -60,7 +60,7 @@ public struct CmanNode: NodeEngine {
     var pendingLeave: CmanLeaveReason?
     var thread = MembershipThread()
 
-    /// Set for a node that is not alone on its host.
+    /// Set if the node shares its host with other members.
     var sharedLink: SharedLink?
 
     // Services
@@ -92,7 +92,7 @@ public struct CmanNode: NodeEngine {
         heldPorts = PortSet(configuration.heldPorts)
     }
 
-    /// Before there is a cluster: not quorate.
+    /// The inquorate state before a cluster exists.
     static let noQuorum = CmanQuorum(quorum: 1, totalVotes: 0, expectedVotes: 0)
 
     static func ownRecord(_ configuration: CmanConfiguration, _ addresses: [CmanSocketAddress]) -> NodeRecord {
@@ -114,18 +114,18 @@ public struct CmanNode: NodeEngine {
     /// State of the membership machine.
     public var state: CmanState { isDeaf ? .left : role.state }
 
-    /// Its node id; 0 before it has one.
+    /// This node's id; 0 until it has one.
     public var id: UInt32 { table[0].id }
 
     /// Generation of the cluster, raised by every transition.
     public var generation: UInt32 { currentGeneration }
 
-    /// All nodes it knows, itself and dead ones included, ordered by id.
+    /// All known nodes, including this node and dead ones, ordered by id.
     public var members: [CmanMember] {
         table.records.map(\.member).sorted { $0.id < $1.id }
     }
 
-    /// Whether `node` is a member in its view.
+    /// Whether `node` is a member in this node's view.
     package func isMember(_ node: UInt32) -> Bool { table.index(ofID: node).map { table[$0].state == .member } ?? false }
 
     /// Quorum as of the last transition or reconfiguration.
@@ -134,18 +134,18 @@ public struct CmanNode: NodeEngine {
     /// Whether a transition is under way, which blocks ports above 9.
     public var isInTransition: Bool { role.isInTransition }
 
-    /// Messages that wait to be sent, the one that waits for acknowledgements not counted.
+    /// The number of queued messages, excluding the one that awaits acknowledgements.
     public var queuedMessages: Int { queues.count }
 
-    /// Sequence number of the last reliable message received from `node` and not held; nil when there was none. A message whose
-    /// acknowledgement is held is not done with: should this node start again, it has to be received once more.
+    /// The sequence number of the last reliable message from `node`; nil if there was none. A message whose
+    /// acknowledgement is held does not count, because it must be received again if this node restarts.
     public func lastReliableSequence(of node: UInt32) -> UInt16? {
         guard let index = table.index(ofID: node) else { return restoredSequences[node] }
         return table[index].lastAcknowledgeable == 0 ? nil : table[index].lastAcknowledgeable
     }
 
-    /// Takes over what `lastReliableSequence` said before a restart, so that retransmissions of messages that were received then are
-    /// recognised. To be called before `join`.
+    /// Restores the values of `lastReliableSequence` from before a restart, so that retransmissions of messages
+    /// received then are recognised. Call it before `join`.
     public mutating func restoreLastReliableSequences(_ sequences: [UInt32: UInt16]) {
         restoredSequences = sequences
     }
@@ -192,7 +192,7 @@ public struct CmanNode: NodeEngine {
         settle(into: &effects)
     }
 
-    /// What follows every input: messages that may go out now, and what waited for the end of a transition.
+    /// Runs after every input: handles messages deferred during a transition, and sends queued ones.
     mutating func settle(into effects: inout CmanEffects) {
         if rules.blocksOnSend { runThread(into: &effects) } else { processDeferred(into: &effects) }
         sendQueued(into: &effects)
@@ -214,7 +214,6 @@ public struct CmanNode: NodeEngine {
     }
 }
 
-/// A set of ports.
 struct PortSet: Sendable {
     private var words = InlineArray<4, UInt64>(repeating: 0)
 

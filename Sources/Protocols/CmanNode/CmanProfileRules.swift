@@ -1,26 +1,26 @@
 import EngineKit
 
-/// Everything in which implementations of cman-5 differ on the wire, in one place (docs/protocol/cman.md#implementations).
+/// All the ways in which implementations of cman-5 differ on the wire (docs/protocol/cman.md#implementations).
 ///
-/// The rest of the engine asks these questions and never which profile it runs.
+/// The rest of the engine tests these rules, never the profile.
 package struct CmanProfileRules: Sendable, Hashable {
-    /// How a message is answered whose sender gave no id but is known by its address (docs/protocol/cman-membership.md#b8).
+    /// How to reply to a sender that gave no id but is known by its address (docs/protocol/cman-membership.md#b8).
     package enum AnswerToIDZero: Sendable, Hashable {
         /// To the address it came from.
         case address
-        /// To node id 0, which is everybody.
+        /// To node id 0, which means all nodes.
         case broadcast
         /// Not at all.
         case none
     }
 
-    /// When a completion barrier is given up because a node died.
+    /// When a completion barrier is abandoned because a node died.
     package enum AbandonsBarrier: Sendable, Hashable {
         /// Only when it times out.
         case never
         /// By a master whose ENDTRANS is not acknowledged by all.
         case beforeWaiting
-        /// By everybody, and by clients also when the master starts again.
+        /// By all nodes, and by clients also when the master restarts the transition.
         case always
     }
 
@@ -31,26 +31,27 @@ package struct CmanProfileRules: Sendable, Hashable {
 
     // Delivery
 
-    /// STARTTRANS says that STARTACK will acknowledge it.
+    /// STARTTRANS has REPLYEXP set: STARTACK acknowledges it.
     package var startTransExpectsReply = true
-    /// STARTACK says that the master's next message will acknowledge it, which that message, a broadcast, does not: costs a second.
+    /// STARTACK has REPLYEXP set, but the master's next message is a broadcast and does not acknowledge it. This costs
+    /// a second.
     package var startAckExpectsReply = true
-    /// Membership messages that expect a reply are acknowledged at once all the same.
+    /// Membership messages that expect a reply are still acknowledged immediately.
     package var acknowledgesBeforeReply = false
-    /// Status 1 of an ACK says "delivered" instead of "nobody listens".
+    /// Status 1 of an ACK means "delivered" instead of "no listener".
     package var invertsAckStatus = false
-    /// A message that expects a reply is acknowledged when nobody listens to give one.
+    /// A message that expects a reply is acknowledged if the port has no listener to reply.
     package var acknowledgesWithoutListener = true
     /// Messages of port 0 are acknowledged before they are acted upon.
     package var acknowledgesFirst = true
     /// An acknowledgement counts only when it names the message that is outstanding, and only once per node.
     package var checksAcknowledgements = false
-    /// Messages acknowledge again what an ACK has acknowledged. One that comes late, or again, then counts for a later message with
-    /// implementations that compare with the last one only; that message may be lost for good.
+    /// Messages repeat an acknowledgement that an ACK has already carried. Implementations that compare only with the
+    /// last one then count a late or duplicated acknowledgement for a later message, which may be lost permanently.
     package var repeatsAcknowledgements = true
     /// The flags of an ACK are understood in either byte order.
     package var readsSwappedFlags = false
-    /// Source addresses are verified before acknowledgements and duplicates are looked at.
+    /// The source address is verified before acknowledgements and duplicates are processed.
     package var verifiesAddressFirst = false
     /// A copy of a reliable message that arrives after the next one is recognised, not only copies of the last one.
     package var refusesLateCopies = false
@@ -60,13 +61,14 @@ package struct CmanProfileRules: Sendable, Hashable {
     package var completesFirst = false
     /// After a timeout the next queued message goes out before the silent nodes are declared dead.
     package var sendsQueuedBeforeDeaths = false
-    /// Copies of an unacknowledged message in one retransmission interval of the original. A node is given up after the same time.
+    /// Retransmissions per retransmission interval of the original. The time until a node is declared dead does not
+    /// change.
     package var copiesPerInterval = 1
     /// Port-0 messages that go out at once carry MSG_DONTWAIT.
     package var marksImmediateMessages = true
     /// BARRIER messages do so too.
     package var marksImmediateBarriers = false
-    /// Messages of port 0 that no version knows are acknowledged, so that their sender does not take this node for dead.
+    /// Unknown commands on port 0 are acknowledged, so that their sender does not declare this node dead.
     package var acknowledgesUnknownCommands = false
     /// A program's message of `CmanNode.unsafePayloads` is delivered damaged, or crashes the node.
     package var overrunsOnReceive = false
@@ -76,22 +78,22 @@ package struct CmanProfileRules: Sendable, Hashable {
 
     // Membership
 
-    /// Messages about the cluster, and those of programs, are taken from members only.
+    /// Cluster and application messages are accepted only from members.
     package var refusesStrangers = false
-    /// Newest node first in views, and as the one that LEAVE goes to.
+    /// The newest node comes first in views, and is the target of LEAVE.
     package var listsNewestFirst = true
     /// Port that LEAVE comes from.
     package var leaveSourcePort: UInt8 = 1
-    /// LEAVE goes to a dead node when there is no living one.
+    /// LEAVE goes to a dead node if no other node is alive.
     package var saysLeaveToAnybody = true
-    /// The lowest member takes over as soon as NODEDOWN names the master, not when its watchdog runs out.
+    /// The lowest member takes over as soon as NODEDOWN names the master, without waiting for its watchdog.
     package var actsOnNodeDown = false
-    /// A transition in which every node waits for another one as its master is taken over by the lowest member, or by the next one if that
-    /// does not. The original hangs.
+    /// If every node waits for another one as its master, the lowest member takes over the transition, or failing that
+    /// the next one. The original hangs.
     package var resolvesStuckTransitions = false
     /// Port 2 is served by the node: JOIN_REQ is answered.
     package var servesServiceManager = true
-    /// Who is told to leave says LEAVE before it is silent.
+    /// A node that is killed sends LEAVE before it goes silent.
     package var saysLeaveWhenKilled = true
     /// That LEAVE gives the reason "down".
     package var saysDownWhenKilled = false
@@ -100,53 +102,57 @@ package struct CmanProfileRules: Sendable, Hashable {
     package var saysLeaveToMaster = true
     /// The membership thread blocks while one of its messages waits to be sent (`MembershipThread`).
     package var blocksOnSend = false
-    /// A master counts STARTACKs and VIEWACKs, whoever sends them, up to the number of members that it had when it asked
+    /// A master counts STARTACKs and VIEWACKs from any sender, up to the member count at the time of its request
     /// (membership.c:1840, 1920@cman-kernel).
     package var countsAnswers = false
     /// The generation survives a leave, until the host is rebooted (membership.c:180@cman-kernel).
     package var keepsGeneration = false
     /// JOINING has no timeout of its own.
     package var sleepsWhileJoining = false
-    /// In a conflict of two masters, one that only checks loses.
+    /// When two masters conflict, the master of a CHECK transition loses.
     package var checkLosesElection = true
-    /// What a death means for a master at its completion barrier, which waits for the dead node too.
+    /// How a master reacts to a death at its completion barrier, which also waits for the dead node.
     package var abandonsBarrier = AbandonsBarrier.beforeWaiting
     /// Answers to requests with source id 0 from a known address.
     package var answerToIDZero = AnswerToIDZero.none
-    /// A node that has been silent for nearly too long is asked whether it lives, and its acknowledgement counts as a sign of life.
+    /// A node that is about to time out is probed, and its acknowledgement counts as a heartbeat.
     package var asksSilentNodes = false
     /// HELLO goes out before the node has its id.
     package var greetsWithoutID = false
     /// No HELLO between STARTTRANS(NEWNODE) and the end of its barrier, so that none carries a stale member count.
     package var isSilentWhileJoining = false
-    /// HELLOs that arrive during the completion barrier are looked at when it is over.
+    /// HELLOs that arrive during the completion barrier are processed after it.
     package var keepsHellos = true
-    /// A HELLO that is stale by its generation is not held against its sender right after a transition.
+    /// A HELLO with a stale generation is tolerated right after a transition.
     package var excusesStaleHellos = false
-    /// The time in which this node itself did not run is no silence of the others.
+    /// Time during which this node was stalled does not count as silence of its peers.
     package var excusesOwnPauses = false
-    /// JOINCONF is taken also after an OK and a WAIT, and confirmed again when it arrives again; a WAIT from the member that had said OK is
-    /// obeyed; no second JOINREQ goes out while an answer may still come; a node that is not let in goes on listening.
+    /// JOINCONF is accepted even after an OK and a WAIT, and a duplicate is confirmed again. A WAIT from the member
+    /// that sent OK is obeyed. No second JOINREQ is sent while a reply may still arrive. A node that is not admitted
+    /// keeps listening.
     package var joinsPersistently = false
-    /// A node that comes back from another address, or from none of those that it lists, is refused: members would drop all it sends.
+    /// A node that rejoins from a different address, or from one that it does not list, is refused: members would drop
+    /// all its packets.
     package var refusesNewAddress = false
     /// A node that is not quorate leaves when a quorate cluster has another node with its id.
     package var givesWayToDouble = false
-    /// The joiner that ENDTRANS names is a member, though its completion barrier failed: the others voted with it in their view. Any other
-    /// is none. The original forgets the first when a later ENDTRANS names no joiner; as the one that takes over from a dead master it
-    /// counts the second, which nobody else knows (docs/protocol/cman-membership.md#b6).
+    /// The joiner that ENDTRANS names is a member even if the completion barrier fails, because the members voted on a
+    /// view that includes it. No other joiner is a member. The original forgets the named joiner when a later ENDTRANS
+    /// names none. When it takes over from a dead master, it counts an unnamed joiner that no other member knows
+    /// (docs/protocol/cman-membership.md#b6).
     package var endTransSettlesJoiners = false
-    /// The joiner of a STARTTRANS that comes too late is remembered: its master may win all the same, tells of it only once, and lets it in
-    /// with ENDTRANS. The original then misses a member, and is killed for it by the next view vote.
+    /// The joiner of a late STARTTRANS is remembered. Its master may still win, describes the joiner only once, and
+    /// admits it with ENDTRANS. The original then misses a member, and is killed in the next view vote.
     package var remembersOtherJoiners = false
-    /// Quorum decreases for a node that says that it is removed only where the votes that are left before it goes are enough, and not for
-    /// others that die in the same transition. In the original what is left after a partition is quorate once one of it is removed.
+    /// Quorum decreases for a node that leaves as "removed" only if the cluster had enough votes before it left, and
+    /// not for nodes that die in the same transition. In the original, the remainder of a partition becomes quorate
+    /// once one of its nodes is removed.
     package var guardsDecrease = false
     /// CONFACK counts only when it comes from the node that joins.
     package var checksConfirmation = false
-    /// Views are cut so that they fit what a receiver reads (docs/protocol/cman.md#sizes).
+    /// Views are split to fit a receiver's buffer (docs/protocol/cman.md#sizes).
     package var fitsViews = false
-    /// What happens to a leave command while something is under way.
+    /// How a leave command is handled during a transition or while messages are unacknowledged.
     package var leaveUnderWay = LeaveUnderWay.atOnce
     /// Time is a number of whole seconds.
     package var countsWholeSeconds = false
@@ -217,7 +223,7 @@ package struct CmanProfileRules: Sendable, Hashable {
         }
     }
 
-    /// What the recorded "kernel-like" daemon does: the daemon with the switches that captures/cman/README.md lists.
+    /// The rules of the captured "kernel-like" daemon: the daemon with the switches that captures/cman/README.md lists.
     package static var recordedKernelLike: CmanProfileRules {
         var rules = CmanProfileRules(.daemon)
         rules.startTransExpectsReply = true

@@ -2,7 +2,7 @@
 package enum CmanTimer: Int, CaseIterable, Sendable {
     /// Acknowledgements are missing.
     case retransmit
-    /// Stays in STARTING, NEWCLUSTER, JOINING, JOINWAIT, JOINACK.
+    /// Limits the time in STARTING, NEWCLUSTER, JOINING, JOINWAIT and JOINACK.
     case membership
     /// NEWCLUSTER is due.
     case announcement

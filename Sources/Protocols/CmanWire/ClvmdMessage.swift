@@ -6,10 +6,9 @@ import WireFormat
 public struct ClvmdMessage: WireStructure {
     /// Prefix of the names of its fields.
     public static let protocolName: StaticString = "clvmd"
-    /// Bytes before the name of the node.
+    /// The size of the fields before the node name.
     static let fixedSize = 16
 
-    /// What a message is.
     public enum Command: UInt8, CaseIterable, Hashable, Sendable {
         case reply = 1
         case version = 2
@@ -54,18 +53,18 @@ public struct ClvmdMessage: WireStructure {
     public var status: Int32 = 0
     /// Bytes of arguments.
     public var argumentLength: UInt32 = 0
-    /// The node it is for; empty for all.
+    /// The target node; empty for all.
     public var nodeName: [UInt8] = []
     /// LOCK_LV and LOCK_VG: the kind of lock.
     public var lockCommand: UInt8 = 0
     /// LOCK_LV and LOCK_VG: flags of the lock.
     public var lockFlags: UInt8 = 0
-    /// LOCK_LV and LOCK_VG: what is locked.
+    /// LOCK_LV and LOCK_VG: the locked resource.
     public var lockName: [UInt8] = []
     /// VERSION: major, minor and patch number of the sender.
     public var version = InlineArray<3, UInt32>(repeating: 0)
-    /// The arguments of other commands, and what follows those that are taken apart: the header counts one byte of them, which is
-    /// sent although it belongs to none.
+    /// The arguments of other commands, or the bytes after the decoded ones. The header includes one byte of the
+    /// arguments, so one extra byte is sent.
     public var arguments = ByteRange()
 
     public init() {}
@@ -73,7 +72,8 @@ public struct ClvmdMessage: WireStructure {
     /// Which message it is; nil for a command that is not known.
     public var kind: Command? { Command(rawValue: command) }
 
-    /// Whether `payload`, a message of port 11 behind cman's header, is clvmd's: a known command, and the length of its arguments.
+    /// Whether `payload`, a message on port 11 after cman's header, is clvmd's: the command is known and the argument
+    /// length matches.
     public static func matches(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard payload.count > fixedSize, Command(rawValue: payload[0]) != nil else { return false }
         let argumentLength = Int(UInt32(bigEndian: payload.loadUnaligned(fromByteOffset: 12, as: UInt32.self)))

@@ -1,6 +1,6 @@
 import WireFormat
 
-/// What follows the header, by message.
+/// The body that follows the header.
 public enum CmanBody: Sendable {
     case ack(CmanAck)
     case listenReq(CmanListenQuery)

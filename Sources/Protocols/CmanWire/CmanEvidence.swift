@@ -1,6 +1,5 @@
 import WireFormat
 
-/// A set of generations.
 public struct CmanGenerations: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8
 
@@ -22,13 +21,13 @@ public struct CmanGenerations: OptionSet, Hashable, Sendable {
     public var latest: CmanGeneration? { CmanGeneration.allCases.last { contains(CmanGenerations($0)) } }
 }
 
-/// What the bytes of one datagram tell of its generation (docs/protocol/cman-messages.md#earlier-generations).
+/// The evidence that one datagram gives of its generation (docs/protocol/cman-messages.md#earlier-generations).
 public struct CmanEvidence: Sendable {
-    /// The generations that have such a datagram.
+    /// The generations that can send such a datagram.
     public var generations: CmanGenerations
-    /// What they are told by; nil when the datagram tells nothing but the header.
+    /// The distinguishing feature; nil if the header is the only evidence.
     public var reason: StaticString?
-    /// Whether it is the claim of a node that asks to join, which can be refused for it.
+    /// Whether the evidence is only the claim of a joining node, which may be refused because of it.
     public var isClaim = false
 
     private init(_ generations: CmanGenerations, _ reason: StaticString? = nil, isClaim: Bool = false) {
@@ -37,7 +36,7 @@ public struct CmanEvidence: Sendable {
         self.isClaim = isClaim
     }
 
-    /// What `datagram` tells when its header is the short one or the long one.
+    /// The evidence of `datagram`, assuming the short or the long header.
     public init(of datagram: UnsafeRawBufferPointer, hasShortHeader: Bool) {
         self.init(hasShortHeader ? .short : .long)
         let headerSize = hasShortHeader ? CmanHeader.shortSize : CmanHeader.size
@@ -76,6 +75,6 @@ public struct CmanEvidence: Sendable {
     private static let ackLength = 4
     private static let startAckLengthTo3 = 16
     private static let startAckLength = 8
-    /// Where JOINREQ has its version, from the command on.
+    /// The offset of JOINREQ's version from the command byte.
     private static let majorOffset = 12
 }

@@ -1,7 +1,7 @@
 /// A generation of the wire protocol (docs/protocol/cman-messages.md#earlier-generations).
 ///
-/// 2a and 2b call themselves by the same version number and are incompatible all the same. From 3 on the header is the same; few
-/// messages differ.
+/// 2a and 2b have the same version number, but are incompatible. From 3 on the header is the same, and few messages
+/// differ.
 public enum CmanGeneration: UInt8, CaseIterable, Hashable, Comparable, Sendable {
     /// 2004-06-24 to 2004-08-24, version 2.0.1: header of 16 bytes, acknowledgements only in messages of their own.
     case cman2a

@@ -1,21 +1,21 @@
 import WireFormat
 
-/// What every datagram begins with: 20 bytes since cman-3 (docs/protocol/cman.md#header), 16 bytes before
+/// The header of every datagram: 20 bytes since cman-3 (docs/protocol/cman.md#header), 16 bytes before
 /// (docs/protocol/cman-messages.md#earlier-generations).
 public struct CmanHeader: WireStructure, Hashable {
-    /// Bytes it takes since cman-3.
+    /// The size in bytes since cman-3.
     public static let size = 20
-    /// Bytes it takes in cman-2a and cman-2b.
+    /// The size in bytes in cman-2a and cman-2b.
     public static let shortSize = 16
 
-    /// Where the cluster number is: at another place in the short header, so that old and new nodes ignore each other.
+    /// The offset of the cluster number. It differs in the short header, so old and new nodes ignore each other.
     public static func clusterOffset(hasShortHeader: Bool) -> Int { hasShortHeader ? 2 : 6 }
 
     /// Port the message is for: 0 protocol, 1 membership, 2 service manager, others are programs'.
     public var targetPort: UInt8 = 0
     /// Port of the sender; 0 for the node itself. The short header has no place for it.
     public var sourcePort: UInt8 = 0
-    /// The sender's running number of this message; 0 only in ACK.
+    /// The sender's sequence number; 0 only in ACK.
     public var sequence: UInt16 = 0
     /// The last reliable message that was received from the target; 0 for none. Not in cman-2a.
     public var acknowledgement: UInt16 = 0
@@ -88,7 +88,7 @@ public struct CmanFlags: OptionSet, Hashable, Sendable {
     public static let noAck = CmanFlags(rawValue: 0x1_0000)
     /// Local to the sender: queue for later.
     public static let queue = CmanFlags(rawValue: 0x2_0000)
-    /// Has no single target; who is no member takes it only with `noAck`.
+    /// Has no single target. Non-members accept it only with `noAck`.
     public static let multicast = CmanFlags(rawValue: 0x8_0000)
     /// Local to the sender: send on all interfaces.
     public static let allInterfaces = CmanFlags(rawValue: 0x10_0000)
@@ -97,16 +97,17 @@ public struct CmanFlags: OptionSet, Hashable, Sendable {
     /// Local to the sender: deliver to its own programs too.
     public static let broadcastSelf = CmanFlags(rawValue: 0x40_0000)
 
-    /// All that a sender can mean by a flag; other bits are left over from something else.
+    /// All meaningful flags. Other bits are garbage.
     public static let known: CmanFlags = [.dontWait, .noAck, .queue, .multicast, .allInterfaces, .replyExpected, .broadcastSelf]
 
-    /// Whether they make sense in big-endian order only. ACK of every generation, and everything in cman-3 before 2004-11-30, has its flags
-    /// in the sender's order (docs/protocol/cman.md#byte-order, docs/protocol/cman-messages.md#earlier-generations).
+    /// Whether the flags are valid only in big-endian order. ACK of every generation, and every message of cman-3
+    /// before 2004-11-30, has its flags in the sender's order (docs/protocol/cman.md#byte-order,
+    /// docs/protocol/cman-messages.md#earlier-generations).
     public var areBigEndian: Bool {
         !Self.known.isSuperset(of: self) && Self.known.isSuperset(of: CmanFlags(rawValue: rawValue.byteSwapped))
     }
 
-    /// What the sender means by them, whatever its byte order is.
+    /// The flags, corrected for the sender's byte order.
     public var meant: CmanFlags { areBigEndian ? CmanFlags(rawValue: rawValue.byteSwapped) : self }
 
     /// By how many bits the word of cman-3 and later is shifted to fit into the byte of the short header.
@@ -115,7 +116,6 @@ public struct CmanFlags: OptionSet, Hashable, Sendable {
     @usableFromInline static let shortLabels = labels.filter { $0.mask >> UInt64(shortHeaderShift) > 0 }
         .map { FlagLabel($0.mask >> UInt64(shortHeaderShift), $0.name) }
 
-    /// The flags' names.
     public static let labels = [
         FlagLabel(0x40, "DONTWAIT"), FlagLabel(0x1_0000, "NOACK"), FlagLabel(0x2_0000, "QUEUE"), FlagLabel(0x8_0000, "MULTICAST"),
         FlagLabel(0x10_0000, "ALLINT"), FlagLabel(0x20_0000, "REPLYEXP"), FlagLabel(0x40_0000, "BCASTSELF"),

@@ -42,7 +42,7 @@ public enum CmanJoinAnswer: UInt8, Hashable, Sendable, CaseIterable {
     }
 }
 
-/// What RECONFIG changes (docs/protocol/cman-messages.md#reconfig).
+/// The parameter that RECONFIG changes (docs/protocol/cman-messages.md#reconfig).
 public enum CmanParameter: UInt8, Hashable, Sendable, CaseIterable {
     case expectedVotes = 1
     case nodeVotes = 2
@@ -94,7 +94,7 @@ public enum CmanServiceStatus: UInt8, Hashable, Sendable, CaseIterable {
 }
 
 extension CmanLeave {
-    /// What the number of a reason means.
+    /// The name of a leave reason.
     public static func name(ofReason number: UInt8) -> String { leaveReasonLabel(UInt64(number))?.description ?? "reason \(number)" }
 }
 

@@ -49,7 +49,7 @@ public enum CmanMessageKind: UInt16, CaseIterable, Hashable, Sendable {
         self.init(rawValue: UInt16(port) << 8 | UInt16(command))
     }
 
-    /// The message `command` of the port `port` in `generation`; nil for what that generation does not have.
+    /// The message `command` of `port` in `generation`; nil if that generation lacks it.
     public init?(port: UInt8, command: UInt8, in generation: CmanGeneration) {
         self.init(port: port, command: command)
         guard exists(in: generation) else { return nil }

@@ -14,7 +14,7 @@ public struct CmanPacket: WireStructure {
     public var header = CmanHeader()
     /// The message.
     public var body = CmanBody.data
-    /// Of a program's message its bytes, of any other what follows its last field; by position in the datagram.
+    /// The range of an application's payload, or of the bytes after the last field of any other message.
     public var payload = ByteRange()
 
     /// An empty packet of the last generation.
@@ -38,7 +38,8 @@ public struct CmanPacket: WireStructure {
         case CmanPort.protocol, CmanPort.membership:
             body = CmanMessageKind(port: port, command: command, in: generation).map(CmanBody.init) ?? .unknown(command: command)
         case CmanPort.serviceManager:
-            // Programs of the userland of 2005 use the same port in their own format: what does not fit exactly is data.
+            // The userland of 2005 uses the same port with its own format, so anything that does not match exactly is
+            // data.
             let message = UnsafeRawBufferPointer(rebasing: datagram[headerSize...])
             if CmanServiceManagerMessage.matches(message) {
                 body = CmanMessageKind(port: port, command: command).map(CmanBody.init) ?? .data
@@ -48,16 +49,16 @@ public struct CmanPacket: WireStructure {
         }
     }
 
-    /// Reads a whole datagram of `generation`. It allocates nothing for messages without lists and texts.
+    /// Reads a whole datagram of `generation`. It allocates nothing for messages without lists or strings.
     ///
-    /// Throws a `WireError` that names field and offset when a field is missing or cannot be.
+    /// Throws a `WireError` that names the field and offset if a field is missing or invalid.
     public init(reading datagram: UnsafeRawBufferPointer, of generation: CmanGeneration = .cman5) throws(WireError) {
         self.init(shapeOf: datagram, of: generation)
         var reader = WireReader(datagram)
         try visit(&reader)
     }
 
-    /// Writes header and message into `buffer`, `payload` behind them, and returns how many bytes that takes.
+    /// Writes the header, the body and `payload` into `buffer`, and returns the total size.
     public mutating func write(
         into buffer: UnsafeMutableRawBufferPointer,
         payload: UnsafeRawBufferPointer? = nil
@@ -80,7 +81,7 @@ public struct CmanPacket: WireStructure {
         }
     }
 
-    /// The byte that ports 0 and 1 tell their messages apart by; the service manager has it inside its own header.
+    /// The command byte of ports 0 and 1. The service manager has it inside its own header.
     @inlinable
     mutating func visitCommand<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         var command: UInt8

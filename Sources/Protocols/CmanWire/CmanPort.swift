@@ -1,4 +1,4 @@
-/// Ports that are not programs' own (docs/protocol/cman-services.md#ports).
+/// Well-known ports (docs/protocol/cman-services.md#ports).
 public enum CmanPort {
     /// ACK, LISTENREQ, PORTCLOSED, BARRIER.
     public static let `protocol`: UInt8 = 0
@@ -17,7 +17,7 @@ public enum CmanPort {
     /// LVM's simple lock manager.
     public static let simpleLockManager: UInt8 = 12
 
-    /// Who is known to use `port`; nil when nobody is.
+    /// The known user of `port`, if any.
     public static func user(of port: UInt8) -> StaticString? {
         switch port {
         case `protocol`: "protocol"

@@ -1,9 +1,9 @@
 import WireFormat
 
-/// An address inside a message: the sender's C socket address as it lies in memory (docs/protocol/cman.md#addresses).
+/// An address inside a message: the memory image of the sender's C socket address (docs/protocol/cman.md#addresses).
 ///
-/// IPv4 takes 16 bytes, IPv6 takes 28. Only JOINREQ says which; everywhere else the length is a property of the cluster. The
-/// family, which stands first, tells the same, in whichever byte order the sender has, and is what reading goes by.
+/// IPv4 takes 16 bytes, IPv6 takes 28. Only JOINREQ states the length; elsewhere it is a property of the cluster. The
+/// reader derives it from the family, which comes first, in either byte order.
 public struct CmanSocketAddress: WireStructure, Hashable {
     /// Bytes of an IPv4 address.
     public static let ipv4Length = 16
@@ -43,14 +43,14 @@ public struct CmanSocketAddress: WireStructure, Hashable {
     /// Bytes it takes on the wire.
     public var length: Int { isIPv6 ? Self.ipv6Length : Self.ipv4Length }
 
-    /// Where datagrams to it go.
     public var endpoint: Endpoint {
         guard isIPv6 else { return Endpoint(IPAddress(ipv4: UInt32(truncatingIfNeeded: low)), port) }
         let bytes = (0..<16).map { UInt8(truncatingIfNeeded: ($0 < 8 ? high : low) >> (56 - 8 * UInt64($0 % 8))) }
         return Endpoint(IPAddress(networkBytes: bytes) ?? IPAddress(ipv4: 0), port)
     }
 
-    /// Whether both are one address for a receiver: it compares everything but the family, which is in the sender's byte order.
+    /// Whether a receiver treats both as the same address. It compares everything but the family, which is in the
+    /// sender's byte order.
     public func matches(_ other: CmanSocketAddress) -> Bool {
         var copy = other
         copy.family = family

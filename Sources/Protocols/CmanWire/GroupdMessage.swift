@@ -5,10 +5,9 @@ import WireFormat
 public struct GroupdMessage: WireStructure {
     /// Prefix of the names of its fields.
     public static let protocolName: StaticString = "groupd"
-    /// Bytes it takes; every message is as long.
+    /// The size of every message, in bytes.
     public static let size = 88
 
-    /// What a message is.
     public enum Kind: UInt8, CaseIterable, Hashable, Sendable {
         case joinRequest = 1
         case joinReply = 2
@@ -53,7 +52,7 @@ public struct GroupdMessage: WireStructure {
     public var status: UInt8 = 0
     /// Level of the group, 0 to 3; groups of one level recover before those of the next.
     public var level: UInt16 = 0
-    /// The node it is for; 0 for all.
+    /// The target node; 0 for all.
     public var targetID: Int32 = 0
     /// Number of the requester's event; replies repeat it.
     public var eventID: UInt32 = 0
@@ -74,7 +73,7 @@ public struct GroupdMessage: WireStructure {
     /// Name of the group, up to its NUL.
     public var name: [UInt8] { Self.text(nameField) }
 
-    /// What the joining or leaving program tells the others, or the name of a barrier, up to its NUL.
+    /// The info string of the joining or leaving program, or the name of a barrier, up to its NUL.
     public var info: [UInt8] { Self.text(infoField) }
 
     private static func text(_ field: InlineArray<32, UInt8>) -> [UInt8] {
@@ -86,7 +85,7 @@ public struct GroupdMessage: WireStructure {
         return text
     }
 
-    /// Whether `payload`, a message of port 2 behind cman's header, is groupd's: its length and the ranges of its fields say so.
+    /// Whether `payload`, a message on port 2 after cman's header, is groupd's, judging by its length and field ranges.
     public static func matches(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard payload.count == size, let message = try? GroupdMessage(reading: payload) else { return false }
         return message.kind != nil && message.status <= CmanServiceStatus.wait.rawValue && message.level < 4 && message.targetID >= 0

@@ -1,15 +1,15 @@
 import WireFormat
 
-/// JOINREQ: a node asks to be let in (docs/protocol/cman-messages.md#joinreq).
+/// JOINREQ: a node requests admission (docs/protocol/cman-messages.md#joinreq).
 public struct CmanJoinRequest: Sendable {
     /// Major version that all members of cman-5 must have.
     public static let majorVersion: UInt32 = 5
-    /// Minor and patch version of the last release; nobody compares them.
+    /// The minor and patch version of the last release. No receiver compares them.
     public static let minorVersion: UInt32 = 0
     public static let patchVersion: UInt32 = 1
     /// Longest name of a node.
     public static let maximumNameLength = 254
-    /// Most addresses of a node (docs/protocol/cman.md#transport).
+    /// The maximum number of addresses per node (docs/protocol/cman.md#transport).
     public static let maximumAddresses = 10
     /// Longest usable name of a cluster: with 16 bytes the field has no terminator, and members compare on into the address.
     public static let maximumClusterNameLength = 15
@@ -31,7 +31,7 @@ public struct CmanJoinRequest: Sendable {
     @usableFromInline var clusterNameField = InlineArray<16, UInt8>(repeating: 0)
     /// Its addresses, one per interface.
     public var addresses: [CmanSocketAddress] = []
-    /// The bytes of the addresses when their length is one that no address has; such a request is read in order to be refused.
+    /// The raw addresses, if their length is invalid. Such a request must still be read so that it can be refused.
     public var unreadAddresses: [UInt8] = []
     @usableFromInline var unreadCount: UInt16 = 0
     /// Its name.
@@ -39,7 +39,7 @@ public struct CmanJoinRequest: Sendable {
 
     public init() {}
 
-    /// The cluster's name up to its NUL; setting a longer one than 16 bytes cuts it.
+    /// The cluster's name up to its NUL. The setter truncates to 16 bytes.
     public var clusterName: [UInt8] {
         get {
             var text: [UInt8] = []
@@ -57,7 +57,7 @@ public struct CmanJoinRequest: Sendable {
     @inlinable
     mutating func visit<V: WireVisitor>(_ visitor: inout V, of generation: CmanGeneration) throws(WireError) {
         try visitor.field("votes", &votes)
-        // A length of nothing makes no bytes of any number of addresses.
+        // With an address length of 0, any number of addresses takes no bytes, so the count is kept separately.
         var count = addresses.isEmpty ? unreadCount : UInt16(truncatingIfNeeded: addresses.count)
         try visitor.field("num_addr", &count, order: .little, .decimal)
         try visitor.field("expected_votes", &expectedVotes, order: .little, .decimal)

@@ -52,7 +52,7 @@ public struct CmanJoinAck: WireStructure {
     }
 }
 
-/// ENDTRANS: what the members agreed on (docs/protocol/cman-messages.md#endtrans).
+/// ENDTRANS: the outcome of a transition (docs/protocol/cman-messages.md#endtrans).
 public struct CmanEndTrans: WireStructure {
     @usableFromInline var pad1: UInt8 = 0
     @usableFromInline var pad2: UInt16 = 0
@@ -137,7 +137,7 @@ public struct CmanStartAck: Sendable {
 public struct CmanNewCluster: Sendable {
     /// The lower value wins.
     public var value: UInt32 = 0
-    /// Whether it has a value: before 2004-09-08, in cman-2a and some of cman-2b, the command was all
+    /// Whether it has a value. Before 2004-09-08, in cman-2a and some of cman-2b, the message was only the command
     /// (docs/protocol/cman-messages.md#earlier-generations).
     public var hasValue = true
 
@@ -155,7 +155,7 @@ public struct CmanNewCluster: Sendable {
     }
 }
 
-/// NODEDOWN: a node is no member any more (docs/protocol/cman-messages.md#nodedown).
+/// NODEDOWN: a node is no longer a member (docs/protocol/cman-messages.md#nodedown).
 public struct CmanNodeDown: WireStructure {
     /// Leave reason.
     public var reason: UInt8 = 0

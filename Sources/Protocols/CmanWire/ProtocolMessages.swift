@@ -1,11 +1,11 @@
 import WireFormat
 
-/// ACK: says that `acknowledgement` of its header arrived, or in cman-2a, whose header has none, its own `sequence`
-/// (docs/protocol/cman-messages.md#ack and #earlier-generations).
+/// ACK: acknowledges the `acknowledgement` in its header. In cman-2a, whose header lacks that field, it acknowledges
+/// its own `sequence` (docs/protocol/cman-messages.md#ack and #earlier-generations).
 public struct CmanAck: Sendable {
     /// Target port of the message that is acknowledged.
     public var remotePort: UInt8 = 0
-    /// Bit 0: nobody listens on that port. Daemons say the opposite.
+    /// Bit 0: the port has no listener. Daemons invert this bit.
     public var status: UInt8 = 0
     @usableFromInline var pad: UInt8 = 0
     /// In cman-2a: number of the message that arrived.
@@ -32,7 +32,7 @@ public struct CmanListenQuery: WireStructure {
     /// In LISTENRESP: 1 when a program listens.
     public var listening: UInt8 = 0
     @usableFromInline var pad: UInt8 = 0
-    /// Chosen by who asks, returned untouched.
+    /// Chosen by the requester, and returned unchanged.
     public var tag: UInt16 = 0
 
     public init() {}
@@ -74,7 +74,7 @@ public struct CmanBarrierMessage: WireStructure {
 
     public init() {}
 
-    /// The barrier's name; setting a longer one cuts it.
+    /// The barrier's name. The setter truncates a longer one.
     public var name: [UInt8] {
         get {
             var text: [UInt8] = []

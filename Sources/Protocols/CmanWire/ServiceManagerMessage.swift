@@ -26,8 +26,8 @@ public struct CmanServiceManagerMessage: WireStructure {
 
     public init() {}
 
-    /// Whether `message`, from its type on, is one of the service manager's: as long as its length says, or a reply, whose length is
-    /// whatever was on its sender's stack.
+    /// Whether `message`, starting at its type, is the service manager's: its length field matches, or it is a reply,
+    /// in which that field is uninitialised.
     public static func matches(_ message: UnsafeRawBufferPointer) -> Bool {
         guard message.count >= headerSize, let kind = CmanMessageKind(port: CmanPort.serviceManager, command: message[0]) else {
             return false
@@ -53,7 +53,7 @@ public struct CmanServiceManagerMessage: WireStructure {
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("type", &type, .labelled(CmanMessageKind.serviceManagerLabel))
-        // Most replies are built on the stack, and nobody sets more of them than type, status and event id. JOIN_REP adds two ids
+        // Most replies are built on the stack, with only type, status and event id set. JOIN_REP adds two ids
         // (docs/protocol/cman-services.md#messages).
         let isUnset = kind?.isUnsetServiceReply ?? false
         let isJoinReply = kind == .joinReply

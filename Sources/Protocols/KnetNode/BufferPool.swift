@@ -1,6 +1,6 @@
-/// Memory for messages that are put together, which is used again. All peers of a host share it, and an idle host has none.
+/// Reusable buffers for reassembly. All peers of a host share the pool, and an idle host holds no buffers.
 struct BufferPool: Sendable {
-    /// Buffers that are kept: a ring's members send one after the other.
+    /// A few buffers are enough, because the members of a ring send in turn.
     private static let limit = 4
 
     private var buffers: [[UInt8]] = []
@@ -15,7 +15,7 @@ struct BufferPool: Sendable {
         if buffers.count < Self.limit { buffers.append(buffer) }
     }
 
-    /// Gives the memory back when none was taken since the last call.
+    /// Frees the buffers if none was used since the last call.
     mutating func releaseUnused() {
         if !isInUse { buffers = [] }
         isInUse = false

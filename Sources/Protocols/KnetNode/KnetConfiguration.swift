@@ -1,7 +1,7 @@
 import EngineKit
 import WireFormat
 
-/// Everything a knet host has to be told.
+/// The settings of a knet host.
 public struct KnetConfiguration: Sendable {
     /// Another host.
     public struct Peer: Sendable, Hashable {
@@ -17,28 +17,28 @@ public struct KnetConfiguration: Sendable {
         }
     }
 
-    /// Why there is no host with a configuration.
+    /// Why a configuration is invalid.
     public enum Failure: Error, Hashable, Sendable {
-        /// A host is there twice, or is this one.
+        /// A peer is listed twice, or has this host's id.
         case repeatedHost(UInt16)
-        /// A host has no link, more than `linkLimit`, or more than `links` tells of.
+        /// A host has no link, more than `linkLimit`, or more than `links` configures.
         case links(host: UInt16, count: Int)
-        /// Two links to a host have one address and port, so that its data could have come over either.
+        /// Two links to a host have the same address and port, so their data cannot be distinguished.
         case repeatedEndpoint(host: UInt16, Endpoint)
-        /// No interface carries so few bytes, or so many.
+        /// The MTU is out of range.
         case interfaceMTU(Int)
     }
 
-    /// Links that two hosts can have (KNET_MAX_LINK).
+    /// The maximum number of links between two hosts (KNET_MAX_LINK).
     public static let linkLimit = 8
 
     /// Id of this host.
     public var hostID: UInt16
     /// The other hosts.
     public var peers: [Peer]
-    /// By the number of the link.
+    /// Indexed by link number.
     public var links: [KnetLinkSettings]
-    /// Which of several links messages take.
+    /// How messages are distributed over several links.
     public var linkMode: KnetLinkMode
     /// How packets are protected.
     public var security: KnetSecurity

@@ -4,41 +4,41 @@ import WireFormat
 
 /// Where a datagram goes.
 public struct KnetDestination: Sendable, Hashable {
-    /// Number of the link; it leaves through the socket that is bound to this host's end of it, or the peer refuses it.
+    /// The link number. The datagram must be sent from the socket bound to this host's end of the link, or the peer
+    /// refuses it.
     public var link: UInt8
     /// The peer's end.
     public var endpoint: Endpoint
 }
 
-/// What a host tells of the others.
+/// The events that a host reports.
 public enum KnetEvent: Sendable {
-    /// `host` sent a message, whose bytes lie in the range.
+    /// `host` sent the message in the range.
     case received(ByteRange, from: UInt16)
-    /// `host` sent a message that is compressed; its bytes lie in the range. Whoever runs the host opens it, or says that it cannot.
+    /// `host` sent the compressed message in the range. The caller decompresses it, or reports that it cannot.
     case compressed(ByteRange, by: KnetCompression, from: UInt16)
-    /// A link works. It carries small packets at once, and larger ones when `packetSize` says so.
+    /// A link is up. It carries small packets at once, and larger ones after the `packetSize` event.
     case linkUp(host: UInt16, link: UInt8)
     /// No pong came in time.
     case linkDown(host: UInt16, link: UInt8)
-    /// Packets over the link carry so many bytes of data from now on.
+    /// The payload size of packets on the link has changed.
     case packetSize(Int, host: UInt16, link: UInt8)
-    /// A datagram was not taken.
     case refused(KnetRefusal, from: Endpoint)
 }
 
-/// Why a datagram was not taken.
+/// Why a datagram was refused.
 public enum KnetRefusal: Error, Sendable, Equatable {
-    /// No key confirms it.
+    /// No key authenticates it.
     case unconfirmed
-    /// It is no knet packet.
+    /// It is not a knet packet.
     case malformed(WireError)
     /// It claims to be of a host that is not configured.
     case unknownHost(UInt16)
-    /// It comes from elsewhere than the host's links, or names a link that is not there.
+    /// Its source is not one of the host's links, or it names a link that does not exist.
     case wrongLink(host: UInt16)
     /// Numbers or sizes of fragments contradict each other.
     case contradictoryFragment(host: UInt16)
-    /// It is compressed in a way that is not spoken, or its compressed bytes are damaged.
+    /// Its compression method is not supported, or the compressed data is corrupt.
     case compressed(host: UInt16, by: UInt8)
 }
 
@@ -57,7 +57,7 @@ extension KnetRefusal: CustomStringConvertible {
     }
 }
 
-/// A link as it stands.
+/// The current state of a link.
 public struct KnetLinkStatus: Sendable, Hashable {
     /// Id of the peer.
     public var host: UInt16
@@ -67,9 +67,9 @@ public struct KnetLinkStatus: Sendable, Hashable {
     public var endpoint: Endpoint
     /// Whether data goes over it.
     public var isUp: Bool
-    /// Average time of a ping and its pong; zero while the link is down.
+    /// The average round-trip time of pings; zero while the link is down.
     public var latency: Interval
-    /// The largest IP packet that is known to come through, in bytes.
+    /// The largest IP packet that is known to get through, in bytes.
     public var pathMTU: Int
     /// Bytes of data in one packet.
     public var packetSize: Int

@@ -1,17 +1,16 @@
 import EngineKit
 import WireFormat
 
-/// One link to a peer: whether it works, how long a packet takes over it and how large it may be (docs/protocol/knet.md#links).
+/// One link to a peer: its state, latency and path MTU (docs/protocol/knet.md#links).
 struct KnetLink: Sendable {
     /// The peer's end.
     let endpoint: Endpoint
-    /// What it has in common with the other links of its number.
+    /// Shared by all links with the same number.
     private(set) var settings: KnetLinkSettings
-    /// Whether enough pongs came, and the latest in time.
+    /// Whether enough pongs have arrived, and the link has not timed out since.
     private(set) var isUp = false
-    /// How large packets may be.
     var discovery: PathDiscovery
-    /// Average time of a ping and its pong.
+    /// The average round-trip time of pings.
     private(set) var latency = Interval.zero
 
     private var samples = 0
@@ -22,14 +21,13 @@ struct KnetLink: Sendable {
     private var lastSign: Instant?
     private var nextPing = Instant.zero
 
-    /// A link to `endpoint` over which nothing has come.
     init(to endpoint: Endpoint, _ settings: KnetLinkSettings) {
         self.endpoint = endpoint
         self.settings = settings
         discovery = PathDiscovery(smallest: PacketSizes.smallestMTU(endpoint.address.family), largest: settings.interfaceMTU)
     }
 
-    /// When `takeDuePing`, `expire` or the search for the path MTU have something to do.
+    /// The next deadline of `takeDuePing`, `expire` or path MTU discovery.
     var deadline: Instant {
         var next = nextPing
         if let end { next = min(next, end) }
@@ -37,13 +35,12 @@ struct KnetLink: Sendable {
         return next
     }
 
-    /// When the link is down unless the peer gives a sign. A slow way gets more time (`threads_heartbeat.c:194@kn125`).
+    /// When the link times out. A link with high latency gets more time (`threads_heartbeat.c:194@kn125`).
     private var end: Instant? { lastSign.map { $0 + settings.timers.pingTimeout + latency * 2 } }
 
     /// Sends the next ping at once.
     mutating func pingAtOnce() { nextPing = .zero }
 
-    /// The interfaces of the link's network carry IP packets of `mtu` bytes from now on.
     mutating func setInterfaceMTU(_ mtu: Int, at now: Instant) {
         settings.interfaceMTU = mtu
         discovery.setLargest(mtu, at: now)
@@ -63,10 +60,11 @@ struct KnetLink: Sendable {
         return takeDuePing(at: now)
     }
 
-    /// A pong came, `roundTrip` after its ping; `isKnown` tells whether the peer knows this host. Says whether the link has come up by it.
+    /// Handles a pong; `isKnown` is whether the peer has registered this host's restart. Returns whether the link came
+    /// up.
     mutating func pongCame(roundTrip: Interval, isKnown: Bool, at now: Instant) -> Bool {
         lastSign = now
-        // Too late is as good as never. A time from before the first ping is none of this host.
+        // Ignore a late pong, and a timestamp that cannot be this host's.
         guard .zero...settings.timers.pingTimeout ~= roundTrip else { return false }
         samples = min(samples + 1, max(1, settings.timers.pingPrecision))
         latency = (latency * Int64(samples - 1) + roundTrip) / Int64(samples)
@@ -75,8 +73,8 @@ struct KnetLink: Sendable {
         return pongs > settings.timers.pongCount && isKnown ? raise(at: now) : false
     }
 
-    /// Data came. Where pongs come, too, the peer has found already that the link works (`threads_rx.c:330@kn`). Says whether the link has
-    /// come up by it.
+    /// Handles received data. If pongs arrive too, the peer has already found the link working (`threads_rx.c:330@kn`).
+    /// Returns whether the link came up.
     mutating func dataCame(isKnown: Bool, at now: Instant) -> Bool {
         guard isUp || pongs > 0 && isKnown else { return false }
         lastSign = now
@@ -89,7 +87,7 @@ struct KnetLink: Sendable {
         return true
     }
 
-    /// Whether the link went down because the peer's time for a sign is over.
+    /// Takes the link down if it has timed out, and returns whether it did.
     mutating func expire(at now: Instant) -> Bool {
         guard let end, end <= now else { return false }
         lastSign = nil

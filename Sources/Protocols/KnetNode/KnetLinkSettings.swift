@@ -1,4 +1,4 @@
-/// Which of several working links to a host a message takes (`totem.link_mode`; docs/protocol/knet.md#several-links).
+/// Which of several working links to a host carry a message (`totem.link_mode`; docs/protocol/knet.md#several-links).
 public enum KnetLinkMode: String, Sendable, Hashable, CaseIterable {
     /// The one with the highest priority; of several with the same, the one with the lowest number.
     case passive
@@ -8,14 +8,13 @@ public enum KnetLinkMode: String, Sendable, Hashable, CaseIterable {
     case roundRobin = "rr"
 }
 
-/// What the links of one number have in common, whoever they lead to.
+/// The settings shared by the links with one number, to all peers.
 public struct KnetLinkSettings: Sendable, Hashable {
-    /// With `KnetLinkMode.passive`, higher ones are taken first (`knet_link_priority`).
+    /// With `KnetLinkMode.passive`, higher values are preferred (`knet_link_priority`).
     public var priority: UInt8 = 1
-    /// Times and counts.
     public var timers: KnetTimers
-    /// The largest IP packet that the network's interfaces carry, in bytes. Larger ones are neither sent nor acknowledged, even where they
-    /// come through, as over the loopback interface between programs that will talk over a real network later.
+    /// The MTU of the network's interfaces, in bytes. Larger packets are neither sent nor acknowledged even if they get
+    /// through, as they do over loopback between programs that will later use a real network.
     public var interfaceMTU: Int
 
     /// Links with `timers` over interfaces that carry IP packets of `interfaceMTU` bytes.

@@ -2,38 +2,37 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// A host of knet without I/O: it holds links to other hosts, finds out how large packets may be, splits messages, protects them, and puts
-/// together what the others send (docs/protocol/knet.md).
+/// A knet host without I/O. It maintains links to its peers, discovers path MTUs, and fragments, encrypts and
+/// reassembles messages (docs/protocol/knet.md).
 ///
-/// It takes datagrams, time and messages, and gives datagrams and events. Whoever runs it binds a socket for each link to this host's end
-/// of it, and forbids the kernel to split packets, because probes of the path MTU would come through otherwise.
+/// Its inputs are datagrams, time and messages; its outputs are datagrams and events. The caller binds one socket per
+/// link to this host's end, and disables IP fragmentation, which would let every path MTU probe through.
 ///
-/// A host is small, some 5 KB and 16 KB for each peer, so that a process can run many. They may share a `KnetEnvelope` and one `Output`.
+/// A host needs about 5 KB, plus 16 KB per peer, so a process can run many. They may share a `KnetEnvelope` and one
+/// `Output`.
 public struct KnetNode: NodeEngine {
-    /// What its calls want done.
     public typealias Output = Effects<KnetDestination, KnetEvent>
 
     /// Its id.
     public let hostID: UInt16
-    /// How packets are protected. A change counts from the next packet on.
+    /// How packets are protected. A change applies from the next packet.
     public var security: KnetSecurity
 
-    /// Which of several links messages take.
     let linkMode: KnetLinkMode
-    /// By the number of the link.
+    /// Indexed by link number.
     private(set) var links: [KnetLinkSettings]
     var peers: [KnetPeer]
-    /// Number of the latest message; 0 before the first, and never again.
+    /// The sequence number of the latest message; 0 only before the first.
     var sequence: UInt16 = 0
     var writer: PacketWriter
     var buffers = BufferPool()
     /// Packets of the message that is being sent.
     var packets: [ByteRange] = []
-    /// Room for a packet that is decrypted.
+    /// The buffer for a decrypted packet.
     var opened: [UInt8] = []
 
-    /// A host that begins with the first call of `advance`, which is due at once. `salts` makes the salts of encrypted packets; outside
-    /// tests it is the system's random source.
+    /// The host starts with the first call of `advance`, which is due immediately. `salts` generates the salts of
+    /// encrypted packets; outside tests it is the system's random source.
     public init(
         configuration: KnetConfiguration,
         salts: some RandomNumberGenerator & Sendable
@@ -47,18 +46,18 @@ public struct KnetNode: NodeEngine {
         writer = PacketWriter(salts: salts)
     }
 
-    /// Begins anew, whoever spoke with this id before: every peer is told to forget what it knows of the host's packets, and messages count
-    /// from 1 again.
+    /// Restarts the host: every peer is made to reset its receive window for this id, and sequence numbers start from 1
+    /// again.
     ///
-    /// Who has spoken for a host that now speaks for itself again calls it once more, carries the effects out, and falls silent: otherwise
-    /// the peers take that host's first packets for copies of what they have.
+    /// To hand the id back to the real host, call this once more, carry out the effects and stop sending. Otherwise the
+    /// peers drop that host's first packets as duplicates.
     public mutating func beginAnew(at now: Instant, into effects: inout Output) {
         sequence = 0
         for peer in peers.indices { peers[peer].beginAnew() }
         advance(to: now, into: &effects)
     }
 
-    /// From now on `new` are the other hosts. What is known of those that stay as they are is kept. When it throws, nothing has changed.
+    /// Replaces the peers, keeping the state of unchanged ones. If it throws, nothing has changed.
     public mutating func setPeers(_ new: [KnetConfiguration.Peer]) throws(KnetConfiguration.Failure) {
         try KnetConfiguration(hostID: hostID, peers: new, links: links).validate()
         peers = new.map { configuration in
@@ -68,8 +67,8 @@ public struct KnetNode: NodeEngine {
         }
     }
 
-    /// The interfaces of the links with `number` carry IP packets of `mtu` bytes from now on; packets that are too large are not sent any
-    /// more, and the path MTU is searched for again. When it throws, nothing has changed.
+    /// Sets the interface MTU of the links with `number`. Larger packets are no longer sent, and path MTU discovery
+    /// restarts. If it throws, nothing has changed.
     public mutating func setInterfaceMTU(
         _ mtu: Int,
         ofLink number: Int,
@@ -89,7 +88,7 @@ public struct KnetNode: NodeEngine {
         advance(to: now, into: &effects)
     }
 
-    /// Every link as it stands.
+    /// The current state of every link.
     public var status: [KnetLinkStatus] {
         peers.flatMap { peer in
             peer.links.enumerated().map { number, link in

@@ -2,11 +2,11 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// Another host: its links, and what has come from it.
+/// Another host: its links and its receive state.
 struct KnetPeer: Sendable {
-    /// A peer forgets the packets of somebody who had this host's id before when the number in its pings *becomes* 0
-    /// (docs/protocol/knet.md#duplicates). So it gets pings with another number and with 0 until it has answered one after the other, over
-    /// whatever link.
+    /// A peer resets its receive window for this host's id when the sequence number in pings *changes to* 0
+    /// (docs/protocol/knet.md#duplicates). So it is sent pings with a non-zero number and with 0, until it has answered
+    /// both in that order, on any link.
     private enum Beginning {
         case unknown
         case numberIsAnswered
@@ -15,17 +15,17 @@ struct KnetPeer: Sendable {
 
     /// Its id.
     let id: UInt16
-    /// By number.
+    /// Indexed by link number.
     private(set) var links: [KnetLink]
     /// Which of its packets have been delivered.
     var window = KnetReceiveWindow()
-    /// Those of which fragments are missing.
+    /// Packets with missing fragments.
     var reassembly = Reassembly()
-    /// The links that the message at hand takes, a bit for each number.
+    /// The links for the current message, one bit per link number.
     private(set) var route: UInt8 = 0
 
     private var beginning = Beginning.unknown
-    /// The link that took the latest message, with `KnetLinkMode.roundRobin`.
+    /// The link that carried the latest message, with `KnetLinkMode.roundRobin`.
     private var latest = -1
 
     init(_ configuration: KnetConfiguration.Peer, _ settings: [KnetLinkSettings]) {
@@ -34,7 +34,7 @@ struct KnetPeer: Sendable {
         setLinks(configuration.links, settings)
     }
 
-    /// From now on it is reached by `endpoints`. Links that stay as they are go on as they are.
+    /// Replaces the links, keeping the state of unchanged ones.
     mutating func setLinks(_ endpoints: [Endpoint], _ settings: [KnetLinkSettings]) {
         links = endpoints.indices.map { number in
             if links.indices.contains(number), links[number].endpoint == endpoints[number] { return links[number] }
@@ -48,22 +48,22 @@ struct KnetPeer: Sendable {
         _modify { yield &links[link] }
     }
 
-    /// Whether any link works, so that what comes from it can be answered.
+    /// Whether any link is up, so that the peer can be answered.
     var isReachable: Bool { links.contains(where: \.isUp) }
 
     // MARK: That this host began anew
 
-    /// This host begins anew, and the peer is to forget what it knows of it.
+    /// This host has restarted, so the peer must reset its receive window.
     mutating func beginAnew() {
         beginning = .unknown
         for link in links.indices { links[link].pingAtOnce() }
     }
 
-    /// Whether the peer knows that this host began anew. Data would be lost to a peer that takes this host for another one, and pings may
-    /// tell the number of the latest message only then.
+    /// Whether the peer has registered this host's restart. Until then it would drop data as duplicates, and pings must
+    /// not carry the latest sequence number.
     var knowsBeginning: Bool { beginning == .known }
 
-    /// It has answered a ping that told `sequence`.
+    /// Records the pong for a ping that carried `sequence`.
     mutating func hasAnswered(_ sequence: UInt16) {
         switch beginning {
         case .unknown where sequence != 0: beginning = .numberIsAnswered
@@ -74,7 +74,7 @@ struct KnetPeer: Sendable {
 
     // MARK: The way of a message
 
-    /// Chooses the links that the next message takes (`host.c:662-727@kn125`).
+    /// Chooses the links for the next message (`host.c:662-727@kn125`).
     mutating func chooseRoute(_ mode: KnetLinkMode) {
         route = 0
         guard knowsBeginning else { return }
@@ -97,7 +97,7 @@ struct KnetPeer: Sendable {
         }
     }
 
-    /// Forgets what has come.
+    /// Resets the receive state.
     mutating func forget(to buffers: inout BufferPool) {
         window.reset()
         reassembly.removeAll(to: &buffers)

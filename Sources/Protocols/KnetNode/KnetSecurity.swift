@@ -4,9 +4,9 @@ import TotemSecurity
 ///
 /// While a cluster changes its key or cipher, its hosts have two configurations: they send with one and accept both.
 public struct KnetSecurity: Sendable {
-    /// What is sent is sealed with it; nil for clear text.
+    /// Protects outgoing packets; nil for plaintext.
     public var active: KnetEnvelope?
-    /// What is accepted, too, when `active` does not fit.
+    /// Also accepted, if `active` does not match.
     public var alternative: KnetEnvelope?
     /// Whether packets without an envelope are accepted.
     public var acceptsClearText: Bool
@@ -14,17 +14,17 @@ public struct KnetSecurity: Sendable {
     /// Clear text in both directions.
     public static let none = KnetSecurity(active: nil, acceptsClearText: true)
 
-    /// Sends with `active`, accepts it and `alternative`, and clear text only if that is said.
+    /// Sends with `active`, and accepts it and `alternative`. Plaintext is accepted only if `acceptsClearText` is set.
     public init(active: KnetEnvelope?, alternative: KnetEnvelope? = nil, acceptsClearText: Bool = false) {
         self.active = active
         self.alternative = alternative
         self.acceptsClearText = acceptsClearText
     }
 
-    /// Whether anything is to be opened with a key.
     var hasKey: Bool { active != nil || alternative != nil }
 
-    /// The packet in `datagram`; nil when it is not accepted. It lies in `room`, which is at least as long, or in the datagram itself.
+    /// The packet in `datagram`; nil if it is refused. The result points into `room`, which must be at least as long,
+    /// or into the datagram.
     func open(_ datagram: UnsafeRawBufferPointer, to room: UnsafeMutableRawBufferPointer) -> UnsafeRawBufferPointer? {
         if let packet = active?.open(datagram, to: room) { return packet }
         if let packet = alternative?.open(datagram, to: room) { return packet }

@@ -3,10 +3,10 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// What goes over links besides messages: pings, and probes of the path MTU (docs/protocol/knet.md#links).
+/// Link maintenance: pings and path MTU probes (docs/protocol/knet.md#links).
 extension KnetNode {
-    /// After every 8191 messages tells the current number over every link, so that nobody falls out of step who got none of them
-    /// (docs/protocol/knet.md#duplicates).
+    /// Announces the current sequence number on every link after each 8191 messages, so that a peer that received none
+    /// of them stays in step (docs/protocol/knet.md#duplicates).
     mutating func tellNumberIfDue(at now: Instant, into effects: inout Output) {
         guard sequence.isMultiple(of: 8191) else { return }
         for peer in peers.indices where peers[peer].knowsBeginning {
@@ -16,7 +16,8 @@ extension KnetNode {
         }
     }
 
-    /// Sends the regular ping of a link; a peer that takes this host for another one gets two that change its mind (`KnetPeer`).
+    /// Sends a link's periodic ping. A peer that has not registered this host's restart gets the two pings that reset
+    /// its window (`KnetPeer`).
     mutating func ping(_ peer: Int, _ link: Int, at now: Instant, into effects: inout Output) {
         let isKnown = peers[peer].knowsBeginning
         if !isKnown { transmit(.ping(KnetPing(link: link, sequence: 1, isTimed: true, at: now)), to: peer, link, into: &effects) }
@@ -24,8 +25,8 @@ extension KnetNode {
         transmit(.ping(KnetPing(link: link, sequence: number, isTimed: true, at: now)), to: peer, link, into: &effects)
     }
 
-    /// Sends the pings of links that are up which would be due by `limit`, so that this host need not wake up for them. They come at most
-    /// twice as often by that.
+    /// Sends early the pings that would be due by `limit` on links that are up, which saves a wakeup. This at most
+    /// doubles the ping rate.
     package mutating func pingAhead(until limit: Instant, at now: Instant, into effects: inout Output) {
         var hasPinged = false
         for peer in peers.indices {
@@ -37,11 +38,11 @@ extension KnetNode {
         if hasPinged { buffers.releaseUnused() }
     }
 
-    /// Brings every link up at both ends within a round trip, after this host was away: one lost ping takes a link down, and regular pings
-    /// need half the token timeout to raise it.
+    /// Brings every link up at both ends within a round trip, after this host was away: one lost ping takes a link
+    /// down, and regular pings need half the token timeout to raise it.
     ///
-    /// Peers get pongs that they have not asked for, with `now` as the time of the ping (`threads_rx.c:699-739@kn125`). So it is only for peers
-    /// that read the same clock, as the daemon beside a relay does.
+    /// Peers get unsolicited pongs, with `now` as the time of the ping (`threads_rx.c:699-739@kn125`). Use it only with
+    /// peers that read the same clock, as the daemon beside a relay does.
     public mutating func resume(at now: Instant, into effects: inout Output) {
         for peer in peers.indices {
             for link in peers[peer].links.indices {
@@ -53,7 +54,8 @@ extension KnetNode {
         }
     }
 
-    /// Sends a path MTU probe that fills an IP packet of `mtu` bytes, as far as encryption lets it. Gives the size that it names.
+    /// Sends a path MTU probe that fills an IP packet of `mtu` bytes as closely as encryption allows. Returns the size
+    /// stated in the probe.
     private mutating func probe(_ peer: Int, _ link: Int, mtu: Int, into effects: inout Output) -> UInt16 {
         let family = peers[peer].links[link].endpoint.address.family
         let count = PacketSizes.probeSize(mtu: mtu, family, security.active)
@@ -68,7 +70,7 @@ extension KnetNode {
         return probe.size
     }
 
-    /// Lets `step` go on with a link's search for the path MTU, and sends the probe that it wants.
+    /// Advances a link's path MTU discovery with `step`, and sends the resulting probe.
     mutating func search(
         _ peer: Int,
         _ link: Int,
@@ -85,7 +87,7 @@ extension KnetNode {
         peers[peer][link].discovery.sent(mtu, announced: named, at: now, timeout: timers.pingTimeout)
     }
 
-    /// Tells how much data packets over a link carry, if its path MTU is not `mtu` any more.
+    /// Reports a link's payload size if its path MTU is no longer `mtu`.
     func reportPacketSize(_ peer: Int, _ link: Int, ifOtherThan mtu: Int, into effects: inout Output) {
         guard peers[peer].links[link].discovery.mtu != mtu else { return }
         effects.report(.packetSize(dataSize(of: peers[peer].links[link]), host: peers[peer].id, link: UInt8(link)))

@@ -3,18 +3,17 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// Writes packets into effects, in their envelopes. Its memory is used again.
+/// Writes packets with their envelopes into effects, reusing its buffers.
 struct PacketWriter: Sendable {
     private var salts: any RandomNumberGenerator & Sendable
     private var plain: [UInt8] = []
     private var sealed: [UInt8] = []
 
-    /// A writer whose salts come from `salts`.
     init(salts: any RandomNumberGenerator & Sendable) {
         self.salts = salts
     }
 
-    /// Writes `packet` with `payload` behind it; nil when the system's library refuses to encrypt.
+    /// Writes `packet` followed by `payload`; nil if libcrypto fails to encrypt.
     mutating func write(
         _ packet: consuming KnetPacket,
         _ payload: UnsafeRawBufferPointer,

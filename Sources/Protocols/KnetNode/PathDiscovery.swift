@@ -1,36 +1,36 @@
 import EngineKit
 
-/// The search for the largest IP packet that comes through a link (docs/protocol/knet.md#path-mtu): from the interface's MTU downwards by
-/// halves, as it nearly always is the answer.
+/// Path MTU discovery for one link (docs/protocol/knet.md#path-mtu): a binary search that starts at the interface's
+/// MTU, which is nearly always the answer.
 struct PathDiscovery: Sendable {
-    /// A size that waits for its answer.
+    /// A probe that awaits its reply.
     private struct Probe {
-        /// What the probe was to have, in bytes.
+        /// The intended size in bytes.
         var mtu: Int
-        /// What it says to have: encryption rounds down.
+        /// The size stated in the probe, which encryption rounds down.
         var announced: UInt16
         var deadline: Instant
         var isRepeated: Bool
     }
 
-    /// What a host answers to a probe that came, but is larger than what it will take later. libknet sends no such answer, and takes every
-    /// size but its probe's for "too large" (`threads_pmtud.c:410@kn125`).
+    /// The reply to a probe that arrived, but is larger than this host will accept later. libknet never sends it, and
+    /// treats any size other than its probe's as "too large" (`threads_pmtud.c:410@kn125`).
     static let refusal: UInt16 = 0
 
-    /// The search ends when it is so close: encryption rounds to as much.
+    /// The search ends at this precision, which is also how much encryption rounds.
     private static let precision = 16
 
     private let smallest: Int
     private var largest: Int
-    /// What comes through.
+    /// The current path MTU.
     private(set) var mtu: Int
-    /// What came through in this search, and what did not.
+    /// The largest size that got through in this search, and the smallest that did not.
     private var carried: Int
     private var refused: Int
     private var probe: Probe?
     private var nextSearch: Instant?
 
-    /// A link of which nothing is known but that IP packets of `smallest` bytes come through and none of more than `largest` is sent.
+    /// IP packets of `smallest` bytes are assumed to get through, and none above `largest` is sent.
     init(smallest: Int, largest: Int) {
         self.smallest = smallest
         self.largest = largest
@@ -39,16 +39,16 @@ struct PathDiscovery: Sendable {
         refused = largest + 1
     }
 
-    /// When something is to be done; nil while the link is down.
+    /// The time of the next step; nil while the link is down.
     var deadline: Instant? { probe?.deadline ?? nextSearch }
 
     /// The link is up: search at once.
     mutating func linkIsUp(at now: Instant) { nextSearch = now }
 
-    /// The link is down: whatever carries it next may be another path.
+    /// Resets the search, because the link may come back over a different path.
     mutating func linkIsDown() { self = PathDiscovery(smallest: smallest, largest: largest) }
 
-    /// The interface carries IP packets of `new` bytes from now on: search anew at once.
+    /// Sets the interface MTU, and restarts the search immediately.
     mutating func setLargest(_ new: Int, at now: Instant) {
         largest = new
         mtu = min(mtu, new)
@@ -61,7 +61,7 @@ struct PathDiscovery: Sendable {
     mutating func takeDue(at now: Instant, interval: Interval) -> Int? {
         guard let deadline, deadline <= now else { return nil }
         if let unanswered = probe {
-            // One lost packet says nothing of the path.
+            // One lost probe proves nothing about the path.
             guard unanswered.isRepeated else { return unanswered.mtu }
             refused = unanswered.mtu
         } else {
@@ -71,18 +71,18 @@ struct PathDiscovery: Sendable {
         return next(at: now, interval: interval)
     }
 
-    /// A probe of `mtu` bytes left, which says to have `announced` bytes.
+    /// Records a probe for `mtu` that states a size of `announced` bytes.
     mutating func sent(_ mtu: Int, announced: UInt16, at now: Instant, timeout: Interval) {
         probe = Probe(mtu: mtu, announced: announced, deadline: now + timeout, isRepeated: probe?.mtu == mtu)
     }
 
-    /// The peer answered with `size`; gives the next size to probe, if there is one.
+    /// Handles a reply with `size`. Returns the next size to probe, if any.
     mutating func answered(_ size: UInt16, at now: Instant, interval: Interval) -> Int? {
         guard let probe else { return nil }
         switch size {
         case probe.announced: carried = probe.mtu
         case Self.refusal: refused = probe.mtu
-        // The answer to an earlier probe, after its time.
+        // A late reply to an earlier probe.
         default: return nil
         }
         return next(at: now, interval: interval)
@@ -90,7 +90,7 @@ struct PathDiscovery: Sendable {
 
     private mutating func next(at now: Instant, interval: Interval) -> Int? {
         probe = nil
-        // What is known to come through is used while the search goes on, and what does not any more is not.
+        // While the search continues, use the largest size that is still known to get through.
         mtu = refused <= mtu ? carried : max(mtu, carried)
         if refused > largest, carried < largest { return largest }
         guard refused - carried > Self.precision else {

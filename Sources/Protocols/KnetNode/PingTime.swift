@@ -3,7 +3,7 @@ import TotemWire
 
 /// The sender's clock in its pings (docs/protocol/knet.md#ping-and-pong), as libknet writes it: a `timespec`.
 extension KnetPing {
-    /// A ping that leaves at `now`.
+    /// A ping that is sent at `now`.
     init(link: Int, sequence: UInt16, isTimed: Bool, at now: Instant) {
         self.init()
         self.link = UInt8(link)
@@ -16,7 +16,7 @@ extension KnetPing {
         }
     }
 
-    /// When it left, if it is one of this host. Anything may stand there otherwise.
+    /// When the ping was sent. Meaningless unless this host sent it.
     var sendingTime: Instant {
         withUnsafeBytes(of: time.bytes) {
             let seconds = $0.loadUnaligned(as: Int64.self)

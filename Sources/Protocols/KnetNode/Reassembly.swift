@@ -1,14 +1,14 @@
 import TotemWire
 
-/// Messages of one host of which fragments are missing (docs/protocol/knet.md#fragments).
+/// The incomplete messages from one host (docs/protocol/knet.md#fragments).
 struct Reassembly: Sendable {
-    /// What became of a fragment.
+    /// The result of adding a fragment.
     enum Outcome {
-        /// Others are missing.
+        /// Other fragments are missing.
         case incomplete
         /// It was the last one; these are the bytes of the message.
         case complete([UInt8])
-        /// Its number or size cannot be.
+        /// The fragment's number or size is invalid.
         case invalid
     }
 
@@ -20,10 +20,11 @@ struct Reassembly: Sendable {
     /// KNET_DEFRAG_BUFFERS.
     static let limit = 32
 
-    /// The one that began first comes first.
+    /// Oldest first.
     private var unfinished: [Unfinished] = []
 
-    /// Takes a fragment of `data`'s message; `newest` is the highest number that the host has sent. Memory comes from `buffers`.
+    /// Adds a fragment of `data`'s message; `newest` is the highest sequence number that the host has sent. Memory
+    /// comes from `buffers`.
     mutating func add(
         _ fragment: UnsafeRawBufferPointer,
         _ data: KnetData,
@@ -42,7 +43,7 @@ struct Reassembly: Sendable {
         }
     }
 
-    /// Gives up everything: the host began anew, or is gone.
+    /// Drops all incomplete messages, because the host restarted or is gone.
     mutating func removeAll(to buffers: inout BufferPool) {
         while !unfinished.isEmpty { buffers.give(remove(unfinished.count - 1)) }
     }

@@ -2,7 +2,7 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// What comes from other hosts, in the order of libknet's checks (docs/protocol/knet.md#receiving).
+/// Receiving, in the order of libknet's checks (docs/protocol/knet.md#receiving).
 extension KnetNode {
     public mutating func receive(
         _ datagram: UnsafeRawBufferPointer,
@@ -11,7 +11,7 @@ extension KnetNode {
         at now: Instant,
         into effects: inout Output
     ) {
-        // Taken out, so that the host can change while its bytes are read.
+        // Move the buffer out, so that `self` can be mutated while the bytes are read.
         var room: [UInt8] = []
         swap(&room, &opened)
         if security.hasKey, room.count < datagram.count { room = [UInt8](repeating: 0, count: max(2048, datagram.count)) }
@@ -79,7 +79,7 @@ extension KnetNode {
         from peer: Int,
         into effects: inout Output
     ) throws(KnetRefusal) {
-        // What the host could not answer is of no use.
+        // Drop data from a peer that cannot be answered.
         guard peers[peer].isReachable else { return }
         peers[peer].window.noteData()
         guard peers[peer].window.lookUp(data.sequence) == nil else { return }

@@ -3,7 +3,7 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// Whom a message is for.
+/// The recipients of a message.
 public enum KnetTarget: Sendable, Hashable {
     /// One host.
     case host(UInt16)
@@ -12,8 +12,8 @@ public enum KnetTarget: Sendable, Hashable {
 }
 
 extension KnetNode {
-    /// Sends a message of 1 to 65536 bytes. Hosts that cannot be reached do not get it; false when that are all, or when the message has
-    /// another length.
+    /// Sends a message of 1 to 65536 bytes to the reachable hosts of the target. Returns false if none is reachable, or
+    /// if the length is invalid.
     @discardableResult
     public mutating func send(
         _ message: UnsafeRawBufferPointer,
@@ -33,13 +33,13 @@ extension KnetNode {
         for index in 0..<count {
             if count > 1 { data.fragmentSequence = UInt8(index + 1) }
             let fragment = UnsafeRawBufferPointer(rebasing: message[index * size..<min(message.count, (index + 1) * size)])
-            // All get the same bytes: they are sealed once.
+            // All hosts get the same bytes, so encrypt them once.
             guard let packet = writer.write(KnetPacket(node: hostID, .data(data)), fragment, security.active, into: &effects) else {
                 return false
             }
             packets.append(packet)
         }
-        // All fragments for one host together, so that the kernel can take them as one.
+        // Keep one host's fragments together, so that the kernel can send them as one segmented datagram.
         for peer in peers.indices where target.includes(peers[peer].id) {
             var route = peers[peer].route
             while route != 0 {
@@ -51,8 +51,8 @@ extension KnetNode {
         return true
     }
 
-    /// Chooses the way of a message for `target`. Gives the bytes of data in its packets, as many as every link takes on which it goes; nil
-    /// when there is none.
+    /// Chooses the links for a message to `target`. Returns the smallest payload size among them; nil if there is no
+    /// link.
     private mutating func chooseRoutes(for target: KnetTarget) -> Int? {
         var size: Int?
         for peer in peers.indices where target.includes(peers[peer].id) {

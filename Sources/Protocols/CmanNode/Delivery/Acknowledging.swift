@@ -2,7 +2,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Acknowledgements, given and taken (docs/protocol/cman.md#acknowledgements, docs/protocol/cman-messages.md#ack).
+/// Sending and receiving acknowledgements (docs/protocol/cman.md#acknowledgements, docs/protocol/cman-messages.md#ack).
 extension CmanNode {
     /// Counts an acknowledgement that came in a header.
     mutating func takeAcknowledgement(_ acknowledgement: UInt16, from index: Int, into effects: inout CmanEffects) {
@@ -29,7 +29,7 @@ extension CmanNode {
         complete(current.message, into: &effects)
     }
 
-    /// A node that is dead need not acknowledge any more.
+    /// Stops waiting for the acknowledgement of a dead node.
     mutating func forgiveAcknowledgement(of index: Int, into effects: inout CmanEffects) {
         guard rules.forgetsDeadNodes, let current = outstanding, table[index].lastSent == current.sequence,
             table[index].lastAcknowledged != current.sequence
@@ -38,7 +38,7 @@ extension CmanNode {
         countAcknowledgement(into: &effects)
     }
 
-    /// Sends an ACK from the interface a message came in on to where it came from.
+    /// Sends an ACK to the source of a message, from the interface on which it arrived.
     mutating func acknowledge(
         _ sequence: UInt16,
         port: UInt8,
@@ -59,7 +59,7 @@ extension CmanNode {
         if let bytes = keep(&packet, in: &effects) { effects.transmit(bytes, to: .endpoint(source, interface: interface)) }
     }
 
-    /// Status of an ACK: whether somebody listens on the port.
+    /// The status of an ACK, which reports whether the port has a listener.
     func ackStatus(isDelivered: Bool) -> UInt8 {
         isDelivered == rules.invertsAckStatus ? 1 : 0
     }
@@ -70,14 +70,15 @@ extension CmanNode {
         for index in table.records.indices where table[index].held?.tag == tag { giveHeldAcknowledgement(to: index, into: &effects) }
     }
 
-    /// Holds no acknowledgement any more, and gives those that are held: this node is about to leave, and senders need not wait for its turn.
+    /// Sends all held acknowledgements and holds no further ones. This node is about to leave, so senders need not wait
+    /// for it.
     package mutating func stopHolding(at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         heldPorts = PortSet([])
         for index in table.records.indices { giveHeldAcknowledgement(to: index, into: &effects) }
     }
 
-    /// Acknowledges what is held of the node at `index`: its sender waits, and a node that leaves will not do so later.
+    /// Sends the held acknowledgement to the node at `index`, which would wait in vain once this node has left.
     mutating func giveHeldAcknowledgement(to index: Int, into effects: inout CmanEffects) {
         guard let held = table[index].held else { return }
         table[index].held = nil

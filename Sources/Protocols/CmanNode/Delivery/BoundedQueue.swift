@@ -1,4 +1,4 @@
-/// A first-in first-out queue that grows up to a bound and then refuses. It reuses its memory.
+/// A bounded FIFO queue that reuses its memory.
 struct BoundedQueue<Element: Sendable>: Sendable {
     private var elements: [Element?] = []
     private var head = 0

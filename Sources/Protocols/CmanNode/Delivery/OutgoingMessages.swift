@@ -2,11 +2,11 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Whom a message is for.
+/// The recipient of a message.
 enum MessageTarget: Sendable, Hashable {
     /// All members.
     case everyone
-    /// One node by id; on the wire it goes to the group all the same (docs/protocol/cman.md#destinations).
+    /// One node by id. The datagram still goes to the group address (docs/protocol/cman.md#destinations).
     case node(UInt32)
     /// A node that has no id yet.
     case address(Endpoint)
@@ -24,8 +24,8 @@ enum MessageExpiry: Sendable {
     case withRollCall(UInt32)
 }
 
-/// A reliable message that waits for its turn or for acknowledgements. Its bytes lie in a slot of `DatagramSlots`, with room for the
-/// header in front.
+/// A reliable message that is queued or awaits acknowledgements. Its bytes are in a slot of `DatagramSlots`, after room
+/// for the header.
 struct OutgoingMessage: Sendable {
     var slot: Int
     var length: Int
@@ -34,7 +34,7 @@ struct OutgoingMessage: Sendable {
     var flags: CmanFlags
     var target: MessageTarget
     var tag: CmanTag?
-    /// It asks a silent node whether it lives.
+    /// The message probes a silent node.
     var isQuestion = false
     /// The membership thread sleeps until it is sent.
     var blocksThread = false
@@ -45,7 +45,7 @@ struct OutgoingMessage: Sendable {
     var number: UInt64 = 0
 }
 
-/// The message of the window of one (docs/protocol/cman.md#acknowledgements).
+/// The one message in the send window (docs/protocol/cman.md#acknowledgements).
 struct OutstandingMessage: Sendable {
     var message: OutgoingMessage
     var sequence: UInt16
@@ -113,7 +113,7 @@ struct OutgoingQueues: Sendable {
         return message.targetPort > CmanPort.highestProtected ? blockable.append(message) : always.append(message)
     }
 
-    /// Lets what waits for ports up to 9 go before all other messages.
+    /// Gives the messages queued for ports up to 9 priority over all others.
     mutating func hurry() { urgentBelow = nextNumber }
 
     /// The oldest message that may go out.
@@ -124,7 +124,6 @@ struct OutgoingQueues: Sendable {
         return blockable.removeFirst()
     }
 
-    /// Messages that wait.
     var count: Int { always.count + blockable.count + ofThread.count }
 
     /// Whether a message of the membership thread waits.

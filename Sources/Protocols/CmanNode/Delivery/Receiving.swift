@@ -2,22 +2,21 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Who sent a datagram, as far as it can be told (docs/protocol/cman.md#node-ids).
+/// The sender of a datagram, as far as it is known (docs/protocol/cman.md#node-ids).
 struct Sender: Sendable {
     var endpoint: Endpoint
     var arrival: Arrival
-    /// Id of the living node it belongs to, found by id or by address.
+    /// The id of the sending node if it is alive, looked up by id or by address.
     var node: UInt32?
-    /// The id that it gave itself and that is known; 0 for nodes known by address only, and for strangers.
+    /// The id in the header, if it is a known one; 0 for nodes known only by address, and for non-members.
     var id: UInt32 = 0
-    /// The id that it gave itself, known or not.
+    /// The id in the header, known or not.
     var claimedID: UInt32 = 0
     /// Number of the message.
     var sequence: UInt16 = 0
     /// When it was read.
     var received = Instant.zero
 
-    /// It belongs to no node of the cluster.
     var isStranger: Bool { node == nil }
 }
 
@@ -34,7 +33,7 @@ extension CmanNode {
         do throws(WireError) {
             packet = try CmanPacket(reading: datagram)
         } catch {
-            // A reliable message that cannot be read is acknowledged all the same: its sender would take this node for dead.
+            // Acknowledge a malformed reliable message anyway, or its sender would declare this node dead.
             packet = CmanPacket()
             failure = error
             do throws(WireError) { packet.header = try CmanHeader(reading: datagram) } catch {
@@ -43,11 +42,11 @@ extension CmanNode {
             }
         }
         if packet.body.kind != nil, datagram.count > DatagramSlots.size {
-            // What is kept of a message has to fit into messages of this node.
+            // Stored parts of a message must fit into this node's own messages.
             failure = WireError(.outOfBounds(value: datagram.count, limit: DatagramSlots.size), field: "cmd", offset: CmanHeader.size)
         }
-        // An ACK has its flags in its sender's order (docs/protocol/cman.md#byte-order): taken literally, that of a big-endian node is a reliable message
-        // with number 0.
+        // The flags of an ACK are in its sender's byte order (docs/protocol/cman.md#byte-order). Unswapped, an ACK from
+        // a big-endian node looks like a reliable message with sequence number 0.
         if rules.readsSwappedFlags, case .ack = packet.body { packet.header.flags = packet.header.flags.meant }
         let header = packet.header
         guard header.cluster == clusterNumber else {
@@ -96,7 +95,8 @@ extension CmanNode {
                 return
             }
             if rules.refusesLateCopies, isLateCopy(header, from: index) {
-                // Its sender has gone on, so it was acknowledged; an acknowledgement now would count for a later message.
+                // The sender has moved on, so the message was acknowledged. Another acknowledgement would count for a
+                // later message.
                 effects.report(.refused(.unexpected(message: packet.body.name.description, detail: "late copy", from: source)))
                 return
             }
@@ -107,7 +107,7 @@ extension CmanNode {
             sender.node = table[index].id
             sender.id = header.sourceID == 0 ? 0 : table[index].id
         }
-        // Senders of broadcasts wait for members only; an acknowledgement of anybody else would be one too many.
+        // The sender of a broadcast waits only for members, and would miscount an acknowledgement from a non-member.
         if header.flags.contains(.multicast), !header.flags.contains(.noAck), !role.takesPart { return }
         if let failure {
             effects.report(.refused(.malformed(failure, from: source)))
@@ -117,8 +117,9 @@ extension CmanNode {
         deliver(packet, datagram, from: sender, index: index, into: &effects)
     }
 
-    /// Members that have not heard yet that this node has left wait for it, and send nothing else meanwhile. The original lets them wait; a
-    /// proxy has another one's address for a moment longer, and answers that nobody listens any more.
+    /// Members that do not know yet that this node has left wait for its acknowledgement, and send nothing else
+    /// meanwhile. The original lets them wait. A proxy holds its node's address a little longer, and replies that the
+    /// port has no listener.
     private mutating func acknowledgeAfterLeaving(
         _ header: CmanHeader,
         from source: Endpoint,
@@ -138,8 +139,8 @@ extension CmanNode {
         )
     }
 
-    /// Somebody else has this node's id. The original does not hear it; who does is the one to give way when the cluster goes on with
-    /// the other one.
+    /// Another node uses this node's id. The original ignores its packets. A node that notices the duplicate leaves if
+    /// the cluster continues with the other node.
     private mutating func hearsItself(in body: CmanBody, from source: Endpoint, into effects: inout CmanEffects) {
         effects.report(.refused(.wrongAddress(id: id, from: source)))
         guard rules.givesWayToDouble, case .hello(let hello) = body, hello.flags & CmanHello.quorateFlag != 0, case .member = role,
@@ -155,8 +156,8 @@ extension CmanNode {
         return index
     }
 
-    /// Whether a message is the last reliable one again. A sender that has restarted can reuse a restored number, and to miss its ENDTRANS or its
-    /// WAIT would break this node's join, so such a number counts only for messages of programs.
+    /// Whether a message duplicates the last reliable one. A restored number counts only for application messages: a
+    /// restarted sender can reuse it, and missing its ENDTRANS or WAIT would break this node's join.
     private func isCopy(_ header: CmanHeader, from index: Int) -> Bool {
         !header.flags.contains(.noAck) && header.sequence == table[index].lastReceived
             && (!table[index].isRestored || header.targetPort > CmanPort.serviceManager)
@@ -175,11 +176,12 @@ extension CmanNode {
         )
     }
 
-    /// How far a late copy lies behind at the most: what a sender can have sent since, HELLOs and the like included.
+    /// The maximum lag of a late copy: the number of messages, including HELLOs, that its sender can have sent since.
     static let lateCopyWindow: UInt16 = 16
 
-    /// Whether a reliable message is older than the last one from the same node: the network let a newer one overtake a copy. A sender
-    /// that began to count anew is no case of this: it joins first, which takes longer than a copy can be late.
+    /// Whether a reliable message is older than the last one from the same node, because the network reordered a
+    /// retransmission. This cannot be a restarted sender: it must join first, which takes longer than a copy can be
+    /// delayed.
     private func isLateCopy(_ header: CmanHeader, from index: Int) -> Bool {
         guard !header.flags.contains(.noAck), table[index].lastReceived != 0, !table[index].isRestored else { return false }
         let lifetime = configuration.timers.acknowledgementTimeout
@@ -230,7 +232,7 @@ extension CmanNode {
             receiveProtocolMessage(packet, from: sender, into: &effects)
         case CmanPort.membership:
             guard canTakeMembershipMessage(packet.body) else {
-                // Neither remembered nor acknowledged, so it comes again.
+                // The message is neither recorded nor acknowledged, so the sender retransmits it.
                 effects.report(.refused(.unexpected(message: packet.body.name.description, detail: "too many wait", from: sender.endpoint)))
                 return
             }
@@ -288,7 +290,7 @@ extension CmanNode {
     ) {
         let header = packet.header
         if rules.refusesStrangers, sender.isStranger {
-            // Without a record its retransmissions could not be told from new messages.
+            // Without a node record, retransmissions cannot be distinguished from new messages.
             effects.report(.refused(.stranger(message: packet.body.name.description, from: sender.endpoint)))
             return
         }
@@ -312,7 +314,7 @@ extension CmanNode {
             effects.report(.unheard(source: sender.id, target: UInt32(bitPattern: header.targetID), port: header.targetPort))
             return
         }
-        // Every receiver of the time reads 1500 bytes and no more, and acknowledges what it cut.
+        // All original receivers read at most 1500 bytes, and acknowledge the truncated message.
         var payload = packet.payload
         if payload.count > CmanNode.maximumPayload {
             payload.count = CmanNode.maximumPayload
@@ -339,7 +341,8 @@ extension CmanNode {
     /// The smallest payload that was seen to crash a kernel. Below it, the outcome depends on what lies on the kernel's stack.
     private static let smallestFatalPayload = 1000
 
-    /// What a kernel delivers of an unsafe payload: it copies as many bytes as its buffer has left, and takes the rest from elsewhere.
+    /// The corrupted payload that a kernel delivers: it copies as many bytes as its buffer has left, and the rest comes
+    /// from elsewhere.
     private static func overrun(_ payload: UnsafeRawBufferPointer) -> [UInt8] {
         payload.enumerated().map { $0.offset < unsafePayloads.upperBound - payload.count ? $0.element : ~$0.element }
     }

@@ -2,9 +2,10 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Sending: one running number for everything, a window of one for what is acknowledged (docs/protocol/cman.md#acknowledgements).
+/// Sending: one sequence counter for all messages, and a window of one for reliable ones
+/// (docs/protocol/cman.md#acknowledgements).
 extension CmanNode {
-    /// A header without number; those are given when the message leaves.
+    /// A header without a sequence number, which is assigned on transmission.
     private func header(port: UInt8, sourcePort: UInt8, flags: CmanFlags) -> CmanHeader {
         var header = CmanHeader()
         header.targetPort = port
@@ -35,7 +36,7 @@ extension CmanNode {
             do throws(WireError) { return try packet.write(into: buffer) } catch { return nil }
         }
         guard let length else {
-            // Only a list of nodes could be too long for a slot, and those are cut before.
+            // Only a node list could exceed a slot, and those are split beforehand.
             if slot != scratchSlot { slots.giveBack(slot) }
             return false
         }
@@ -82,7 +83,7 @@ extension CmanNode {
         return true
     }
 
-    /// Sends what waits, as long as nothing is outstanding.
+    /// Sends queued messages while none is outstanding.
     mutating func sendQueued(ofPrograms: Bool = true, into effects: inout CmanEffects) {
         while outstanding == nil, let message = queues.takeNext(isBlocked: isBlocked || !ofPrograms) {
             if hasExpired(message) { complete(message, into: &effects) } else { launch(message, into: &effects) }
@@ -127,11 +128,12 @@ extension CmanNode {
         }
     }
 
-    /// Sends a ping, and returns the number that its acknowledgements will have. Every node that hears it acknowledges it and does nothing else,
-    /// whether or not either is a member: it is a LISTENRESP that nobody waits for, without the flag MULTICAST
-    /// (cnxman.c:607-621, 887-893@cman-kernel). It is not retransmitted. Receivers forget the last message of this node, so none may be outstanding.
+    /// Sends a ping, and returns the sequence number that its acknowledgements will carry. The ping is an unsolicited
+    /// LISTENRESP without the MULTICAST flag, so every receiver acknowledges it and does nothing else, whether or not
+    /// either node is a member (cnxman.c:607-621, 887-893@cman-kernel). It is not retransmitted. Receivers forget this
+    /// node's last message, so none may be outstanding.
     package mutating func ping(into effects: inout CmanEffects) -> UInt16 {
-        // Too far ahead for the previous one to count as a late copy if it is overtaken.
+        // Skip ahead, so that the previous ping does not count as a late copy if it is reordered.
         sequence = max(1, sequence &+ Self.lateCopyWindow &+ 1)
         var packet = CmanPacket()
         packet.header = header(port: CmanPort.protocol, sourcePort: CmanPort.protocol, flags: [])
@@ -159,7 +161,7 @@ extension CmanNode {
     /// Time between two copies of a message.
     private var copyInterval: Interval { configuration.timers.retransmit / Int64(rules.copiesPerInterval) }
 
-    /// Copies that are sent until silent nodes are given up: the last interval is waited for, too.
+    /// The number of retransmissions before silent nodes are declared dead. One more interval follows the last.
     private var copyLimit: Int { (configuration.timers.maxRetries + 1) * rules.copiesPerInterval - 1 }
 
     private mutating func writeHeader(_ header: CmanHeader, slot: Int) {
@@ -171,7 +173,7 @@ extension CmanNode {
         }
     }
 
-    /// Sends a message to the address of the node at `index`, whoever its header names.
+    /// Sends a message to the address of the node at `index`, regardless of the target in its header.
     func transmit(_ message: OutgoingMessage, to index: Int, into effects: inout CmanEffects) {
         let endpoints = table[index].endpoints
         guard !endpoints.isEmpty else { return }
@@ -196,7 +198,7 @@ extension CmanNode {
         }
     }
 
-    /// Notes who has to acknowledge the message that was just numbered, and returns how many that are.
+    /// Marks the nodes that must acknowledge the message just numbered, and returns their count.
     private mutating func markReceivers(of message: OutgoingMessage) -> Int {
         switch message.target {
         case .everyone:
@@ -218,7 +220,7 @@ extension CmanNode {
         }
     }
 
-    /// A message is acknowledged by all it was for that are still there.
+    /// Called when all remaining recipients have acknowledged a message.
     mutating func complete(_ message: OutgoingMessage, into effects: inout CmanEffects) {
         slots.giveBack(message.slot)
         if let tag = message.tag { effects.report(.sent(tag)) }
@@ -236,7 +238,8 @@ extension CmanNode {
             return giveUpWaiting(for: current, into: &effects)
         }
         outstanding = current
-        // The interface may be what is broken, so every copy goes out on the next one, to the group even if the first did not.
+        // The interface may have failed, so each retransmission uses the next one. It goes to the group even if the
+        // first transmission did not.
         currentInterface = (currentInterface + 1) % max(1, configuration.addresses.count)
         timers[.retransmit] = now + copyInterval
         if sharedLink != nil, current.message.tag != nil { return repeatData(current, into: &effects) }
@@ -245,7 +248,7 @@ extension CmanNode {
         effects.transmit(bytes, to: .group(interface: currentInterface))
     }
 
-    /// Nodes that kept silent are dead.
+    /// Declares the nodes dead that did not acknowledge.
     private mutating func giveUpWaiting(for current: OutstandingMessage, into effects: inout CmanEffects) {
         outstanding = nil
         guard !current.message.isQuestion else {
@@ -266,7 +269,7 @@ extension CmanNode {
         for node in silent { nodeDied(node, into: &effects) }
     }
 
-    /// Drops everything that waits, for a node that leaves.
+    /// Drops all pending messages when the node leaves.
     mutating func discardOutgoing(into effects: inout CmanEffects) {
         timers[.retransmit] = nil
         if let current = outstanding {
@@ -283,6 +286,6 @@ extension CmanNode {
 }
 
 extension CmanConfiguration {
-    /// The address that stands for the node itself in reports.
+    /// The address that identifies this node in events.
     var ownEndpoint: Endpoint { addresses.first ?? Endpoint(IPAddress(ipv4: 0), 0) }
 }

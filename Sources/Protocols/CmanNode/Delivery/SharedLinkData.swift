@@ -17,7 +17,7 @@ extension CmanNode {
         sharedLink?.countedUntil = until
     }
 
-    /// Looks for that proof in a packet of the node at `index`, whoever the packet is for.
+    /// Looks for proof of this node's membership in a packet from the node at `index`, regardless of its target.
     mutating func takeProof(_ packet: CmanPacket, from index: Int, into effects: inout CmanEffects) {
         switch packet.body {
         case .hello(let hello):

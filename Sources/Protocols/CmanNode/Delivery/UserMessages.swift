@@ -2,7 +2,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Messages of programs (docs/protocol/cman.md#user-messages).
+/// Application messages (docs/protocol/cman.md#user-messages).
 extension CmanNode {
     /// The longest payload that a receiver reads (docs/protocol/cman.md#sizes).
     public static let maximumPayload = 1480
@@ -10,12 +10,14 @@ extension CmanNode {
     /// Payload sizes that arrive damaged at the kernel module of 2005, or crash it (docs/protocol/cman.md#sizes).
     public static let unsafePayloads = 731...1460
 
-    /// Sends a program's message from its port to port `to` of `node`, or of all other members when `node` is 0.
+    /// Sends an application message to port `to` of `node`, or of all other members if `node` is 0.
     ///
-    /// It goes out when the messages before it are acknowledged; above port 9 also not before the cluster is quorate and no transition
-    /// is under way. `CmanEvent.sent` or `sendFailed` tells the end of it. A message to the node itself is delivered at once.
+    /// The message is sent once all earlier ones are acknowledged. Above port 9 it also waits until the cluster is
+    /// quorate and no transition is under way. `CmanEvent.sent` or `sendFailed` reports the result. A message to this
+    /// node is delivered immediately.
     ///
-    /// The profile `ringbridge` refuses `unsafePayloads` as `tooLarge`, unless `CmanConfiguration.allowsUnsafeSizes` is set.
+    /// The profile `ringbridge` refuses `unsafePayloads` as `tooLarge`, unless `CmanConfiguration.allowsUnsafeSizes` is
+    /// set.
     public mutating func send(
         _ payload: UnsafeRawBufferPointer,
         from sourcePort: UInt8,
@@ -30,8 +32,8 @@ extension CmanNode {
         return try send(payload, from: sourcePort, to: port, node: node, flags: [], at: now, into: &effects)
     }
 
-    /// The same with flags that a program gave and up to the length that the original lets programs send, of which receivers cut the
-    /// end; for replaying what was recorded.
+    /// The variant for replaying captures. It accepts the application's flags, and the full length that the original
+    /// allows, which receivers truncate.
     package mutating func send(
         _ payload: UnsafeRawBufferPointer,
         from sourcePort: UInt8,

@@ -2,7 +2,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Letting a node in: the answer to JOINREQ (docs/protocol/cman-membership.md#joining and #refusals).
+/// Admitting a node: the reply to JOINREQ (docs/protocol/cman-membership.md#joining and #refusals).
 extension CmanNode {
     mutating func receiveJoinRequest(_ request: CmanJoinRequest, from sender: Sender, into effects: inout CmanEffects) {
         noteRestart(of: sender, into: &effects)
@@ -52,11 +52,11 @@ extension CmanNode {
         send(.joinAck(message), to: target, flags: .noAck, into: &effects)
     }
 
-    /// Why a node is not let in, in the order of docs/protocol/cman-membership.md#refusals; nil when it is.
+    /// The reason to refuse a node, checked in the order of docs/protocol/cman-membership.md#refusals; nil to admit it.
     private func objection(to request: CmanJoinRequest, from sender: Sender) -> String? {
         if request.major != CmanJoinRequest.majorVersion { return "protocol version \(request.major)" }
         if !request.unreadAddresses.isEmpty { return "address length \(request.addressLength)" }
-        // Nobody could read a STARTTRANS or a view that repeats them all.
+        // No member could read a STARTTRANS or a view that lists so many addresses.
         if request.addresses.count > CmanJoinRequest.maximumAddresses { return "\(request.addresses.count) addresses" }
         if request.clusterName != Array(configuration.clusterName.utf8)
             || request.clusterName.count > CmanJoinRequest.maximumClusterNameLength
@@ -92,7 +92,7 @@ extension CmanNode {
     /// Puts a node that joins into the table, as JOINREQ, STARTTRANS or NOMINATE describe it, and returns its id; nil when it is
     /// joining already or its id is taken.
     mutating func addJoiner(name: [UInt8], votes: UInt8, expectedVotes: UInt32, id: UInt32, addresses: [CmanSocketAddress]) -> UInt32? {
-        // More than a node can have would fit into no view of this node's own.
+        // Excess addresses would not fit into this node's own views.
         let addresses = Array(addresses.prefix(CmanJoinRequest.maximumAddresses))
         if let index = table.index(ofName: name) {
             guard table[index].state == .dead, !table[index].isSelf else { return nil }
@@ -133,14 +133,14 @@ extension CmanNode {
         return assigned
     }
 
-    /// Gives up the node that joins. A brand-new one is forgotten, for no other member would know it; `tellingItToWait` sends it back
-    /// to listening.
+    /// Abandons the current join. A node that was never a member is forgotten, because no other member knows it.
+    /// `sendingWait` sends it back to listening.
     mutating func removeJoiner(tellingItToWait: Bool, into effects: inout CmanEffects) {
         defer {
             transition.joiner = nil
             transition.joinerEndpoint = nil
         }
-        // A member that programs were told of is no joiner, whatever a STARTTRANS says.
+        // A node that was already reported as a member is not a joiner, regardless of STARTTRANS.
         guard let joiner = transition.joiner, joiner != id, let index = table.index(ofID: joiner), !table[index].isReported else { return }
         if rules.endTransSettlesJoiners, table[index].isSettled { return }
         if tellingItToWait, let endpoint = transition.joinerEndpoint { tellToWait(endpoint, into: &effects) }
@@ -151,7 +151,7 @@ extension CmanNode {
         }
     }
 
-    /// The node that joins is a member from here on.
+    /// Makes the joiner a member.
     mutating func confirmJoiner() {
         guard let joiner = transition.joiner, let index = table.index(ofID: joiner), table[index].state == .joining else { return }
         table[index].state = .member

@@ -2,7 +2,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Following a transition that somebody else masters, and deciding who does (docs/protocol/cman-membership.md#election and
+/// Following another master's transition, and electing the master (docs/protocol/cman-membership.md#election and
 /// #death-of-a-master).
 extension CmanNode {
     mutating func receiveStartTrans(_ message: CmanTransitionStart, from sender: Sender, into effects: inout CmanEffects) {
@@ -50,7 +50,7 @@ extension CmanNode {
         if transition.reason == .newNode { removeJoiner(tellingItToWait: true, into: &effects) }
         change(to: .client(master: winner, view: ViewComparison()), into: &effects)
         if winner == other { return true }
-        // Neither of the two: the winner has to be told that it is master.
+        // A third node wins, and must be notified that it is master.
         timers[.transition] = now + configuration.timers.transition
         send(.nominate(message), to: .node(winner), into: &effects)
         return false
@@ -79,12 +79,13 @@ extension CmanNode {
     private mutating func takeJoiner(from message: CmanTransitionStart, into effects: inout CmanEffects) {
         let known = table.index(ofName: message.nodeName)
         if let known, table[known].isSelf {
-            // It was let in by a master that is gone, and is a member since: it knows nobody else who joins.
+            // The node was admitted by a master that is gone, and has been a member since. This master knows of no
+            // other joiner.
             removeJoiner(tellingItToWait: false, into: &effects)
             return
         }
         if let known, table[known].id == transition.joiner, !table[known].isReported {
-            // Who masters the transition now does not count it as a member.
+            // The current master does not count the node as a member.
             table[known].state = .joining
         }
         removeJoiner(tellingItToWait: false, into: &effects)
@@ -96,7 +97,7 @@ extension CmanNode {
                 id: UInt32(bitPattern: message.nodeID),
                 addresses: message.addresses
             ) ?? table.index(ofName: message.nodeName).map { table[$0].id }
-        // Where it is reached should this node become master.
+        // Needed if this node becomes master.
         transition.joinerEndpoint = message.addresses.first?.endpoint
     }
 
@@ -105,7 +106,7 @@ extension CmanNode {
         case .master: return
         case .member, .client: break
         default:
-            // The original obeys in any state, even before it is a member.
+            // The original obeys NOMINATE in any state, even before it is a member.
             effects.report(.refused(.unexpected(message: "nominate", detail: "no member", from: sender.endpoint)))
             return
         }
@@ -125,7 +126,8 @@ extension CmanNode {
 
     mutating func receiveMasterView(_ list: CmanNodeList, from sender: Sender, into effects: inout CmanEffects) {
         guard case .client(let master, var view) = role, accepts("masterview", from: sender, into: &effects) else { return }
-        // A node that has just been admitted was not asked: this is a late copy, and to leave over it would hang the master.
+        // A newly admitted node is not asked to vote, so this is a late copy. Leaving because of it would hang the
+        // master.
         if sharedLink != nil, master == nil { return }
         if list.sequenceFlags & CmanNodeList.firstFlag != 0 { view = ViewComparison() }
         for entry in list.entries {
@@ -139,7 +141,7 @@ extension CmanNode {
         guard list.sequenceFlags & CmanNodeList.lastFlag != 0, sender.id != 0 else { return }
         let agrees = !view.differs && view.members == table.memberCount
         if !agrees, sharedLink != nil, hasOwnLink(sender.id) {
-            // Together with those on the same host it could outvote the master, who would leave.
+            // Together with the other nodes on its host, this node could outvote the master, which would then leave.
             become(.left, reason: .inconsistent, into: &effects)
             return
         }
@@ -158,7 +160,7 @@ extension CmanNode {
         send(.viewAck(answer), to: .node(master), into: &effects)
     }
 
-    /// Whether a node of the master's view is known here in the same way; addresses and expected votes do not count.
+    /// Whether an entry of the master's view matches the local record. Addresses and expected votes are ignored.
     private func matches(_ entry: CmanNodeEntry) -> Bool {
         guard let index = table.index(ofName: entry.name) else { return false }
         let record = table[index]
@@ -174,7 +176,7 @@ extension CmanNode {
         }
         timers[.transition] = nil
         if message.newNodeID == 0, id == 0, rules.joinsPersistently {
-            // The others have agreed without this node; a member without an id would be none.
+            // The members have agreed on a view without this node, and it cannot be a member without an id.
             joinAgain(into: &effects)
             return
         }
@@ -221,7 +223,7 @@ extension CmanNode {
 
     private mutating func clientTimeout(master: UInt32?, into effects: inout CmanEffects) {
         guard let master else {
-            // The master died between JOINCONF and ENDTRANS: nobody knows this node as a member.
+            // The master died between JOINCONF and ENDTRANS, so no member knows this node.
             if rules.joinsPersistently { joinAgain(into: &effects) } else { become(.left, reason: .down, into: &effects) }
             return
         }
@@ -232,12 +234,13 @@ extension CmanNode {
         }
         transition.patience += 1
         if rules.resolvesStuckTransitions, transition.patience > configuration.timers.transitionRestarts {
-            // The master answers and has no transition with this node in it. A client has as much patience as a master has restarts.
+            // The master responds, but runs no transition that includes this node. A client tolerates as many timeouts
+            // as a master has restarts.
             become(.left, reason: .inconsistent, into: &effects)
             return
         }
         if id == 0, rules.joinsPersistently, transition.patience > 1 {
-            // The master is alive and has finished without this node: it waits for an id that will not come.
+            // The master is alive and has finished without this node, which will never be assigned an id.
             joinAgain(into: &effects)
             return
         }
@@ -248,14 +251,14 @@ extension CmanNode {
         }
     }
 
-    /// Another member asks whether its master is alive, and means this node, which waits for a master itself.
+    /// Another member probes this node as its master, although this node is waiting for a master itself.
     mutating func receiveMasterHello(from sender: Sender, into effects: inout CmanEffects) {
         guard rules.resolvesStuckTransitions, case .client = role, sender.id != 0, table.lowestMember() == id else { return }
         takeOver(into: &effects)
     }
 
-    /// How many members have a lower id. Where those are originals that hang, the next one takes over, one timeout later each; the last
-    /// of many does so before its own patience is at an end.
+    /// The number of members with a lower id. If they are originals that hang, each next member takes over one timeout
+    /// later. The count is capped so that the last of many acts before it gives up itself.
     private var seniors: Int {
         let lower = table.records.count { $0.state == .member && $0.id != 0 && $0.id < id }
         return min(lower, configuration.timers.transitionRestarts - 2)
@@ -263,7 +266,7 @@ extension CmanNode {
 
     private mutating func takeOver(into effects: inout CmanEffects) {
         transition.patience = 0
-        // A master that gave way has forgotten its joiner, and RESTART does not tell of it again.
+        // A master that backed down has forgotten its joiner, and RESTART does not describe the joiner again.
         removeJoiner(tellingItToWait: true, into: &effects)
         transition.reason = .check
         startTransition(.restart, subject: id, into: &effects)
@@ -272,7 +275,7 @@ extension CmanNode {
     /// The lowest member takes over.
     mutating func masterIsDead(_ master: UInt32, into effects: inout CmanEffects) {
         guard let elected = table.lowestMember() else {
-            // This node has no id yet and the others are gone: nobody will ever tell it one.
+            // This node has no id yet, and no member is left to assign one.
             if rules.joinsPersistently { joinAgain(into: &effects) }
             return
         }

@@ -27,7 +27,7 @@ extension CmanNode {
             completionFailed(outcome, into: &effects)
             return
         }
-        // This node's own COMPLETE may still wait, and everybody else for it.
+        // This node's own COMPLETE may still be queued, and all other nodes wait for it.
         if rules.completesFirst { queues.hurry() }
         noteDeviceVotes(outcome)
         finishTransition(
@@ -43,7 +43,7 @@ extension CmanNode {
             return
         }
         change(to: .master(.start), into: &effects)
-        // A death that waits starts the transition again by itself.
+        // A pending death restarts the transition anyway.
         guard pendingDeaths.isEmpty else { return }
         restartAfterCompletion(into: &effects)
     }
@@ -61,7 +61,7 @@ extension CmanNode {
         startTransition(.restart, subject: id, into: &effects)
     }
 
-    /// Leaves the barrier before its time because it cannot be completed any more.
+    /// Leaves the barrier early, because it can no longer complete.
     mutating func abandonBarrier(_ outcome: TransitionOutcome, into effects: inout CmanEffects) {
         removeBarrier(outcome.barrier)
         if outcome.isMaster, rules.abandonsBarrier == .always {

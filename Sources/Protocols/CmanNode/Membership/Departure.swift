@@ -4,14 +4,15 @@ import WireFormat
 
 /// Leaving, dying, being killed (docs/protocol/cman-membership.md#leaving, #death and #killing).
 extension CmanNode {
-    /// Leaves the cluster; `removed` lets quorum go down. The profile `ringbridge` first waits until a transition is over and its messages
-    /// are acknowledged, for as long as a transition may take: nothing is lost, and the others need not find out by timeouts.
+    /// Leaves the cluster; `removed` allows quorum to decrease. The profile `ringbridge` first waits, for at most the
+    /// transition timeout, until any transition is over and its messages are acknowledged. Then no message is lost, and
+    /// the other members need not wait for timeouts.
     public mutating func leave(removed: Bool, at now: Instant, into effects: inout CmanEffects) {
         leave(reason: removed ? .removed : .down, at: now, into: &effects)
     }
 
-    /// Leaves like `leave(removed:)` and gives `reason`: the proxy of a bridge tells the others at once how its node went. Whoever takes
-    /// a LEAVE passes its reason on in NODEDOWN (docs/protocol/cman-membership.md#leaving).
+    /// Like `leave(removed:)`, with an explicit `reason`, so that a bridge's proxy can report at once why its node
+    /// left. The receiver of the LEAVE forwards the reason in NODEDOWN (docs/protocol/cman-membership.md#leaving).
     public mutating func leave(reason: CmanLeaveReason, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         pendingLeave = reason
@@ -22,13 +23,14 @@ extension CmanNode {
         leaveNow(into: &effects)
     }
 
-    /// Ends the membership at once, whatever is under way: nobody hears this node, or it has no business among those who do.
+    /// Ends the membership immediately, in any state. For a node that is isolated, or does not belong in the cluster
+    /// that hears it.
     package mutating func resign(at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         become(.left, reason: .inconsistent, into: &effects)
     }
 
-    /// Whether nothing is under way that a leave command would wait for.
+    /// Whether a leave command has nothing to wait for.
     var canLeave: Bool { rules.leaveUnderWay == .atOnce || !role.isInTransition && outstanding == nil && !awaitsAnswer }
 
     /// A kernel whose LISTENRESP crosses a LEAVE ignores the acknowledgement, and delays its NODEDOWN by a timeout.
@@ -66,7 +68,7 @@ extension CmanNode {
         effects.report(.left(reason))
     }
 
-    /// LEAVE goes to one node, which becomes master: told to all, everybody would want to be.
+    /// LEAVE goes to one node, which becomes master. A broadcast would make every member compete for that role.
     private mutating func sendLeave(_ reason: CmanLeaveReason, into effects: inout CmanEffects) {
         var target = witness()
         if rules.saysLeaveToMaster, case .client(let master?, _) = role { target = master }
@@ -99,7 +101,7 @@ extension CmanNode {
         takeLeave(of: index, reason: message.reason, into: &effects)
     }
 
-    /// Tells the others that the node at `index` has left.
+    /// Announces that the node at `index` has left.
     mutating func takeLeave(of index: Int, reason: UInt8, into effects: inout CmanEffects) {
         table[index].leaveReason = reason
         transition.allowsDecrease =
@@ -107,7 +109,7 @@ extension CmanNode {
         if rules.blocksOnSend { announceDeath(index, into: &effects) } else { nodeDied(table[index].id, into: &effects) }
     }
 
-    /// Makes `node` leave: tells it, and the others that it is dead.
+    /// Sends KILL to `node`, and announces its death to the other members.
     public mutating func kill(node: UInt32, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         guard role.takesPart, node != id, let index = table.index(ofID: node), table[index].state == .member else { return }
@@ -146,13 +148,13 @@ extension CmanNode {
         guard let index = table.index(ofID: message.nodeID), table[index].state != .dead else { return }
         table[index].leaveReason = message.reason
         markDead(index, into: &effects)
-        // The original waits until its watchdog runs out.
+        // The original waits until its watchdog expires.
         if rules.actsOnNodeDown, case .client(let master?, _) = role, master == message.nodeID, table.lowestMember() == id {
             masterIsDead(master, into: &effects)
         }
     }
 
-    /// A node is dead, by this node's own observation: tells the others and sees to a transition.
+    /// Handles a death that this node detected itself: announces it and arranges a transition.
     mutating func nodeDied(_ node: UInt32, into effects: inout CmanEffects) {
         guard let index = table.index(ofID: node), table[index].state != .dead else { return }
         if rules.blocksOnSend {
@@ -178,7 +180,7 @@ extension CmanNode {
         if isThreadBlocked { thread.announcedDeath = node } else { actOnDeath(of: node, into: &effects) }
     }
 
-    /// Starts the transition for a dead node, unless another member is to.
+    /// Starts the transition for a dead node, unless another member is responsible.
     mutating func actOnDeath(of node: UInt32, into effects: inout CmanEffects) {
         switch role {
         case .member:
@@ -211,7 +213,7 @@ extension CmanNode {
         forgetProbes(of: table[index].id, into: &effects)
     }
 
-    /// Reports who is new since the last transition.
+    /// Reports the members added since the last transition.
     mutating func reportNewMembers(into effects: inout CmanEffects) {
         for index in table.records.indices where table[index].state == .member && !table[index].isReported {
             table[index].isReported = true

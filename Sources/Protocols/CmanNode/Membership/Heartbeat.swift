@@ -23,14 +23,15 @@ extension CmanNode {
         if rules.asksSilentNodes, role.isMember { askSilentNodes(into: &effects) }
     }
 
-    /// Silence of the others counts only while this node runs: one that was stopped has heard nobody, and would kill them all.
+    /// Silence counts only while this node runs. Otherwise a node that was stopped would kill all its peers when it
+    /// resumes.
     private mutating func excuseSilence(during pause: Interval) {
         let now = now
         table.forEach { $0.lastHello = min(now, $0.lastHello + pause) }
     }
 
-    /// Good manners: while a node joins, a HELLO could only carry a member count that is wrong a moment later. Not for longer than
-    /// a transition may take, for silence means death.
+    /// HELLOs are suppressed during a join, because their member count would be wrong a moment later. This lasts at
+    /// most the transition timeout, since a silent node is declared dead.
     private var isSilent: Bool {
         rules.isSilentWhileJoining && role.isInTransition && transition.reason == .newNode
             && now - transition.began < configuration.timers.transition
@@ -49,7 +50,7 @@ extension CmanNode {
         send(.hello(hello(flags: 0)), to: .everyone, flags: [.noAck, .allInterfaces], into: &effects)
     }
 
-    /// Asks the master of a transition whether it is alive: its acknowledgement, or the lack of one, is the answer.
+    /// Probes the master of a transition. Its acknowledgement shows that it is alive.
     mutating func sendMasterHello(to master: UInt32, into effects: inout CmanEffects) {
         guard !isOrphaned else { return }
         send(.hello(hello(flags: CmanHello.masterFlag)), to: .node(master), into: &effects)
@@ -65,19 +66,20 @@ extension CmanNode {
         nodeDied(node, into: &effects)
     }
 
-    /// Asks nodes whose HELLOs were perhaps only lost, early enough for an answer: the same HELLO, to be acknowledged.
+    /// Probes nodes whose HELLOs may only have been lost, early enough for a reply. The probe is a HELLO that requires
+    /// an acknowledgement.
     private mutating func askSilentNodes(into effects: inout CmanEffects) {
         let timers = configuration.timers
         let patience = timers.deadNode - timers.retransmit * Int64(2 * (timers.maxRetries + 1))
         for index in table.records.indices {
             let record = table[index]
             guard record.state == .member, !record.isSelf, !record.isAsked, hasPassed(patience, since: record.lastHello) else { continue }
-            // One that finds no room in the queue is asked again with the next HELLO of this node.
+            // If the queue is full, the probe is retried with this node's next HELLO.
             table[index].isAsked = send(.hello(hello(flags: 0)), to: .node(record.id), isQuestion: true, into: &effects)
         }
     }
 
-    /// A node that was asked has acknowledged, or has not: then its silence decides, as it would have without the question.
+    /// Ends a probe. If it was not acknowledged, the normal dead-node timeout applies.
     mutating func questionEnded(_ target: MessageTarget, isAnswered: Bool) {
         guard case .node(let id) = target, let index = table.index(ofID: id) else { return }
         table[index].isAsked = false
@@ -104,7 +106,7 @@ extension CmanNode {
 
     private mutating func examine(_ hello: CmanHello, from sender: Sender, into effects: inout CmanEffects) {
         guard let index = table.index(ofID: sender.id), sender.id != 0, table[index].state != .dead else {
-            // A member without an id is the joiner that was just let in; to answer id 0 would hit everybody
+            // A member without an id is the newly admitted joiner. A reply to id 0 would reach all nodes
             // (docs/protocol/cman-membership.md#b1 and #b8).
             if sender.node != nil, rules.answerToIDZero != .broadcast { return }
             if quorumNow.isQuorate, let target = answerTarget(sender) {

@@ -1,9 +1,10 @@
 import CmanWire
 import WireFormat
 
-/// The parts of a JOINCONF. They are not acknowledged, so any of them can be lost, doubled or overtaken; their numbers follow each other.
+/// The parts of a JOINCONF, which have consecutive sequence numbers. They are not acknowledged, so any of them can be
+/// lost, duplicated or reordered.
 ///
-/// The original takes whatever comes and is a member with the last part, whether or not it knows the others
+/// The original accepts whatever arrives, and becomes a member on the last part even if earlier ones are missing
 /// (docs/protocol/cman-membership.md#joining).
 struct JoinList: Sendable {
     /// More parts than the largest cluster needs.
@@ -21,7 +22,7 @@ struct JoinList: Sendable {
             var number = start
             var entries: [CmanNodeEntry] = []
             while let next = parts[number] {
-                // A list that begins again belongs to another set.
+                // Another first part belongs to a different list.
                 if number != start, next.sequenceFlags & CmanNodeList.firstFlag != 0 { break }
                 entries += next.entries
                 if next.sequenceFlags & CmanNodeList.lastFlag != 0 { return entries }

@@ -2,9 +2,10 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// From the command to join up to the list of nodes (docs/protocol/cman-membership.md#forming-a-cluster and #joining).
+/// Joining, from the command to the receipt of the node list (docs/protocol/cman-membership.md#forming-a-cluster and
+/// #joining).
 extension CmanNode {
-    /// Begins to listen for a cluster. What the node knew of an earlier membership is forgotten; its running number goes on.
+    /// Starts to listen for a cluster. Any earlier membership is forgotten, but the sequence counter continues.
     public mutating func join(at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         switch role {
@@ -41,13 +42,13 @@ extension CmanNode {
 
     private var isFounder: Bool { configuration.mayFormCluster }
 
-    /// The step in which a starting node looks at the time.
+    /// The interval at which a starting node checks the time.
     private var announcementPeriod: Interval {
         let fifth = configuration.timers.joinWait / 5
         return rules.countsWholeSeconds ? Interval.seconds(max(1, fifth.nanoseconds / 1_000_000_000)) : fifth
     }
 
-    /// A wait that is looked at in steps lasts whole steps.
+    /// Rounds a wait to whole polling intervals.
     private func wait(_ interval: Interval) -> Interval {
         guard rules.countsWholeSeconds else { return interval }
         let step = announcementPeriod.nanoseconds
@@ -92,7 +93,7 @@ extension CmanNode {
         change(to: .joinWait, into: &effects)
     }
 
-    /// A kernel in JOINING looks at the time only after a membership message (membership.c:373-377, 442-448@cman-kernel).
+    /// A kernel in JOINING checks the time only after a membership message (membership.c:373-377, 442-448@cman-kernel).
     mutating func wakeFromJoining(into effects: inout CmanEffects) {
         if case .joining(let askedAt) = role, now - askedAt > configuration.timers.join { waitForHello(into: &effects) }
     }
@@ -133,7 +134,7 @@ extension CmanNode {
     mutating func receiveNewCluster(_ message: CmanNewCluster, from sender: Sender, into effects: inout CmanEffects) {
         switch role {
         case .starting where isFounder:
-            // A number made from the name, so that several nodes do not come back at the same moment.
+            // The backoff is derived from the name, so that nodes do not retry at the same moment.
             let sum = configuration.nodeName.utf8.reduce(0) { $0 + Int64(Int8(bitPattern: $1)) }
             let second = rules.countsWholeSeconds ? Interval.seconds(1) : configuration.timers.newCluster / 16
             let delay = second * ((sum & 15) + 1)
@@ -149,7 +150,7 @@ extension CmanNode {
 
     // MARK: Asking
 
-    /// Reports a HELLO heard while no member, and asks its sender to be let in.
+    /// Reports a HELLO received before this node is a member, and asks its sender for admission.
     mutating func helloBeforeMembership(_ hello: CmanHello, from sender: Sender, into effects: inout CmanEffects) {
         reportHeard(hello, id: sender.claimedID, from: sender.endpoint, into: &effects)
         if case .joining(let askedAt) = role, rules.joinsPersistently, now - askedAt < configuration.timers.hello / 5 { return }
@@ -203,8 +204,9 @@ extension CmanNode {
         case .nak where !(rules.joinsPersistently && sender.arrival.viaGroup):
             become(.rejected, reason: .rejected, into: &effects)
         case .nak, .wait:
-            // A daemon says NAK to everybody when a node asks that it still takes for a member (docs/protocol/cman-membership.md#refusals):
-            // that passes, and may be another node's.
+            // A daemon broadcasts NAK when it gets a JOINREQ from a node that it still counts as a member
+            // (docs/protocol/cman-membership.md#refusals). That is temporary, and the NAK may be meant for another
+            // node.
             waitForHello(into: &effects)
         case nil:
             effects.report(.refused(.unexpected(message: "joinack", detail: "type \(message.type)", from: sender.endpoint)))
@@ -216,8 +218,9 @@ extension CmanNode {
     mutating func receiveJoinConf(_ list: CmanNodeList, from sender: Sender, into effects: inout CmanEffects) {
         switch role {
         case .joinAck: break
-        // A master that was nominated goes on with the joiner of one that backed down and said WAIT. Not to hear it costs 15 s. Who was
-        // never let in does not answer: the join is that of a predecessor with the same address, whom the others may know as a member.
+        // A nominated master continues with the joiner of a master that backed down and sent WAIT. Ignoring it costs 15
+        // s. A node that was never admitted does not reply: the join is that of a predecessor with the same address,
+        // which the members may still count.
         case .joining where isAdmitted, .joinWait where isAdmitted: break
         case .joining where rules.joinsPersistently:
             if earlyConfirmations.count < JoinList.maximumParts { earlyConfirmations.append((list, sender)) }
@@ -255,7 +258,7 @@ extension CmanNode {
         startHellos()
     }
 
-    /// What came from the same member and has a later number than its OK is for this node.
+    /// Parts from the same member with a later sequence number than its OK are meant for this node.
     private mutating func takeEarlyConfirmations(behind answer: Sender, into effects: inout CmanEffects) {
         let early = earlyConfirmations
         earlyConfirmations.removeAll()
@@ -288,7 +291,7 @@ extension CmanNode {
                 lastReceived: restoredSequences[entry.nodeID] ?? 0,
                 isRestored: restoredSequences[entry.nodeID] != nil,
                 lastAcknowledgeable: restoredSequences[entry.nodeID] ?? 0,
-                // Whoever restored it acknowledged it in the life before.
+                // A restored sequence number was acknowledged before the restart.
                 lastAnswered: restoredSequences[entry.nodeID] ?? 0
             )
         )

@@ -4,7 +4,7 @@ import WireFormat
 
 /// The master of a transition (docs/protocol/cman-membership.md#transitions).
 extension CmanNode {
-    /// Becomes master and begins a transition, or begins it again.
+    /// Becomes master and starts or restarts a transition.
     mutating func startTransition(_ requested: CmanTransitionReason, subject requestedSubject: UInt32, into effects: inout CmanEffects) {
         if let deputy {
             transition.reason = requested
@@ -47,7 +47,7 @@ extension CmanNode {
         timers[.transition] = now + configuration.timers.transition
     }
 
-    /// Takes a role in a transition; the first one reports that it began.
+    /// Assumes a role in a transition, and reports the start of the transition once.
     mutating func enterTransition(_ newRole: MembershipRole, into effects: inout CmanEffects) {
         let wasInTransition = role.isInTransition
         change(to: newRole, into: &effects)
@@ -119,7 +119,7 @@ extension CmanNode {
         timers[.transition] = now + configuration.timers.transition
     }
 
-    /// The others are gone.
+    /// Ends the transition when no other member is left.
     private mutating func finishAlone(into effects: inout CmanEffects) {
         let quorum = quorumAfterTransition()
         transition = TransitionRecord()
@@ -143,7 +143,7 @@ extension CmanNode {
         // On a shared link, this node's view is the doubtful one as soon as any member with a link of its own disagrees.
         let isUpheld = sharedLink == nil ? members.count > 2 * dissenters.count : !dissenters.contains { hasOwnLink($0.id) }
         guard isUpheld else {
-            // In a minority: the rest of them can settle it among themselves.
+            // This node is in the minority, so it leaves the decision to the other members.
             become(.left, reason: .inconsistent, into: &effects)
             return
         }
@@ -230,7 +230,7 @@ extension CmanNode {
 
     /// The list of all members and dead nodes, in packets.
     private func view() -> [CmanNodeList] {
-        // The original fills a packet before it looks, so that its packets can be longer than what a receiver reads.
+        // The original checks the size only after adding an entry, so its packets can exceed a receiver's buffer.
         let safe = configuration.allowsUnsafeSizes ? Self.maximumPayload : Self.unsafePayloads.lowerBound - 1
         let limit = rules.fitsViews ? safe : 1500
         var lists: [CmanNodeList] = []

@@ -2,7 +2,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// Membership messages that came in while the node stood at the completion barrier, or its thread was blocked
+/// Membership messages that arrived while the node waited at the completion barrier, or its thread was blocked
 /// (docs/protocol/cman-membership.md#acceptance-matrix).
 struct DeferredMessages: Sendable {
     private var messages = BoundedQueue<Message>(bound: 512)
@@ -21,9 +21,9 @@ struct DeferredMessages: Sendable {
     mutating func removeFirst() -> Message? { messages.removeFirst() }
 }
 
-/// Which message goes where, by state (docs/protocol/cman-membership.md#acceptance-matrix).
+/// Dispatches messages by state (docs/protocol/cman-membership.md#acceptance-matrix).
 extension CmanNode {
-    /// False when the message would have to wait and too many do already.
+    /// False if the queue of deferred messages is full.
     func canTakeMembershipMessage(_ body: CmanBody) -> Bool {
         !deferred.isFull
     }
@@ -39,7 +39,7 @@ extension CmanNode {
         }
     }
 
-    /// Handles what waited for the end of the barrier, as far as no new one begins.
+    /// Handles the messages deferred during the barrier, until a new barrier begins.
     mutating func processDeferred(into effects: inout CmanEffects) {
         while true {
             if case .completing = role { return }
@@ -51,7 +51,7 @@ extension CmanNode {
         }
     }
 
-    /// Handles the oldest message that waits; false if there is none.
+    /// Handles the oldest deferred message; false if there is none.
     mutating func handleDeferredMessage(into effects: inout CmanEffects) -> Bool {
         guard let message = deferred.removeFirst() else { return false }
         var sender = message.sender
@@ -91,8 +91,8 @@ extension CmanNode {
         if rules.sleepsWhileJoining { wakeFromJoining(into: &effects) }
     }
 
-    /// Whether a message that only members may send is taken from `sender`; reports it when not.
-    /// `isOpen` marks the messages that a configuration may open to strangers.
+    /// Whether to accept a members-only message from `sender`; reports a refusal. `isOpen` marks the messages that the
+    /// configuration may accept from non-members.
     mutating func accepts(
         _ message: StaticString,
         from sender: Sender,
@@ -105,7 +105,7 @@ extension CmanNode {
         return false
     }
 
-    /// Where an answer to `sender` goes; nil when there is none for it.
+    /// The target of a reply to `sender`; nil if it gets none.
     func answerTarget(_ sender: Sender) -> MessageTarget? {
         if sender.id != 0 { return .node(sender.id) }
         if sender.isStranger { return .address(sender.endpoint) }

@@ -2,7 +2,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// State of the membership machine with what only that state has (docs/protocol/cman-membership.md#states).
+/// The state of the membership machine, with the data specific to each state (docs/protocol/cman-membership.md#states).
 enum MembershipRole: Sendable {
     case idle
     /// Listens for HELLO.
@@ -11,13 +11,13 @@ enum MembershipRole: Sendable {
     case newCluster(until: Instant)
     /// Has sent JOINREQ.
     case joining(askedAt: Instant)
-    /// Was told to wait for another HELLO.
+    /// Received WAIT, and waits for another HELLO.
     case joinWait
-    /// Was let in; waits for the list of nodes.
+    /// Was admitted, and waits for the node list.
     case joinAck(from: Endpoint)
     /// Follows the transition of `master`, which is unknown between JOINCONF and ENDTRANS.
     case client(master: UInt32?, view: ViewComparison)
-    /// Stands at the completion barrier with what was agreed.
+    /// Waits at the completion barrier with the agreed outcome.
     case completing(TransitionOutcome)
     case member
     case master(MasterPhase)
@@ -57,13 +57,13 @@ enum MembershipRole: Sendable {
     }
 }
 
-/// How far a master is.
+/// A master's progress in a transition.
 enum MasterPhase: Sendable {
-    /// STARTTRANS is out.
+    /// STARTTRANS was sent.
     case start
-    /// MASTERVIEW is out.
+    /// MASTERVIEW was sent.
     case collect
-    /// JOINCONF is out, `attempts` times after the first.
+    /// JOINCONF was sent, and repeated `attempts` times.
     case confirm(attempts: Int)
 }
 
@@ -73,7 +73,7 @@ struct ViewComparison: Sendable {
     var differs = false
 }
 
-/// What ENDTRANS said; in force once all have passed the barrier.
+/// The contents of ENDTRANS, effective once all nodes have passed the barrier.
 struct TransitionOutcome: Sendable {
     var isMaster: Bool
     var master: UInt32?
@@ -82,17 +82,17 @@ struct TransitionOutcome: Sendable {
     var barrier: [UInt8]
 }
 
-/// What a transition is about. It outlives the roles: masters change while a transition goes on.
+/// The subject and progress of a transition. It outlives the roles, because the master can change during a transition.
 struct TransitionRecord: Sendable {
     /// The original reason, kept over restarts.
     var reason: CmanTransitionReason?
     /// Id of the node that joins.
     var joiner: UInt32?
-    /// Where it is reached before it is a member.
+    /// The joiner's address, until it is a member.
     var joinerEndpoint: Endpoint?
     /// Parts of its JOINCONF that are still to be sent.
     var unsentParts: [CmanNodeList] = []
-    /// A STARTTRANS that told of another joiner, and came too late to be followed.
+    /// A STARTTRANS that described another joiner, and arrived too late to be followed.
     var overheard: CmanTransitionStart?
     /// The master for whom a node on a shared link holds back its VIEWACK.
     var heldVote: UInt32?
@@ -100,11 +100,11 @@ struct TransitionRecord: Sendable {
     var abstentions = 0
     /// Answers that a master with `CmanProfileRules.countsAnswers` still waits for.
     var missingAnswers = 0
-    /// The node that leaves said "removed": quorum may decrease.
+    /// The leaving node gave the reason "removed", so quorum may decrease.
     var allowsDecrease = false
     /// Restarts in a row.
     var restarts = 0
-    /// How often the watchdog of a client ran out though the master is alive.
+    /// How often a client's watchdog has expired although the master is alive.
     var patience = 0
     /// When it began, for the silence of `isSilentWhileJoining`.
     var began = Instant.zero

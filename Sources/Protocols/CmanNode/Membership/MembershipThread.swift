@@ -1,16 +1,17 @@
 import CmanWire
 import EngineKit
 
-/// What the kernel's membership thread is in the middle of (`CmanProfileRules.blocksOnSend`).
+/// The state of the kernel's membership thread (`CmanProfileRules.blocksOnSend`).
 ///
-/// The thread sleeps in `kcl_sendmsg` until the previous reliable message is acknowledged (cnxman.c:2191-2228@cman-kernel). That takes four
-/// seconds if a node is dead. Meanwhile the node acknowledges and sends HELLOs, but deaths and membership messages wait.
+/// The thread sleeps in `kcl_sendmsg` until the previous reliable message is acknowledged
+/// (cnxman.c:2191-2228@cman-kernel). That takes four seconds if a node is dead. Meanwhile the node acknowledges and
+/// sends HELLOs, but deaths and membership messages wait.
 struct MembershipThread: Sendable {
     /// The node whose NODEDOWN waits to be sent. Its transition starts afterwards.
     var announcedDeath: UInt32?
     /// As master, it waits for ENDTRANS to be acknowledged before it enters the barrier (membership.c:929-939@cman-kernel).
     var awaitsAcknowledgements = false
-    /// The thread does not get the processor. Only a replay sets this.
+    /// The thread is not scheduled. Only a replay sets this.
     var isStalled = false
 }
 

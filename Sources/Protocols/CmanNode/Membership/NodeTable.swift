@@ -2,7 +2,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// What a node knows of one node, itself included.
+/// This node's record of one node, which may be itself.
 struct NodeRecord: Sendable {
     var id: UInt32
     var name: [UInt8]
@@ -10,18 +10,18 @@ struct NodeRecord: Sendable {
     var expectedVotes: UInt32
     var state: CmanMember.State
     var addresses: [CmanSocketAddress]
-    /// The same addresses as datagrams have them.
+    /// The same addresses, as UDP endpoints.
     var endpoints: [Endpoint]
     var isSelf = false
     var leaveReason: UInt8 = 0
-    /// How often the node came back; a joiner with 0 is forgotten when its join fails.
+    /// How often the node has rejoined. A joiner with 0 is forgotten when its join fails.
     var incarnation = 0
     var lastHello: Instant
     /// When any datagram last came from it as a member.
     var lastHeard: Instant?
-    /// What its latest HELLOs said, if that differs from this node's view. Kept only on a shared link.
+    /// The view in its latest HELLOs, if that differs from this node's. Kept only on a shared link.
     var foreignView: ForeignView?
-    /// It was asked whether it lives, and has not acknowledged yet.
+    /// The node was probed, and has not acknowledged yet.
     var isAsked = false
     /// Sequence number of the last reliable message from it; 0 before the first.
     var lastReceived: UInt16 = 0
@@ -29,26 +29,26 @@ struct NodeRecord: Sendable {
     var isRestored = false
     /// When that message came.
     var lastReceivedAt = Instant.zero
-    /// The same without a message whose acknowledgement is still held: what messages to it acknowledge.
+    /// Like `lastReceived`, but excluding a held message. Outgoing messages acknowledge this number.
     var lastAcknowledgeable: UInt16 = 0
-    /// The last message of it that an ACK was sent for.
+    /// The node's last message for which an ACK was sent.
     var lastAnswered: UInt16 = 0
-    /// The last acknowledgement of it that counted.
+    /// The node's last acknowledgement that was counted.
     var lastAcknowledged: UInt16 = 0
     /// The last reliable message that it had to acknowledge.
     var lastSent: UInt16 = 0
     /// The application message that it gets a copy of once it shows that it counts this node. Only on a shared link.
     var copyDue: UInt16 = 0
     var held: HeldAcknowledgement?
-    /// It has answered the STARTTRANS or MASTERVIEW that is out; for a client, it was heard to vote.
+    /// The node has answered the current STARTTRANS or MASTERVIEW. On a client: its vote was overheard.
     var hasAnswered = false
     var agrees = true
-    /// ENDTRANS has made it a member: it stays in the table whatever becomes of it.
+    /// ENDTRANS has made the node a member, so it stays in the table permanently.
     var isSettled = false
     /// It was reported as a member.
     var isReported = false
 
-    /// Whether its last message was acknowledged by an ACK of its own, so that no other message has to.
+    /// Whether an ACK has acknowledged the node's last message, so that no other message needs to.
     var isAnswered: Bool { lastAnswered == lastAcknowledgeable }
 
     /// Whether it is a member that has yet to acknowledge the message `sequence`.
@@ -80,9 +80,9 @@ struct HeldAcknowledgement: Sendable {
 struct NodeTable: Sendable {
     /// The highest id that can be asked for (docs/protocol/cman.md#node-ids).
     static let highestWantedID: UInt32 = 4096
-    /// The highest id that a master may give: it counts on from the highest it knows, and ids are signed on the wire.
+    /// The highest id that a master may assign. It counts up from the highest known id, and ids are signed on the wire.
     static let highestID = UInt32(Int32.max)
-    /// Nodes that are remembered. No cluster of the time had so many names in its life; strangers could make up more.
+    /// The maximum number of records. No real cluster had so many node names, but non-members could forge more.
     static let capacity = 4096
 
     private(set) var records: [NodeRecord] = []
@@ -107,7 +107,7 @@ struct NodeTable: Sendable {
 
     var highestKnownID: UInt32 { records.reduce(0) { max($0, $1.id) } }
 
-    /// The lowest id among the members, but `excluded`.
+    /// The lowest member id other than `excluded`.
     func lowestMember(excluding excluded: UInt32 = 0) -> UInt32? {
         records.lazy.filter { $0.state == .member && $0.id != 0 && $0.id != excluded }.map(\.id).min()
     }
@@ -123,7 +123,7 @@ struct NodeTable: Sendable {
         indexByID[id] = 0
     }
 
-    /// Adds a node. A joiner that failed and has the same id makes room for it.
+    /// Adds a node, replacing a failed joiner with the same id.
     mutating func add(_ record: NodeRecord) {
         if let index = indexByID[record.id], records[index].state == .joining { remove(at: index) }
         if record.id != 0 { indexByID[record.id] = records.count }

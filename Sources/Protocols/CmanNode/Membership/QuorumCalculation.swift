@@ -14,7 +14,7 @@ extension CmanNode {
         }
         if let quorumDevice { total += UInt32(quorumDevice.votes) }
         if maximumExpected > 0 { expected = maximumExpected }
-        // The expected votes come from the network: the sum is made so that it cannot overflow.
+        // Expected votes come from the network, so this expression must not overflow.
         var quorum = max(expected / 2 + 1, total / 2 + 1)
         if !allowDecrease { quorum = max(quorum, quorumNow.quorum) }
         if configuration.twoNode { quorum = 1 }
@@ -25,7 +25,7 @@ extension CmanNode {
         adopt(calculateQuorum(allowDecrease: allowDecrease), into: &effects)
     }
 
-    /// What a master computes at the end of a transition.
+    /// The quorum that a master computes at the end of a transition.
     func quorumAfterTransition() -> CmanQuorum {
         let decreases = transition.allowsDecrease
         return calculateQuorum(allowDecrease: decreases, maximumExpected: decreases ? UInt32(table.memberCount) : 0)
@@ -44,8 +44,9 @@ extension CmanNode {
 
     // MARK: Quorum device
 
-    /// The program of a quorum device says that the device works. Its votes count here for as long as a member may be silent; the others
-    /// learn of them in the ENDTRANS of a transition that this node masters (docs/protocol/cman-membership.md#quorum).
+    /// Records a successful poll of the quorum device. Its votes count on this node for the dead-node timeout. The
+    /// other members learn of them from the ENDTRANS of a transition that this node masters
+    /// (docs/protocol/cman-membership.md#quorum).
     public mutating func pollQuorumDevice(votes: UInt8, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         let isNew = quorumDevice?.votes != votes
@@ -53,7 +54,7 @@ extension CmanNode {
         if isNew, role.takesPart { recalculateQuorum(allowDecrease: false, into: &effects) }
     }
 
-    /// The device does not work any more.
+    /// Stops counting the votes of the quorum device.
     public mutating func removeQuorumDevice(at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         guard quorumDevice != nil else { return }
@@ -61,7 +62,7 @@ extension CmanNode {
         if role.takesPart { recalculateQuorum(allowDecrease: false, into: &effects) }
     }
 
-    /// A device whose program is silent counts no longer than a member would.
+    /// A device that is no longer polled times out like a member.
     mutating func checkQuorumDevice(into effects: inout CmanEffects) {
         guard let device = quorumDevice, hasPassed(configuration.timers.deadNode, since: device.seen) else { return }
         removeQuorumDevice(at: now, into: &effects)
@@ -69,8 +70,8 @@ extension CmanNode {
 
     // MARK: Reconfiguration
 
-    /// Changes expected votes, this node's votes or the version of the configuration, here and on all members. Returns false when
-    /// this node is no member, or when the value would leave a quorum above the votes or below half of them.
+    /// Changes expected votes, this node's votes or the config version on all members. Returns false if this node is
+    /// not a member, or if quorum would exceed the total votes or fall below half of them.
     @discardableResult
     public mutating func reconfigure(_ parameter: CmanParameter, value: UInt32, at now: Instant, into effects: inout CmanEffects) -> Bool {
         self.now = now
@@ -96,8 +97,8 @@ extension CmanNode {
         return true
     }
 
-    /// Whether an administrator may bring this about: he is not to end the quorum that there is, nor to give it to two halves
-    /// (cnxman.c:1412-1415, 1622-1625@cman-kernel).
+    /// Whether a reconfiguration is allowed: it must neither lose quorum nor allow a split brain (cnxman.c:1412-1415,
+    /// 1622-1625@cman-kernel).
     private func isAcceptable(_ trial: CmanQuorum) -> Bool { trial.quorum >= trial.totalVotes / 2 && trial.quorum <= trial.totalVotes }
 
     mutating func receiveReconfig(_ message: CmanReconfig, from sender: Sender, into effects: inout CmanEffects) {

@@ -18,7 +18,7 @@ struct RollCall: Sendable {
 }
 
 extension CmanNode {
-    /// Whether `node` is about to be reported as gone, so that no message waits for it.
+    /// Whether `node` is about to be reported as gone, so that no message waits for its acknowledgement.
     func isDeparting(_ node: UInt32) -> Bool { sharedLink?.rollCalls.contains { $0.node == node } ?? false }
 
     /// Pings the members before the departure of the node at `index` is passed on. The ping is the one of `ping`, but it is retransmitted.

@@ -4,15 +4,18 @@ import WireFormat
 
 /// The state of a node that shares its host and its link with other members, as the proxies of a bridge do.
 ///
-/// The original declares a silent member dead, and every receiver obeys NODEDOWN, even from a node that it has dropped. A node cannot tell a
-/// dead peer from a fault of its own link, so a bridge that followed the protocol could end a healthy cluster. A node on a shared link therefore
+/// The original declares a silent member dead, and every receiver obeys NODEDOWN, even from a node that it has dropped.
+/// A node cannot distinguish a dead peer from a fault of its own link, so a bridge that followed the protocol could
+/// bring down a healthy cluster. A node on a shared link therefore
 ///
-/// - never declares a member dead, and never kills one by its own decision. It waits for the verdict of a member with a link of its own;
-/// - passes on a LEAVE or an administrator's kill only while the node cannot have rejoined yet, and all members hear it (`RollCall`);
+/// - never declares a member dead, and never kills one by its own decision. It waits for the verdict of a member with a
+///   link of its own;
+/// - passes on a LEAVE or an administrator's kill only while the node cannot have rejoined yet, and all members hear it
+///   (`RollCall`);
 /// - hands over a transition that it cannot finish, and any transition while a quorum device has votes;
 /// - admits no node, and votes only for a view that all members with a link of their own have accepted;
 /// - sends application data only with proof that it still counts as a member (SharedLinkData.swift);
-/// - says no HELLO once the last member with a link of its own is gone;
+/// - sends no HELLO once the last member with a link of its own is gone;
 /// - leaves when its view differs from that of a member with a link of its own.
 struct SharedLink: Sendable {
     /// Ids of the other members on this host.
@@ -23,7 +26,7 @@ struct SharedLink: Sendable {
     var deviceVotes: UInt32 = 0
     /// At most one for each member.
     var rollCalls: [RollCall] = []
-    /// Until then no member can have dropped this node since it last showed that it counts it.
+    /// The earliest time at which a member can have dropped this node, given the last proof of membership.
     var countedUntil = Instant.zero
     /// The generation of the last join that began from this node's own view.
     var joinGeneration: UInt32?
@@ -31,7 +34,7 @@ struct SharedLink: Sendable {
     var isOrphaned = false
 }
 
-/// A cluster that a member's HELLOs describe, and that is not this node's.
+/// A view in a member's HELLOs that differs from this node's.
 struct ForeignView: Sendable {
     var members: UInt16
     var generation: UInt32
@@ -44,7 +47,7 @@ extension CmanTimers {
 }
 
 extension CmanNode {
-    /// From now on the members `companions` live on the same host as this node, behind the same cable.
+    /// Declares that the members `companions` share this node's host and link.
     package mutating func shareLink(with companions: Set<UInt32>) {
         if sharedLink == nil { sharedLink = SharedLink(companions: companions) } else { sharedLink?.companions = companions }
     }
@@ -58,7 +61,7 @@ extension CmanNode {
         if let master = transition.heldVote, case .client = role { vote(true, to: master, into: &effects) }
     }
 
-    /// Whether `node` has a link that this node has not.
+    /// Whether `node` does not share this node's link.
     func hasOwnLink(_ node: UInt32) -> Bool { sharedLink.map { !$0.companions.contains(node) } ?? true }
 
     /// The member with a link of its own that was heard last, if that was within a HELLO period and it owes no acknowledgement.
@@ -98,7 +101,7 @@ extension CmanNode {
         return now - sender.received > configuration.timers.retransmit || isResuming(at: sender.received)
     }
 
-    /// When a message that is sent now must no longer go out.
+    /// When a message that is sent now expires.
     func expiry(of body: CmanBody) -> MessageExpiry {
         guard sharedLink != nil else { return .never }
         switch body {
@@ -144,7 +147,7 @@ extension CmanNode {
     /// Members do not watch for silence during a transition, so its master has to. The new one finds out whether the silent node is dead.
     private mutating func handOver(to master: UInt32, into effects: inout CmanEffects) {
         removeJoiner(tellingItToWait: true, into: &effects)
-        // The new master may have seen none of the generations that this node began.
+        // The new master may not have seen any of the generations that this node started.
         currentGeneration = transition.firstGeneration
         transition.reason = .check
         transition.patience = 0
@@ -187,7 +190,7 @@ extension CmanNode {
         self.now = now
         var message = CmanNodeDown()
         message.nodeID = configuration.wantedNodeID
-        // Acknowledgements of a non-member's message cannot be told apart, so send copies instead.
+        // Acknowledgements of a non-member's message cannot be distinguished, so send several copies instead.
         for _ in 0...configuration.timers.maxRetries { send(.nodeDown(message), to: .address(endpoint), flags: .noAck, into: &effects) }
         joinAgain(into: &effects)
     }
@@ -202,7 +205,7 @@ extension CmanNode {
         table.records.filter { $0.state == .member && !$0.isSelf && $0.id != master && hasOwnLink($0.id) && !$0.hasAnswered }
     }
 
-    /// The master for whom this node can vote now, as far as the other votes go.
+    /// The master for which the held vote is due, because the other members have voted.
     private var dueVote: UInt32? {
         guard let master = transition.heldVote, case .client(master, _) = role, doubters(of: master).isEmpty else { return nil }
         return master
@@ -246,8 +249,8 @@ extension CmanNode {
 
     // MARK: Being dropped
 
-    /// Leaves after three equal HELLOs in which a member with a link of its own describes another cluster. Members without quorum do not tell a
-    /// node that they have dropped it (docs/protocol/cman-membership.md#hello-checks).
+    /// Leaves after three identical HELLOs in which a member with a link of its own describes a different view.
+    /// Inquorate members do not notify a node that they have dropped (docs/protocol/cman-membership.md#hello-checks).
     mutating func compareView(with hello: CmanHello, of sender: Sender, into effects: inout CmanEffects) {
         guard sharedLink != nil, role.takesPart, id != 0, sender.id != 0, hasOwnLink(sender.id), let index = table.index(ofID: sender.id)
         else { return }
@@ -264,7 +267,7 @@ extension CmanNode {
 
     // MARK: Quorum devices
 
-    /// All members take the votes that a master counts, and only whoever has a quorum device sees whether it works
+    /// All members adopt the master's vote count, but only a node that has the quorum device knows whether it works
     /// (docs/protocol/cman-membership.md#quorum).
     mutating func noteDeviceVotes(_ outcome: TransitionOutcome) {
         guard sharedLink != nil, !outcome.isMaster, let master = outcome.master, hasOwnLink(master) else { return }
@@ -272,7 +275,7 @@ extension CmanNode {
         sharedLink?.deviceVotes = outcome.totalVotes > votes ? outcome.totalVotes - votes : 0
     }
 
-    /// Who masters a transition in place of this node, which would take the votes of a quorum device from the cluster.
+    /// The member that masters transitions instead of this node, whose vote count would omit the quorum device.
     var deputy: UInt32? {
         guard case .member = role, let sharedLink, sharedLink.deviceVotes > 0 else { return nil }
         return table.records.lazy.filter { $0.state == .member && !$0.isSelf && $0.id != 0 && hasOwnLink($0.id) }.map(\.id).min()

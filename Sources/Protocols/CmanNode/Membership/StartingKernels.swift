@@ -2,11 +2,11 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// What a node on a shared link does so that it neither hangs nor crashes a kernel that starts
+/// Precautions that keep a node on a shared link from hanging or crashing a starting kernel
 /// (docs/upgrade/bridge.md#a-kernel-that-starts).
 extension CmanNode {
-    /// Whether only nodes on the shared link are left in the cluster. They are about to leave, so they say no HELLO: a
-    /// starting kernel would ask to join, and sleep until it gets an answer (membership.c:373-377@cman-kernel).
+    /// Whether only nodes on the shared link are left in the cluster. They are about to leave, so they send no HELLO: a
+    /// starting kernel would ask to join, and sleep until it gets a reply (membership.c:373-377@cman-kernel).
     package var isOrphaned: Bool { sharedLink?.isOrphaned ?? false }
 
     /// Call it when a member has died.
@@ -34,7 +34,7 @@ extension CmanNode {
         send(.joinAck(message), to: .address(endpoint), flags: .noAck, into: &effects)
     }
 
-    /// Before this node leaves, tells every node to wait that may have restarted and asked it in vain.
+    /// Before this node leaves, sends WAIT to every node that may have restarted and sent it an unanswered JOINREQ.
     mutating func releaseJoiners(into effects: inout CmanEffects) {
         guard sharedLink != nil else { return }
         for record in table.records where !record.isSelf && hasOwnLink(record.id) {

@@ -2,13 +2,14 @@ import CmanWire
 import EngineKit
 
 extension CmanNode {
-    /// Takes the place of a process of the same node that was killed before it answered the ENDTRANS of `master`, which waits for that answer and
-    /// can wait for ever (docs/protocol/cman-membership.md#b6). `members` are all who are members once the transition is over, this node included.
-    /// To be called before `join`, and in its stead, when a copy of ENDTRANS has come; it is handed in next.
+    /// Replaces an earlier process of this node that was killed before it answered the ENDTRANS of `master`, which may
+    /// otherwise wait forever (docs/protocol/cman-membership.md#b6). `members` is the membership after the transition,
+    /// including this node. Call it instead of `join` when a copy of ENDTRANS arrives, and then pass in that datagram.
     package mutating func succeed(among members: [CmanMember], master: UInt32, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         guard case .idle = role else { return }
-        // The others know the predecessor's last number, and would take a message with the same one for a copy.
+        // The members know the predecessor's last sequence number, and would drop a message that reuses it as a
+        // duplicate.
         sequence = UInt16(truncatingIfNeeded: random.next())
         adoptTable(members)
         enterTransition(.client(master: master, view: ViewComparison()), into: &effects)

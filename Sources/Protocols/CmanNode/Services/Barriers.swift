@@ -5,9 +5,9 @@ import WireFormat
 /// A barrier at which this node waits (docs/protocol/cman-membership.md#barriers).
 struct Barrier: Sendable {
     var name: [UInt8]
-    /// Nodes that have to come; 0 stands for all members.
+    /// The number of nodes to wait for; 0 means all members.
     var expected: Int
-    /// Ends the transition; all others are programs'.
+    /// True for the barrier that ends a transition. All others belong to applications.
     var isCompletion: Bool
     var deadline: Instant?
     /// This node waits too.
@@ -21,8 +21,8 @@ struct Barrier: Sendable {
 }
 
 extension CmanNode {
-    /// Makes a barrier known before this node waits at it, so that others who do are counted from now on. A node that does without
-    /// may miss who waited before it, and learns that all do only from the first that says so.
+    /// Registers a barrier before this node enters it, so that the WAITs of other nodes are counted from now on.
+    /// Otherwise the node may miss earlier WAITs, and completes only on another node's COMPLETE.
     public mutating func registerBarrier(name: String, count: Int) {
         let bytes = Array(name.utf8)
         guard !bytes.isEmpty, bytes.count <= CmanBarrierMessage.maximumNameLength, barriers.count < Self.maximumBarriers,
@@ -31,8 +31,8 @@ extension CmanNode {
         barriers.append(Barrier(name: bytes, expected: count, isCompletion: false))
     }
 
-    /// Waits at a barrier until `count` nodes do, or all members when it is 0. `CmanEvent.barrier` tells how it ended. Names have at most
-    /// 32 bytes; all nodes have to give the same count.
+    /// Waits at a barrier for `count` nodes, or for all members if it is 0. `CmanEvent.barrier` reports the result. A
+    /// name has at most 32 bytes, and all nodes must pass the same count.
     public mutating func enterBarrier(name: String, count: Int, timeout: Interval?, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         let bytes = Array(name.utf8)
@@ -45,7 +45,7 @@ extension CmanNode {
         startBarrier(bytes, expected: count, timeout: timeout, isCompletion: false, into: &effects)
     }
 
-    /// Goes on at barrier `name`, at which this node waits, because others are known to wait too, whatever it has counted.
+    /// Passes barrier `name` regardless of the count, because the caller knows that the other nodes are waiting too.
     package mutating func passBarrier(name: String, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         let bytes = Array(name.utf8)
@@ -86,7 +86,7 @@ extension CmanNode {
             barriers[index].waiting += 1
         case .complete:
             barriers[index].completed += 1
-            // Who says COMPLETE has seen all WAITs, so all are there even if this node missed some.
+            // The sender of COMPLETE has seen all WAITs, so all nodes have arrived even if this node missed some.
             if !barriers[index].isComplete, barriers[index].waiting > 0 {
                 barriers[index].waiting = rules.resetsOpenBarrier ? barriers[index].expected : expectedNodes(barriers[index])
             }
@@ -135,7 +135,7 @@ extension CmanNode {
         endBarrier(index, .timedOut, into: &effects)
     }
 
-    /// Barriers of programs do not outlive a transition unless they wait for all members and this is the only one.
+    /// A transition aborts application barriers, unless they wait for all members and this node is the only member.
     mutating func abortBarriersAfterTransition(into effects: inout CmanEffects) {
         for index in barriers.indices.reversed() where !barriers[index].isCompletion {
             let isReached = barriers[index].expected == 0 && table.memberCount == 1

@@ -2,7 +2,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// A question whether a program listens on a port of another node (docs/protocol/cman-messages.md#listenreq).
+/// A query for a listener on a port of another node (docs/protocol/cman-messages.md#listenreq).
 struct ListenerProbe: Sendable {
     var tag: UInt16
     var node: UInt32
@@ -14,13 +14,13 @@ struct ListenerProbe: Sendable {
 extension CmanNode {
     private static var maximumProbes: Int { 1024 }
 
-    /// A program listens on `port` from now on. Nobody is told: the others ask.
+    /// Starts to listen on `port`. This is not announced: other nodes query it.
     public mutating func openPort(_ port: UInt8) {
         guard port > CmanPort.serviceManager else { return }
         ports.insert(port)
     }
 
-    /// The program that listened on `port` is gone; tells all members.
+    /// Stops listening on `port`, and notifies all members.
     public mutating func closePort(_ port: UInt8, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         guard port > CmanPort.serviceManager, ports.contains(port) else { return }
@@ -29,7 +29,7 @@ extension CmanNode {
         announceClosed(port, at: now, into: &effects)
     }
 
-    /// Says PORTCLOSED whether or not the port was open, for replaying what was recorded.
+    /// Sends PORTCLOSED whether or not the port was open, for replaying captures.
     package mutating func announceClosed(_ port: UInt8, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         var message = CmanPortClosed()
@@ -37,12 +37,13 @@ extension CmanNode {
         send(.portClosed(message), to: .everyone, sourcePort: 0, into: &effects)
     }
 
-    /// Asks `node` whether a program listens on `port`; `CmanEvent.listener` has the answer. During a transition the question waits.
+    /// Queries `node` for a listener on `port`; `CmanEvent.listener` reports the result. The query is deferred during a
+    /// transition.
     public mutating func probeListener(node: UInt32, port: UInt8, at now: Instant, into effects: inout CmanEffects) {
         probeListener(node: node, port: port, tag: nil, at: now, into: &effects)
     }
 
-    /// The same with a given tag, for replaying what was recorded.
+    /// The variant with an explicit tag, for replaying captures.
     package mutating func probeListener(node: UInt32, port: UInt8, tag: UInt16?, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         if node == id, id != 0 {
@@ -74,13 +75,14 @@ extension CmanNode {
         }
     }
 
-    /// Whether messages to `port` are taken here: by a program, or by the node itself.
+    /// Whether an application, or the node itself, listens on `port`.
     public func isListening(_ port: UInt8) -> Bool {
         port == CmanPort.membership || port == CmanPort.serviceManager && rules.servesServiceManager || ports.contains(port)
     }
 
     mutating func answerListenerQuery(_ query: CmanListenQuery, from sender: Sender, into effects: inout CmanEffects) {
-        // A stranger would never acknowledge the answer, which would hold up all reliable messages (docs/protocol/cman-membership.md#b12).
+        // A non-member would never acknowledge the reply, which would block all reliable messages
+        // (docs/protocol/cman-membership.md#b12).
         guard sender.id != 0 || !rules.refusesStrangers else {
             effects.report(.refused(.stranger(message: "listenreq", from: sender.endpoint)))
             return
@@ -107,7 +109,7 @@ extension CmanNode {
         probes.removeAll()
     }
 
-    /// Ends what programs wait for, when the node leaves.
+    /// Aborts the pending operations of applications when the node leaves.
     mutating func abortServices(into effects: inout CmanEffects) {
         forgetProbes(into: &effects)
         for barrier in barriers where !barrier.isCompletion {

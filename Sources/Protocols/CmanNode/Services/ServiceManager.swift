@@ -2,7 +2,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// The answers that a member in no service group owes: every JOIN_REQ waits for one from every member
+/// The replies required of a member that is in no service group: every JOIN_REQ waits for one from each member
 /// (docs/protocol/cman-services.md#joining-a-group).
 extension CmanNode {
     private static var groupNumberMask: UInt32 { 0x00FF_FFFF }

@@ -1,10 +1,9 @@
 import WireFormat
 
-// What follows the header of a message of dlm_controld (docs/protocol/dlm-controld.md#messages).
+// The bodies of dlm_controld's messages (docs/protocol/dlm-controld.md#messages).
 extension DLMControlMessage {
     /// A protocol version.
     public struct Version: WireStructure {
-        /// Its parts.
         public var major: UInt16 = 0, minor: UInt16 = 0, patch: UInt16 = 0
         /// 1 in `daemonRun` if the sender has lockspace state.
         public var flags: UInt16 = 0
@@ -190,7 +189,7 @@ extension DLMControlMessage {
         }
     }
 
-    /// The outcome of fencing a node, or the news that a joining node need not fence anybody.
+    /// The result of fencing a node, or the notice that a joining node need not do startup fencing.
     public struct Fence: WireStructure {
         /// Names of the flags.
         public static let flagLabels = [FlagLabel(1, "FIPU"), FlagLabel(2, "CLEAR_STARTUP"), FlagLabel(4, "CLEAR_FIPU")]
@@ -230,7 +229,7 @@ extension DLMControlMessage {
         public var result: Int32 = 0
         @usableFromInline var neededReplies: Int32 = 0, replies: Int32 = 0, failures: Int32 = 0
         @usableFromInline var flags: UInt32 = 0
-        /// What identifies the run, padded with NULs.
+        /// The id of the run, padded with NULs.
         public var uuid: [UInt8] = []
 
         public init() {}

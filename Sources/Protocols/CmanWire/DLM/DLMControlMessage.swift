@@ -39,7 +39,7 @@ public struct DLMControlMessage: WireStructure {
     public var run = Run()
     /// Of `run_request`: the command line, padded with NULs.
     public var command: [UInt8] = []
-    /// What follows the known fields.
+    /// The bytes after the known fields.
     public var rest = ByteRange()
 
     public init() {}
@@ -54,7 +54,7 @@ public struct DLMControlMessage: WireStructure {
         case versions, change, lock, file, fence, runRequest, runReply, nothing
     }
 
-    /// Which of them its type has.
+    /// The structure that this message type carries.
     @usableFromInline package var content: Content {
         switch type {
         case 1: .versions

@@ -4,7 +4,7 @@ import WireFormat
 public enum DLMFraming: Hashable, Sendable {
     /// A record of `length` bytes begins here.
     case record(DLMGeneration, length: Int)
-    /// There are too few bytes to tell.
+    /// There are too few bytes to decide.
     case incomplete
     /// No record begins here.
     case none
@@ -12,15 +12,16 @@ public enum DLMFraming: Hashable, Sendable {
     /// Bytes of the longest header.
     public static let longestHeader = 16
 
-    /// What begins at the start of `bytes`, in a stream of which nothing is known, or into which a reader has to find its way again.
-    /// Everything must fit: version, command, length, and what both say about the bytes behind the header.
+    /// Classifies the start of `bytes` in an unknown stream, or one that must be resynchronised. Version, command and
+    /// length must all be consistent with each other and with the bytes after the header.
     public init(startOf bytes: UnsafeRawBufferPointer) {
         self = .none
-        // No bytes fit two generations: a version read as the header without one has an impossible length.
+        // No bytes match two generations: a version read as an unversioned header gives an impossible length.
         for generation in DLMGeneration.allCases {
             switch DLMFraming(bytes, generation, isFitting: { $0.fits(bytes, in: generation) }) {
             case .record(.unversioned, let length) where bytes.count < length: self = .incomplete
-            // The header behind a version looks the same; then the next record's version stands where this one would end.
+            // A versioned header looks the same after its version. In that case the next record's version is where this
+            // record would end.
             case .record(.unversioned, let length)
             where DLMGeneration.first.mayBegin(UnsafeRawBufferPointer(rebasing: bytes[(length - 4)...])):
                 break
@@ -33,8 +34,8 @@ public enum DLMFraming: Hashable, Sendable {
         }
     }
 
-    /// What begins at the start of `bytes`, where the record before has just ended. Version and length must be possible; what else is
-    /// wrong with a record is for its reader to say.
+    /// Classifies the start of `bytes` at a known record boundary. Version and length must be plausible; the record's
+    /// reader reports any other error.
     public init(next bytes: UnsafeRawBufferPointer, in generation: DLMGeneration) {
         self.init(bytes, generation) { Int($0.length) >= generation.headerSize && $0.command > 0 && $0.command <= 32 }
     }
@@ -73,10 +74,10 @@ extension DLMFraming {
 }
 
 extension DLMGeneration {
-    /// Whether `bytes` begin with its version, as far as they go.
+    /// Whether the available `bytes` match the start of this generation's version.
     fileprivate func mayBegin(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard let version else { return true }
-        // The lowest byte of the third is its minor version.
+        // In the third generation, the lowest byte is the minor version.
         let first = self == .third ? 1 : 0
         for index in first..<max(first, min(4, bytes.count)) where bytes[index] != UInt8(truncatingIfNeeded: version >> (8 * UInt32(index)))
         {
@@ -87,7 +88,7 @@ extension DLMGeneration {
 }
 
 extension DLMHeader {
-    /// Whether command and length go together, and with what there is of the record in `bytes`.
+    /// Whether command and length are consistent with each other and with the available part of the record.
     fileprivate func fits(_ bytes: UnsafeRawBufferPointer, in generation: DLMGeneration) -> Bool {
         let content = Int(length) - generation.headerSize
         if generation == .third { return fitsThird(bytes, content) }
@@ -115,7 +116,7 @@ extension DLMHeader {
 }
 
 extension DLMHeader {
-    /// The same for the third generation; `content` is how many bytes the header counts behind itself.
+    /// The check for the third generation; `content` is the length after the header.
     private func fitsThird(_ bytes: UnsafeRawBufferPointer, _ content: Int) -> Bool {
         switch command {
         case Self.messageCommand, Self.recoveryCommand:

@@ -25,8 +25,8 @@ public enum DLMGeneration: UInt8, CaseIterable, Hashable, Sendable, Comparable {
         }
     }
 
-    /// What every header of it begins with; nil when it has no version. Of the third it is the lowest: only the upper half is always the
-    /// same.
+    /// The version at the start of each header; nil if there is none. For the third generation this is the lowest
+    /// version, and only the upper half is constant.
     public var version: UInt32? {
         switch self {
         case .unversioned: nil

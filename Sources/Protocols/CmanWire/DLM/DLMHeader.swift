@@ -1,6 +1,6 @@
 import WireFormat
 
-/// What every record of the DLM's line protocol begins with (docs/protocol/cman-services.md#header).
+/// The header of every record of the DLM's line protocol (docs/protocol/cman-services.md#header).
 public struct DLMHeader: Hashable, Sendable {
     /// In the next generation: a message about locks.
     @usableFromInline static let messageCommand: UInt8 = 1
@@ -15,7 +15,7 @@ public struct DLMHeader: Hashable, Sendable {
 
     /// The generation in the upper half; the unversioned header has none.
     public var version: UInt32 = 0
-    /// What the record is.
+    /// The record type.
     public var command: UInt8 = 0
     /// 1 for the last record of a reply to a query. Not in the next generation.
     public var flags: UInt8 = 0
@@ -77,15 +77,16 @@ public struct DLMHeader: Hashable, Sendable {
     }
 }
 
-/// What version 3.2 puts in front of most records: a number, and options (docs/protocol/cman-services.md#third-generation).
+/// The prefix that version 3.2 adds to most records: a sequence number and options
+/// (docs/protocol/cman-services.md#third-generation).
 public struct DLMOptions: WireStructure {
-    /// Bytes of it without the options.
+    /// The size in bytes without the options.
     @usableFromInline static let size = 24
-    /// Where the length of the options is.
+    /// The offset of the options' length.
     static let lengthOffset = 18
 
     @usableFromInline var version: UInt32 = 0
-    /// Number of the record; the receiver drops what it has and acknowledges what it expects next.
+    /// The record's sequence number. The receiver drops duplicates, and acknowledges the number that it expects next.
     public var sequence: UInt32 = 0
     @usableFromInline var nodeID: UInt32 = 0
     @usableFromInline var length: UInt16 = 0
@@ -98,7 +99,7 @@ public struct DLMOptions: WireStructure {
 
     public init() {}
 
-    /// Bytes of the options in `bytes`, which are at least as many as `size`.
+    /// The length of the options in `bytes`, which must hold at least `size` bytes.
     static func length(in bytes: UnsafeRawBufferPointer) -> UInt16 {
         UInt16(littleEndian: bytes.loadUnaligned(fromByteOffset: lengthOffset, as: UInt16.self))
     }

@@ -1,6 +1,6 @@
 import WireFormat
 
-/// What numbers in messages about locks mean (docs/protocol/cman-services.md#requests and #next-generation).
+/// Labels for the values in lock messages (docs/protocol/cman-services.md#requests and #next-generation).
 public enum DLMLabels {
     @usableFromInline static let lockFlags = [
         FlagLabel(0x1, "NOQUEUE"), FlagLabel(0x2, "CANCEL"), FlagLabel(0x4, "CONVERT"), FlagLabel(0x8, "VALBLK"), FlagLabel(0x10, "QUECVT"),
@@ -77,7 +77,8 @@ public enum DLMLabels {
     }
 }
 
-/// The results on which the meaning of other fields depends. They are those of the wire, whatever the host's errno.h says.
+/// The results on which the meaning of other fields depends. These are the wire values, independent of the host's
+/// errno.h.
 package enum DLMError {
     package static let tooBig: Int32 = -7
     package static let again: Int32 = -11

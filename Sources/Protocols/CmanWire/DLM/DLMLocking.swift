@@ -9,7 +9,7 @@ public struct DLMRequest: WireStructure {
     /// In `flags`: the lock has a value block; it covers a range.
     @usableFromInline static let valueBlockFlag: UInt32 = 0x8, rangeFlag: UInt32 = 0x2_0000
 
-    /// Which message it is, and so which fields are set; the header says so.
+    /// The message type from the header, which determines the fields that are set.
     @usableFromInline var kind = DLMMessageKind.lockRequest
     /// The receiver's lock, in its byte order.
     public var remoteLockID: UInt32 = 0
@@ -72,7 +72,7 @@ public struct DLMReply: WireStructure {
     /// Bytes it takes.
     static let size = 56
 
-    /// What a reply says, which decides the fields that are set (lockqueue.c:590-622, 798-1202@dlm-kernel).
+    /// The kind of reply, which determines the fields that are set (lockqueue.c:590-622, 798-1202@dlm-kernel).
     @usableFromInline package enum Answer: Sendable {
         /// To a lookup: the master.
         case master
@@ -83,7 +83,8 @@ public struct DLMReply: WireStructure {
         /// To an unlock, or to a request that failed: nothing but the status.
         case status
 
-        /// What the reply that begins at `bytes` says. It does not name its request, but only a lookup succeeds without a queue.
+        /// Classifies the reply at the start of `bytes`. A reply does not name its request, but only a lookup succeeds
+        /// without a queue.
         init(_ bytes: UnsafeRawBufferPointer) {
             guard bytes.count >= 12 else {
                 self = .status

@@ -41,7 +41,7 @@ public enum DLMMessageKind: UInt16, CaseIterable, Hashable, Sendable {
     case recoveryLookupReply = 0x0207
     case recoveryLockReply = 0x0208
 
-    // From version 3.2 on: what follows neither locks nor recovery.
+    // From version 3.2 on: records that belong to neither locking nor recovery.
     case acknowledgement = 0x0400
     case finish = 0x0500
 

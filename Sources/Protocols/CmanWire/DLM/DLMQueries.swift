@@ -1,15 +1,15 @@
 import WireFormat
 
-/// A question about the locks of a resource (docs/protocol/cman-services.md#queries).
+/// A query for the locks of a resource (docs/protocol/cman-services.md#queries).
 public struct DLMQuery: WireStructure {
     /// Bytes it takes.
     static let size = 12
 
     /// The lock on the master whose resource is meant.
     public var masterLockID: UInt32 = 0
-    /// What is asked.
+    /// The query type.
     public var query: UInt32 = 0
-    /// Most locks that the answer may have.
+    /// The maximum number of locks in the reply.
     public var lockLimit: UInt32 = 0
 
     public init() {}
@@ -120,12 +120,12 @@ public struct DLMQueriedLock: WireStructure {
     @usableFromInline var requestedRange = Range()
     /// Bytes from its start to the end of the record.
     @usableFromInline var available = Int.max
-    /// The beginning of the field in which the record ends.
+    /// The available bytes of the truncated field.
     @usableFromInline var cut: [UInt8] = []
 
     public init() {}
 
-    /// Bytes that it takes if it is whole.
+    /// The size in bytes if it is not truncated.
     @inlinable var size: Int { hasRanges == 0 ? 24 : 56 }
 
     /// Whether the record holds all of it.

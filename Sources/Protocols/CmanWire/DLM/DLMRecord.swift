@@ -1,12 +1,11 @@
 import WireFormat
 
-/// A record of the kernel DLM's line protocol: what one segment, or several, bring between two headers
-/// (docs/protocol/cman-services.md#kernel-dlm). It is decoded and nothing else: nobody speaks this protocol here.
+/// A record of the kernel DLM's line protocol, which may span several segments
+/// (docs/protocol/cman-services.md#kernel-dlm). Ringbridge only decodes this protocol.
 public struct DLMRecord: Sendable {
     /// Prefix of the names of its fields.
     public static let protocolName: StaticString = "dlm"
 
-    /// What follows the header.
     public enum Body: Sendable {
         case request(DLMRequest)
         case reply(DLMReply)
@@ -15,7 +14,7 @@ public struct DLMRecord: Sendable {
         case queryReply(DLMQueryReply)
         case message(DLMMessage)
         case recoveryMessage(DLMRecoveryMessage)
-        /// Nothing: the header says it all.
+        /// The record is only a header.
         case nothing
         /// A command that no version has.
         case unknown
@@ -25,13 +24,13 @@ public struct DLMRecord: Sendable {
     public let generation: DLMGeneration
     /// Which message it is; nil for a command that no version has.
     public let kind: DLMMessageKind?
-    /// What version 3.2 puts in front of the record; nil where there is none.
+    /// The prefix that version 3.2 adds, if any.
     public var options: DLMOptions?
     /// The header.
     public var header = DLMHeader()
     /// The message.
     public var body: Body
-    /// What follows its last field, by position in the record.
+    /// The range of the bytes after the last field.
     public var trailing = ByteRange()
 
     /// A record of `kind` whose fields are all zero.
@@ -43,7 +42,8 @@ public struct DLMRecord: Sendable {
         body = Self.body(kind, generation)
     }
 
-    /// A record of the shape that `bytes` have, with no field read yet. `bytes` are as long as the record's header says.
+    /// A record with the shape of `bytes` and no field read yet. `bytes` must have the length given in the record's
+    /// header.
     public init(shapeOf bytes: UnsafeRawBufferPointer, of generation: DLMGeneration) {
         self.generation = generation
         guard generation == .third, bytes.count > 14, bytes[14] == DLMHeader.optionsCommand else {
@@ -61,7 +61,8 @@ public struct DLMRecord: Sendable {
         shapeBody(like: bytes.dropFirst(end + generation.headerSize))
     }
 
-    /// Tells the body what a walk from front to back would learn too late. `content` is what follows the header.
+    /// Sets the properties of the body that a sequential read would find too late. `content` is the bytes after the
+    /// header.
     private mutating func shapeBody(like content: Slice<UnsafeRawBufferPointer>) {
         switch body {
         case .reply(var reply):

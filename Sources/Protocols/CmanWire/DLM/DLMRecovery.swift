@@ -1,6 +1,6 @@
 import WireFormat
 
-/// What a message of recovery is about (docs/protocol/cman-services.md#recovery-messages).
+/// The subcommand of a recovery message (docs/protocol/cman-services.md#recovery-messages).
 public enum DLMRecoveryCommand: UInt8, CaseIterable, Hashable, Sendable {
     case status = 1
     case recoverNames = 2
@@ -10,7 +10,6 @@ public enum DLMRecoveryCommand: UInt8, CaseIterable, Hashable, Sendable {
     case newLockIDs = 6
     case removeResourceData = 7
 
-    /// Its name.
     public static func label(_ value: UInt64) -> StaticString? {
         switch value {
         case 1: "STATUS"
@@ -29,14 +28,14 @@ public enum DLMRecoveryCommand: UInt8, CaseIterable, Hashable, Sendable {
 public struct DLMRecovery: WireStructure {
     /// Bytes without the data.
     static let size = 8
-    /// Where the data's length is, from the end of the header on.
+    /// The offset of the data length from the end of the header.
     static let dataLengthOffset = 4
 
     @usableFromInline static let statusLabels = [
         FlagLabel(1, "RESDIR_VALID"), FlagLabel(2, "RESDIR_ALL_VALID"), FlagLabel(4, "NODES_VALID"), FlagLabel(8, "NODES_ALL_VALID"),
     ]
 
-    /// Whether it answers another; the header says so.
+    /// Set from the header.
     @usableFromInline var isReply = false
     /// Number of the message, which its reply repeats.
     public var messageID: UInt32 = 0
@@ -152,7 +151,7 @@ public struct DLMRecoveryMessage: WireStructure {
     public var sequence: UInt64 = 0
     /// Third generation, of a reply: the sequence of the request.
     public var replySequence: UInt64 = 0
-    /// Of a reply to a status: what must be the same on all nodes; nil from a node without the lockspace
+    /// In a status reply: the settings that must match on all nodes; nil if the sender lacks the lockspace
     /// (docs/protocol/cman-services.md#next-generation).
     public var configuration: DLMLockspaceConfiguration?
     /// Of a lock and its reply: the lock. The reply is in the sender's own byte order (docs/protocol/cman-services.md#next-generation).
@@ -223,7 +222,7 @@ public struct DLMLockspaceConfiguration: WireStructure {
 
     /// Bytes with slots.
     @usableFromInline static let sizeWithSlots = 32
-    /// Whether it tells the slots that nodes have, which number them for file systems.
+    /// Whether it includes the nodes' slots, which number them for file systems.
     @usableFromInline var hasSlots = false
     @usableFromInline var slotFlags: UInt32 = 0
     @usableFromInline var ownSlot: UInt16 = 0
@@ -248,9 +247,9 @@ public struct DLMLockspaceConfiguration: WireStructure {
     }
 }
 
-/// A lock that its holder tells the new master of (docs/protocol/cman-services.md#next-generation).
+/// A lock that its holder reports to the new master (docs/protocol/cman-services.md#next-generation).
 public struct DLMRecoveredLock: WireStructure {
-    /// Whether the master has filled in its lock and the result; the message says so.
+    /// Whether the master has filled in its lock id and the result. Set from the message type.
     @usableFromInline var isReply = false
     @usableFromInline var pid: UInt32 = 0
     /// The sender's lock.
