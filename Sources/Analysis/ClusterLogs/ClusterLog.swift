@@ -1,11 +1,11 @@
 /// The logs of several nodes on one timeline.
 public struct ClusterLog: Sendable {
-    /// Sorted by time. A message that is in several files is here once.
+    /// Sorted by time. A message that occurs in several files is listed once.
     public var events: [LogEvent]
     public var hosts: [LogHost]
     /// The files that hold the events.
     public var files: [String]
-    /// Assumed time zones and years, clock offsets, and whatever was not read. Not escaped.
+    /// Notes on assumed time zones and years, clock offsets, and skipped input. Not escaped.
     public var remarks: [String]
     /// How many early events were dropped at the memory limit.
     public var droppedEvents = 0
@@ -34,12 +34,12 @@ public struct LogHost: Sendable, Hashable {
     public var first: Int64
     /// The time of its last line, whether or not that is an event.
     public var last: Int64
-    /// Hosts with the same number logged common rings, by which their clocks were compared. Others may be any time
-    /// apart.
+    /// Hosts with the same number logged common rings, so their clocks could be compared. Other hosts may have any
+    /// offset.
     public var clock: Int
-    /// What was subtracted from its times, in nanoseconds, to put them on the clock of the other hosts.
+    /// The nanoseconds subtracted from its times to align them with the other hosts.
     public var correction: Int64 = 0
-    /// Whether its logs have systemd's lines, which tell of each daemon that dies.
+    /// Whether its logs include systemd's lines, which report every daemon that dies.
     public var hasSystemdLines = false
 
     public init(name: String, node: UInt32?, first: Int64, last: Int64, clock: Int = 0) {

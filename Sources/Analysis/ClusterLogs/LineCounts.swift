@@ -1,10 +1,10 @@
-/// How many lines were read, and how many of them meant something to the rules.
+/// Counts of the lines that were read and of those that the rules recognised.
 public struct LineCounts: Sendable, Hashable {
-    /// Who wrote a line.
+    /// The component that wrote a line.
     public enum Source: Int, Sendable, CaseIterable {
-        /// With knet and qdevice.
+        /// Includes knet and qdevice.
         case corosync
-        /// With the resource agents.
+        /// Includes the resource agents.
         case pacemaker
         /// sbd and other watchdog daemons.
         case watchdog
@@ -14,9 +14,9 @@ public struct LineCounts: Sendable, Hashable {
     }
 
     private var lines = [Int](repeating: 0, count: Source.allCases.count)
-    /// The lines of corosync, Pacemaker and sbd that no rule knows. Most are routine.
+    /// Lines of corosync, Pacemaker and sbd that match no rule. Most are routine.
     public internal(set) var unknown = 0
-    /// Those of them that are marked as warnings or errors.
+    /// The unknown lines that are marked as warnings or errors.
     public internal(set) var unknownWarnings = 0
     /// The lines without a time and a program, in files that have log lines too.
     public internal(set) var unreadable = 0

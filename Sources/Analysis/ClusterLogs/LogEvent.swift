@@ -1,4 +1,4 @@
-/// A log line that says something about the cluster.
+/// A log line that is relevant to the cluster.
 public struct LogEvent: Sendable, Hashable {
     /// Why corosync or knet dropped a packet.
     public enum Rejection: Sendable, Hashable {
@@ -16,18 +16,18 @@ public struct LogEvent: Sendable, Hashable {
         case other
     }
 
-    /// How far fencing has got.
+    /// The progress of a fencing operation.
     public enum FencingStep: Sendable, Hashable {
         case requested, succeeded, failed
     }
 
-    /// What the line says. Unless a case names a peer, it is about the node that wrote the line.
+    /// The meaning of the line. Unless a case names a peer, it concerns the node that wrote the line.
     public enum Kind: Sendable, Hashable {
         /// corosync started.
         case started(version: String?)
         /// corosync began a clean shutdown.
         case stopping
-        /// corosync exited by itself.
+        /// corosync exited of its own accord.
         case exited(status: Int?)
         /// corosync was killed by a signal, or failed an assertion.
         case crashed
@@ -96,7 +96,7 @@ public struct LogEvent: Sendable, Hashable {
         case hostShuttingDown
         case pacemaker(PacemakerEvent)
         case trouble(HostTrouble)
-        /// A warning or an error of a cluster daemon that no rule knows.
+        /// A warning or an error of a cluster daemon that matches no rule.
         case unrecognised
     }
 

@@ -20,7 +20,7 @@ public struct LogInput: Sendable, Hashable {
         self.init(path: String(parts[1]), node: String(parts[0]))
     }
 
-    /// Whether `path` is a directory, an archive or a text, rather than a capture. Nothing is consumed of a pipe.
+    /// Whether `path` is a directory, an archive or text, rather than a capture. Consumes no input from a pipe.
     public static func holdsLogs(_ path: String) -> Bool {
         var status = stat()
         let inherited = path == "-" || path == "/dev/stdin" ? STDIN_FILENO : Self.descriptor(in: path)
@@ -41,7 +41,7 @@ public struct LogInput: Sendable, Hashable {
         ["/dev/fd/", "/proc/self/fd/"].first(where: path.hasPrefix).flatMap { Int32(path.dropFirst($0.count)) }
     }
 
-    /// The next bytes of a pipe or a file, which stay to be read. It waits for a pipe's first bytes.
+    /// Returns the next bytes of a pipe or a file without consuming them. Blocks until a pipe has data.
     private static func peek(_ descriptor: Int32, isPipe: Bool) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: ByteStream.capacity)
         var copy: [Int32] = [0, 0]
@@ -71,7 +71,7 @@ public struct LogInput: Sendable, Hashable {
             let head = try text.peek(captureHeaderSize)
             guard !head.contains(0) else { return head.starts(with: "LPKSHHRH".utf8) }
             guard isWhole else { return head.count == captureHeaderSize }
-            // The reader of logs can say better what is wrong with a text than that of captures.
+            // For text, the log reader gives a better error message than the capture reader.
             if try text.peek(textSampleSize).allSatisfy(isText) { return !head.isEmpty }
             var reader = LogFileReader(place: FilePlace("", label: nil), modified: 0)
             var streams: [LogStream] = []
@@ -82,16 +82,16 @@ public struct LogInput: Sendable, Hashable {
         }
     }
 
-    /// Of the control characters, a text has white space and the escapes of a terminal's colours.
+    /// The only control characters allowed in text are white space and the escape that begins terminal colours.
     private static func isText(_ byte: UInt8) -> Bool { byte >= 0x20 || (0x09...0x0D).contains(byte) || byte == 0x1B }
 
     private static let captureHeaderSize = 24
     private static let textSampleSize = 512
-    /// Any other file is no log if it has no log line within so many bytes.
+    /// Any other file counts as a log only if it has a log line within this many bytes.
     private static let searchedBytes = 64 << 20
 }
 
-/// How much is read (docs/analysis/logs.md#limits). Reaching a limit is always a remark.
+/// Limits on the input (docs/analysis/logs.md#limits). Reaching a limit always produces a remark.
 public struct LogLimits: Sendable {
     public var files = 500_000
     public var directoryDepth = 32

@@ -11,13 +11,13 @@ public struct LogReader: Sendable {
     /// Events before and after these times are left out.
     public var since: Int64?
     public var until: Int64?
-    /// Seconds since 1970. No log is taken to be from the future.
+    /// The current time in seconds since 1970. Logs are assumed not to be from the future.
     public var now = Glibc.time(nil)
     public var limits = LogLimits()
     /// Returns the names and addresses of nodes, given the texts of the corosync.conf files among the logs.
     public var nodelist: @Sendable ([String]) -> [(node: UInt32, name: String)] = { _ in [] }
 
-    /// The years that `year` can be.
+    /// The valid range of `year`.
     public static var years: ClosedRange<Int> { Timestamp.years }
 
     public init() {}

@@ -1,4 +1,5 @@
-/// What a line of Pacemaker says about resources, decisions and its own daemons. Nodes have Pacemaker's names.
+/// The meaning of a Pacemaker line about resources, decisions or Pacemaker's own daemons. Nodes have their Pacemaker
+/// names.
 public enum PacemakerEvent: Sendable, Hashable {
     /// An action of a resource agent.
     public enum Action: String, Sendable {
@@ -10,7 +11,7 @@ public enum PacemakerEvent: Sendable, Hashable {
     /// How an action ended.
     public enum Outcome: Sendable, Hashable {
         case succeeded, timedOut
-        /// Pacemaker's words, with the agent's exit reason if it gave one.
+        /// Pacemaker's status text, with the agent's exit reason if it gave one.
         case failed(String)
     }
 
@@ -76,8 +77,8 @@ public enum PacemakerEvent: Sendable, Hashable {
 
     /// An operation has just ended.
     case result(Operation)
-    /// The scheduler found a failure in the CIB, as it does in each run until somebody cleans up. `isOld` is nil if the
-    /// line does not date the failure.
+    /// The scheduler found a failure in the CIB, as it does in every run until the failure is cleaned up. `isOld` is
+    /// nil if the line does not date the failure.
     case recordedFailure(Operation, isOld: Bool?)
     case planned(Plan)
     /// The resource has reached its `migration-threshold` on the node.
@@ -92,7 +93,7 @@ public enum PacemakerEvent: Sendable, Hashable {
     case fencingBlocked
     /// The resource is a fence device.
     case fenceDevice(String)
-    /// The writer was told of its own fencing, as after fabric fencing.
+    /// The writer was notified of its own fencing, as after fabric fencing.
     case toldFenced
     /// An administrator banned, moved, cleaned up or disabled a resource, or put a node in standby.
     case administration(resource: String?)
@@ -115,7 +116,7 @@ public enum PacemakerEvent: Sendable, Hashable {
     }
 }
 
-/// What the kernel, systemd, sbd or Pacemaker say about the health of the host.
+/// A host health problem reported by the kernel, systemd, sbd or Pacemaker.
 public enum HostTrouble: Sendable, Hashable {
     case outOfMemory(process: String)
     case hungTask(process: String)

@@ -4,10 +4,10 @@ import Dissection
 import TotemWire
 import WireFormat
 
-/// Follows a cluster through a recording, packet by packet, and says at the end what happened to it. What it remembers
-/// is bounded by what changed, not by the number of packets.
+/// Follows a cluster through a capture, packet by packet, and finally reports what happened to it. Memory use grows
+/// with the number of changes, not with the number of packets.
 public struct CaptureAnalysis {
-    /// What of packets it looks at; `PacketDissector.interest` has to have it.
+    /// The parts of a packet that the analysis needs. `PacketDissector.interest` must include them.
     public static let interest: Interest = [.message, .origin, .carried, .text, .facts]
 
     private(set) var nodes = NodeDirectory()
@@ -25,13 +25,13 @@ public struct CaptureAnalysis {
     private(set) var identities = IdentityWatch()
     private var unusualPorts = UnusualPortWatch()
     private(set) var recording = RecordingWatch()
-    /// What a page shows beside the findings; nil when none is wanted.
+    /// Chart data for the HTML page; nil unless a page was requested.
     private(set) var history: ActivityHistory?
     private(set) var excerpt: PacketExcerpt?
 
     /// The logs of the nodes, on the clock of the packets.
     public var log = ClusterLog()
-    /// What corosync.conf says.
+    /// The relevant settings of corosync.conf.
     public var cluster: ClusterDescription?
     /// The `ClusterDescription.settings` of the hosts of `log`, by name.
     public var configured: [String: [String: String]] = [:]
@@ -39,7 +39,7 @@ public struct CaptureAnalysis {
     public var recordedOn: [String] = []
     /// Whether reports give local time beside UTC.
     public var usesLocalTime = false
-    /// Whether a page leaves out what the messages of the ring say.
+    /// Whether the HTML page omits the content of the ring's messages.
     public var hidesContent = false
 
     /// The second pass over a capture that has a fence in it.
@@ -49,14 +49,13 @@ public struct CaptureAnalysis {
     /// Whether a report has the rules behind each finding.
     public var explains = false
 
-    /// The recorded places, by the names of their files.
+    /// The capture points, by file name.
     let inputs: [String]
-    /// What was added to the times of each, in nanoseconds; nil for one that has no packet in common with the others.
+    /// The nanoseconds added to the times of each input; nil for an input that shares no packet with the others.
     let clockOffsets: [Int64?]
 
-    /// An analysis of what was recorded at `inputs`, of which several are merged by time; `clockOffsets` are those of
-    /// `ClockAlignment`.
-    /// `appendPage` needs one that `keepsPackets`.
+    /// An analysis of the captures at `inputs`, which are merged by time. `clockOffsets` come from `ClockAlignment`.
+    /// `appendPage` requires `keepsPackets`.
     public init(inputs: [String], clockOffsets: [Int64?] = [], keepsPackets: Bool = false) {
         self.inputs = inputs
         self.clockOffsets = clockOffsets
@@ -64,7 +63,7 @@ public struct CaptureAnalysis {
         if keepsPackets { (history, excerpt) = (ActivityHistory(), PacketExcerpt()) }
     }
 
-    /// An analysis of the same cluster that has taken no packet and no log.
+    /// An analysis of the same cluster without any packets or logs.
     var withoutEvidence: CaptureAnalysis {
         var blank = CaptureAnalysis(inputs: inputs, clockOffsets: clockOffsets)
         blank.cluster = cluster
@@ -73,7 +72,7 @@ public struct CaptureAnalysis {
         return blank
     }
 
-    /// Puts `log` on the clock of the packets, once all have been taken.
+    /// Aligns `log` with the clock of the packets. Call it after the last packet.
     public mutating func alignLog() {
         guard !log.events.isEmpty, let first = recording.first, let last = recording.last else { return }
         let roster = Roster(self)
@@ -85,10 +84,10 @@ public struct CaptureAnalysis {
         )
     }
 
-    /// The longest time that a node had the token since the last call.
+    /// Returns and resets the longest token hold time since the last call.
     mutating func takeLongestHolding() -> (duration: Int64, node: UInt32, frame: Int)? { tokens.takeLongest() }
 
-    /// When each ring was first used, by which logs are put on the clock of the packets.
+    /// When each ring was first used. These times align the logs with the packets.
     public var ringTimes: [(representative: UInt32, sequence: UInt64, time: Int64)] {
         membership.changes.all.map { ($0.ring.representative, $0.ring.sequence, $0.moment.time) }
     }
@@ -103,7 +102,7 @@ public struct CaptureAnalysis {
             + recordedOn.dropFirst(inputs.count)
     }
 
-    /// Takes the next packet. With its `frame`, link headers, ARP and ICMP count too.
+    /// Processes the next packet. Given its `frame`, link-layer headers, ARP and ICMP are analysed too.
     public mutating func take(_ packet: Dissection, frame: CapturedPacket? = nil) {
         var kind = PacketKind(packet)
         let content = packet.content
@@ -120,7 +119,7 @@ public struct CaptureAnalysis {
         if let frame { takeNetwork(packet, frame, isCluster: kind != .foreign) }
         guard kind != .foreign, let source = content.source, let destination = content.destination else { return }
         places.take(packet)
-        // What was recorded twice happened once.
+        // A packet that was captured twice counts once.
         guard packet.earlierRecording == nil else { return }
         let route = TrafficWatch.Route(source: source, destination: destination)
         if kind != .cman, !source.isLoopback, !isOfRelay(packet, kind), traffic.take(packet, kind, route) {
@@ -151,8 +150,7 @@ public struct CaptureAnalysis {
             }
             keep(packet, kind, isRemarkable: false)
         default:
-            // Copies over other links say nothing new of the ring. But passive rings take turns, also with a token that
-            // is resent.
+            // Copies over other links add nothing about the ring. But passive rings alternate, even for a resent token.
             if packet.facts.repetition?.kind != .copy
                 || kind == .token && tokens.isResent(packet, to: nodes[destination])
             {
@@ -161,7 +159,7 @@ public struct CaptureAnalysis {
         }
     }
 
-    /// Without the key, the greetings of relays are unreadable packets from hosts whose ring is readable on another
+    /// Without the key, relay keepalives appear as unreadable packets from hosts whose ring is readable on another
     /// port.
     private func isOfRelay(_ packet: Dissection, _ kind: PacketKind) -> Bool {
         guard kind == .locked, recording.clusterPackets > 0, let profile = traffic[packet.content.source]?.profile
@@ -223,7 +221,7 @@ struct IdentityWatch {
         var port: UInt16
     }
 
-    /// Two addresses that packets of one node come from by turns.
+    /// Two addresses that alternately send packets with one node id.
     struct Conflict {
         var node: UInt32
         var first: IPAddress
@@ -254,7 +252,7 @@ struct IdentityWatch {
     }
 }
 
-/// What the recording itself is like.
+/// Statistics about the capture itself.
 struct RecordingWatch {
     private(set) var packets = 0
     private(set) var first: Moment?

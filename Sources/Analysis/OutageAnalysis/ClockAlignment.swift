@@ -2,23 +2,23 @@ import Captures
 import Dissection
 import WireFormat
 
-/// Finds out by how much the clocks of hosts differ that recorded the same traffic.
+/// Estimates the clock offsets between hosts that captured the same traffic.
 ///
-/// A packet is recorded where it is sent and later where it arrives. Of packets one way the receiver's clock shows the
-/// delay too much, of those the other way too little: between the quickest of both lies the difference of the clocks,
-/// when the ways are equally long.
+/// A packet is captured at its sender, and later at its receiver. The difference of the two timestamps is the offset
+/// plus the delay in one direction, and the offset minus the delay in the other. If the path is symmetric, the offset
+/// lies midway between the fastest packets of the two directions.
 public enum ClockAlignment {
-    /// How many packets of each file are looked at.
+    /// The number of packets examined in each file.
     private static let packetLimit = 200_000
 
-    /// What one file has of a packet.
+    /// One file's record of a packet.
     private struct Sighting {
         var time: Int64
         var source: IPAddress
     }
 
-    /// Nanoseconds to be added to the times of each of `paths`, so that they are those of the first one; nil for a file
-    /// that has no packet in common with one that is aligned. Errors are left to whoever reads the files.
+    /// The nanoseconds to add to the times of each of `paths` to align it with the first; nil for a file that shares no
+    /// packet with an aligned file. Read errors are left to the code that reads the files afterwards.
     public static func offsets(of paths: [String]) -> [Int64?] {
         let digests = PacketIdentity()
         let sightings = paths.map { Self.sightings(in: $0, digests) }
@@ -64,7 +64,7 @@ public enum ClockAlignment {
             let known = bounds[sighting.source] ?? (difference, difference)
             bounds[sighting.source] = (min(known.lowest, difference), max(known.highest, difference))
         }
-        // Those who send at the first place arrive late at the second, and the other way about.
+        // Packets sent at the first capture point arrive late at the second, and vice versa.
         guard let late = bounds.values.max(by: { $0.lowest < $1.lowest }),
             let early = bounds.values.min(by: { $0.highest < $1.highest })
         else { return nil }

@@ -1,11 +1,13 @@
 import WireFormat
 
-/// Addresses for the host names of two corosync.conf, for whoever sends nothing there and asks no resolver.
+/// Placeholder addresses for the host names in two corosync.conf files, for callers that send no packets and must not
+/// query the resolver.
 enum AddressStandIns {
-    /// The first one: 198.18.0.1, of a network that no cluster has (RFC 2544).
+    /// 198.18.0.1, from the benchmarking range (RFC 2544), which no cluster uses.
     private static let first: UInt32 = 0xC612_0001
 
-    /// An address for each name. Where one file has a name and the other a number for the same node, that number counts.
+    /// An address for each name. If one file has a host name and the other a numeric address for the same node, that
+    /// address is used.
     static func table(_ old: CorosyncConf, _ new: CorosyncConf) -> [String: IPAddress] {
         var table: [String: IPAddress] = [:]
         var next = first

@@ -4,9 +4,9 @@ import LinuxRuntime
 import Reporting
 import WireFormat
 
-/// Everything `ringbridge run` has to be told: bridge.yaml and the two files that it names (docs/reference/configuration.md).
+/// The settings of `ringbridge run`: bridge.yaml and the two files that it names (docs/reference/configuration.md).
 public struct BridgeSettings: Sendable {
-    /// A node of the cluster with its place on both sides.
+    /// A node of the cluster, with its identity on both sides.
     public struct Node: Sendable, Hashable {
         /// Its name in cluster.conf.
         public var name: String
@@ -22,11 +22,11 @@ public struct BridgeSettings: Sendable {
         public var totemVotes: UInt32
     }
 
-    /// How messages of a port travel on the ring.
+    /// How the messages of a port are carried on the ring.
     public enum Mapping: String, Sendable, Hashable {
         /// Behind the 16-byte header of cman on Totem.
         case cman
-        /// As they are; broadcasts only.
+        /// Unchanged; broadcasts only.
         case raw
     }
 
@@ -34,21 +34,19 @@ public struct BridgeSettings: Sendable {
     public struct Port: Sendable, Hashable {
         /// The port, 1...255.
         public var number: UInt8
-        /// Name of the group.
         public var group: String
-        /// How messages travel in it.
         public var mapping: Mapping
     }
 
-    /// Name of the cluster.
+    /// The cluster name.
     public var cluster: String
-    /// cluster.conf.
+    /// The cluster.conf of the legacy side.
     public var clusterConf: ClusterConf
-    /// corosync.conf, or what cman on Totem makes of `totemClusterConf`.
+    /// corosync.conf, or the configuration that cman on Totem derives from `totemClusterConf`.
     public var corosyncConf: CorosyncConf
-    /// The cluster.conf of the ring's side, where cman runs above the ring.
+    /// The cluster.conf of the Totem side, if cman runs on top of the ring.
     public var totemClusterConf: ClusterConf?
-    /// How packets of the ring are protected; nil for not at all.
+    /// The encryption and authentication of the ring's packets; nil for none.
     public var totemSecurity: RingSecurity?
     /// Interface of the legacy side; nil when it follows from the addresses.
     public var legacyInterface: String?
@@ -58,7 +56,7 @@ public struct BridgeSettings: Sendable {
     public var secondInterface: String?
     /// Addresses of all nodes of the ring on that network, by id; empty with one network.
     public var secondAddresses: [UInt32: IPAddress] = [:]
-    /// The legacy group address, where it is not that of the interface or of cluster.conf.
+    /// The legacy group address, if it comes neither from the interface nor from cluster.conf.
     public var legacyGroup: IPAddress?
     /// Every node, ascending by id.
     public var nodes: [Node]
@@ -68,27 +66,27 @@ public struct BridgeSettings: Sendable {
     public var ports: [Port]
     /// Timers of legacy proxies.
     public var legacyTimers: CmanTimers
-    /// Whether legacy proxies obey NODEDOWN and RECONFIG of hosts that are no members, as the original does.
+    /// Whether legacy proxies obey NODEDOWN and RECONFIG from non-members, as the original cman does.
     public var legacyObeysStrangers = false
     /// Whether the legacy members are known to survive `CmanNode.unsafePayloads`.
     public var legacyAllowsUnsafeSizes = false
     /// Whether the bridge adds and removes addresses itself.
     public var manageAddresses: Bool
-    /// A program that is called with `acquire|release ADDRESS INTERFACE` instead.
+    /// A program that manages the addresses instead. It is called with `acquire|release ADDRESS INTERFACE`.
     public var addressHook: String?
     /// File of promise 2.
     public var stateFile: String
-    /// Unix socket that `ringbridge status` asks.
+    /// The Unix socket that `ringbridge status` connects to.
     public var adminSocket: String
-    /// Where packets are recorded.
+    /// The path of the capture file.
     public var capture: String?
-    /// Folder for the last packets before and after an event; nil keeps none.
+    /// The directory for flight recorder captures; nil disables them.
     package var recordings: String?
-    /// Which packets are recorded.
+    /// Which packets are captured.
     package var captureDirection = CaptureDirection.all
-    /// What had no effect.
+    /// Warnings about settings that have no effect.
     public var warnings: [ConfigurationWarning]
-    /// The file.
+    /// The configuration file.
     public var place: ConfigurationPlace
 
     /// Reads the file at `path`, and the files that it names.

@@ -4,7 +4,7 @@ import Reporting
 import TotemWire
 import WireFormat
 
-/// Takes the meaning out of bridge.yaml and brings the two files that it names together.
+/// Interprets bridge.yaml, and combines the two files that it names.
 struct BridgeSettingsReader {
     let root: YAMLSection
     let folder: String
@@ -53,7 +53,7 @@ struct BridgeSettingsReader {
         }
         try refuseSplits(clusterConf, corosyncConf)
         let nodes = try readNodes(legacy, clusterConf: clusterConf, corosyncConf: corosyncConf)
-        // One cluster.conf may be for both sides.
+        // One cluster.conf may serve both sides.
         if ring.clusterConf?.place.file == clusterConf.place.file { clusterConf.signsOfTotem = [] }
         warnings += UpgradeCautions.all(clusterConf, corosyncConf).map(UpgradeCautions.warning)
         var result = BridgeSettings(
@@ -97,7 +97,7 @@ struct BridgeSettingsReader {
         return result
     }
 
-    /// Reads both files before one of them is refused, so that all their faults are told at once.
+    /// Reads both files before rejecting either, so that all errors are reported at once.
     private static func both<First, Second>(
         _ first: () throws(ConfigurationError) -> First,
         _ second: () throws(ConfigurationError) -> Second
@@ -110,7 +110,7 @@ struct BridgeSettingsReader {
         return (one, try second())
     }
 
-    /// Refuses what lets a part of the cluster go on that should not.
+    /// Rejects settings that would let a partition keep running when it should not.
     private func refuseSplits(_ clusterConf: ClusterConf, _ corosyncConf: CorosyncConf) throws(ConfigurationError) {
         guard corosyncConf.quorumOptions.tieBreaker == nil || corosyncConf.quorumOptions.waitForAll == true else {
             throw ConfigurationError(
@@ -154,7 +154,7 @@ struct BridgeSettingsReader {
         var nodes: [BridgeSettings.Node] = []
         for member in clusterConf.nodes {
             let id = try ids?.number(member.name, 1...4096) ?? member.id
-            // The name decides where cluster.conf leaves ids to the running cluster.
+            // Match by name if cluster.conf leaves the ids to the running cluster.
             guard let counterpart = corosyncConf.nodes.first(where: { id == nil ? $0.name == member.name : $0.id == id }) else {
                 throw ConfigurationError(
                     member.place,
@@ -192,7 +192,7 @@ struct BridgeSettingsReader {
             )
         }
         try refuseSharedAddresses(nodes, legacy)
-        // On purpose, as in a demonstration, all of them are there.
+        // Loopback addresses are accepted if all nodes have one, as in a demonstration.
         try LoopbackNames.check(zip(clusterConf.nodes, nodes).map { (name: $0.name, address: $1.legacyAddress, place: $0.place) })
         return nodes.sorted { $0.id < $1.id }
     }
@@ -213,7 +213,7 @@ struct BridgeSettingsReader {
         return further
     }
 
-    /// What the nodes have on the second network of a redundant ring.
+    /// The nodes' addresses on the second network of a redundant ring.
     private func readSecondAddresses(_ conf: CorosyncConf, besides nodes: [BridgeSettings.Node]) throws(ConfigurationError) -> [UInt32:
         IPAddress]
     {
@@ -245,7 +245,7 @@ struct BridgeSettingsReader {
         return address
     }
 
-    /// Two addresses per node are what the upgrade rests on.
+    /// The upgrade depends on each node having two distinct addresses.
     private func refuseSharedAddresses(_ nodes: [BridgeSettings.Node], _ legacy: YAMLSection) throws(ConfigurationError) {
         var owners: [IPAddress: String] = [:]
         for node in nodes {
@@ -265,7 +265,8 @@ struct BridgeSettingsReader {
         guard let section = try root.section("ports") else { return [] }
         var ports: [BridgeSettings.Port] = []
         for key in section.keys {
-            // 0 and 1 are the protocol's own, 2 the service manager's, which is answered and not translated.
+            // Ports 0 and 1 belong to the protocol itself. Port 2 is the service manager's, which is answered and not
+            // translated.
             guard let number = UInt8(key), number > 2, key == "\(number)" else {
                 throw ConfigurationError(
                     section.place(of: key),

@@ -2,13 +2,13 @@ import LinuxRuntime
 import TotemWire
 import WireFormat
 
-/// Reads section `totem` of bridge.yaml: whose ring it is, and the file of its members.
+/// Reads the `totem` section of bridge.yaml: the ring's dialect, and its members' configuration file.
 struct BridgedRingReader {
     /// A ring that the bridge joins to a legacy cluster.
     struct Ring {
-        /// corosync.conf, or what cman makes of `clusterConf`.
+        /// corosync.conf, or the configuration that cman derives from `clusterConf`.
         var corosyncConf: CorosyncConf
-        /// Where cman runs above the ring.
+        /// Set if cman runs on top of the ring.
         var clusterConf: ClusterConf?
     }
 
@@ -49,9 +49,9 @@ struct BridgedRingReader {
         return ring
     }
 
-    /// Whose file it is, which the file itself does not say.
+    /// Reads the dialect, which the configuration file itself does not state.
     private func readDialect(hasCman: Bool) throws(ConfigurationError) -> RingDialect {
-        // Daemons before corosync 2 had cman above them in every cluster that came from a legacy one.
+        // In every cluster upgraded from legacy cman, daemons before corosync 2 ran with cman on top.
         let names = RingDialect.names.filter { name in RingDialect(name: name).map { ($0.generation < .corosync2) == hasCman } ?? false }
         guard let name = try section.text("dialect") ?? (hasCman ? nil : TotemGeneration.corosync3.name.description) else {
             throw ConfigurationError(
@@ -70,7 +70,7 @@ struct BridgedRingReader {
         return dialect
     }
 
-    /// Addresses that nodes have on the ring, where the file has only names.
+    /// Reads the nodes' ring addresses, for a file that has only names.
     private func readAddresses(into conf: inout CorosyncConf) throws(ConfigurationError) {
         for (network, key) in ["addresses", "secondAddresses"].enumerated() {
             guard let addresses = try section.section(key) else { continue }

@@ -1,7 +1,7 @@
-/// Which datagrams of a process are recorded.
+/// Which datagrams of a process are captured.
 package enum CaptureDirection: String, CaseIterable, Sendable {
-    /// Everything that passes.
+    /// Sent and received datagrams.
     case all
-    /// Only what this process sends: the captures of several processes then merge without copies.
+    /// Only sent datagrams, so that the captures of several processes merge without duplicates.
     case sent
 }

@@ -1,6 +1,7 @@
 import Reporting
 
-/// What cluster.conf says that matters to the legacy protocol. It has names, votes and often ids, but no addresses.
+/// The parts of cluster.conf that matter to the legacy protocol. The file has names, votes and often ids, but no
+/// addresses.
 public struct ClusterConf: Sendable, Hashable {
     /// A `clusternode` element.
     public struct Node: Sendable, Hashable {
@@ -8,13 +9,13 @@ public struct ClusterConf: Sendable, Hashable {
         public var name: String
         /// Its votes, 0...255.
         public var votes: UInt8
-        /// Its id, 1...4096; nil where the cluster hands out ids as nodes join.
+        /// Its id, 1...4096; nil if the cluster assigns ids as nodes join.
         public var id: UInt32?
         /// The interface that its `multicast` element names.
         public var multicastInterface: String?
-        /// What cman on Totem calls it on a second network.
+        /// Its name on a second network, used by cman on Totem.
         var alternate: AlternateName?
-        /// Where it stands.
+        /// Its position in the file.
         public var place: ConfigurationPlace
     }
 
@@ -28,30 +29,32 @@ public struct ClusterConf: Sendable, Hashable {
     public var configuredExpectedVotes: UInt32?
     /// `port` of `<cman>`; nil where each cman has its own default.
     public var configuredPort: UInt16?
-    /// The multicast address; nil where the subnet's broadcast address serves.
+    /// The multicast address; nil if the subnet's broadcast address is used.
     public var multicast: String?
-    /// It has a quorum disk (`<quorumd>`), whose votes are not among those of the nodes.
+    /// Whether there is a quorum disk (`<quorumd>`), whose votes are separate from those of the nodes.
     package var hasQuorumDisk = false
-    /// Its votes, where the file tells them.
+    /// The votes of the quorum disk, if the file gives them.
     package var quorumDiskVotes: UInt32 = 0
-    /// Where it first names a cluster file system (`<clusterfs>`).
+    /// The position of the first cluster file system (`<clusterfs>`).
     package var clusterFileSystem: ConfigurationPlace?
-    /// A node has a way to be switched off.
+    /// Whether any node has fencing configured.
     package var hasFencing = false
-    /// `post_join_delay` of `<fence_daemon>`, in seconds: how long fenced waits for nodes before it has them switched off; -1 for ever.
+    /// `post_join_delay` of `<fence_daemon>`: the seconds that fenced waits for nodes before it fences them; -1 waits
+    /// for ever.
     package var postJoinDelay: Int?
-    /// What only cman on Totem reads of the file, so that its cluster is hardly one of the legacy protocol: `<totem>`, `transport="udpu"`.
+    /// Settings that only cman on Totem reads, such as `<totem>` and `transport="udpu"`. They suggest that the cluster
+    /// does not use the legacy protocol.
     package var signsOfTotem: [String] = []
     /// Every node, in the file's order.
     public var nodes: [Node]
-    /// What only cman on Totem reads.
+    /// The settings that only cman on Totem reads.
     var ring = Ring()
-    /// What had no effect.
+    /// Warnings about settings that have no effect.
     public var warnings: [ConfigurationWarning]
-    /// The file.
+    /// The configuration file.
     public var place: ConfigurationPlace
 
-    /// What a cman on Totem tells the openais or corosync below it.
+    /// The settings that cman on Totem passes to openais or corosync.
     struct Ring: Sendable, Hashable {
         /// The attributes of `<totem>`: totem's own settings, by the names that they have in corosync.conf.
         var totem: [CorosyncSection.Entry] = []
@@ -59,7 +62,7 @@ public struct ClusterConf: Sendable, Hashable {
         var transport: String?
         /// `keyfile` of `<cman>`.
         var keyFile: String?
-        /// `cluster_id` of `<cman>`; nil where it is made of the name.
+        /// `cluster_id` of `<cman>`; nil if it is derived from the name.
         var clusterID: UInt16?
         /// `<multicast>` of `<cman>`.
         var multicast = Multicast()
@@ -67,7 +70,7 @@ public struct ClusterConf: Sendable, Hashable {
         var alternateMulticast = Multicast()
     }
 
-    /// Where the multicasts of a network go, as far as the file says it.
+    /// The multicast settings of a network, as far as the file gives them.
     struct Multicast: Sendable, Hashable {
         /// `addr`, or `mcast` of an `<altname>`.
         var address: String?
@@ -79,11 +82,9 @@ public struct ClusterConf: Sendable, Hashable {
 
     /// An `<altname>`: the name that a node has on a second network.
     struct AlternateName: Sendable, Hashable {
-        /// Its name there.
         var name: String
-        /// Where multicasts go there.
         var multicast: Multicast
-        /// Where it stands.
+        /// Its position in the file.
         var place: ConfigurationPlace
     }
 
@@ -95,7 +96,8 @@ public struct ClusterConf: Sendable, Hashable {
         configuredExpectedVotes ?? nodes.reduce(0) { $0 + UInt32($1.votes) }
     }
 
-    /// Reads the text of a cluster.conf; `file` is for messages. With `isOnTotem` the cluster's cman runs on Totem and reads more of it.
+    /// Parses the text of a cluster.conf; `file` is used in messages. `isOnTotem` means that cman runs on Totem, and so
+    /// reads more settings.
     public init(text: String, file: String, isOnTotem: Bool = false) throws(ConfigurationError) {
         self = try ClusterConfParser(text: text, file: file, isOnTotem: isOnTotem).parse()
     }

@@ -4,16 +4,17 @@ import Reporting
 final class ClusterConfParser: XMLElementHandler {
     private let text: String
     private let file: String
-    /// The line of the element that begins.
+    /// The line of the current start tag.
     private var line = 1
-    /// The elements that are open, each with those around it: `cluster/cman`. Empty for unknown ones and all in them, where nothing is ours.
+    /// The paths of the open elements, such as `cluster/cman`. The path is empty for an unknown element and its
+    /// descendants, which are ignored.
     private var path: [String] = []
     private var result: ClusterConf?
     private var failures: [ConfigurationError] = []
     private var node: ClusterConf.Node?
     private let isOnTotem: Bool
 
-    /// Attributes that mean something to cman and that we follow, by element. Elements that other daemons read are not listed.
+    /// The cman attributes that this parser reads, by element. Elements that other daemons read are not listed.
     private static let known: [String: Set<String>] = [
         "cluster": ["name", "config_version", "alias"],
         "cluster/cman": ["expected_votes", "two_node", "port"],
@@ -23,7 +24,7 @@ final class ClusterConfParser: XMLElementHandler {
         "cluster/clusternodes/clusternode/multicast": ["addr", "interface"],
     ]
 
-    /// What only cman on Totem reads. The attributes of `<totem>` are those of its own configuration.
+    /// The attributes that only cman on Totem reads. Those of `<totem>` are Totem's own settings.
     private static let knownOnTotem: [String: Set<String>] = [
         "cluster/cman": ["keyfile", "cluster_id", "transport", "broadcast"],
         "cluster/cman/multicast": ["port", "ttl"],
@@ -32,13 +33,13 @@ final class ClusterConfParser: XMLElementHandler {
         "cluster/totem": [],
     ]
 
-    /// Attributes by which a file of cman on Totem is known; the legacy protocol has nothing of the kind.
+    /// Attributes that identify a file as one for cman on Totem. The legacy protocol has no equivalent.
     private static let signsOfTotem: [String: Set<String>] = [
         "cluster/cman": ["keyfile", "transport", "broadcast"],
         "cluster/cman/multicast": ["port", "ttl"],
     ]
 
-    /// Children of these elements that we do not know are worth a warning; what stands in fence, rm and the like is not ours.
+    /// Unknown children of these elements cause a warning. The content of fence, rm and similar elements is ignored.
     private static let strict: Set<String> = ["cluster", "cluster/cman", "cluster/clusternodes", "cluster/clusternodes/clusternode"]
 
     /// Elements that belong to other daemons.
@@ -88,7 +89,7 @@ final class ClusterConfParser: XMLElementHandler {
         return result
     }
 
-    /// The attributes that are read of the element at `name`; nil when the element is not ours.
+    /// The attributes that are read from the element at `name`; nil if the element is ignored.
     private func knownAttributes(of name: String) -> Set<String>? {
         guard isOnTotem, let more = Self.knownOnTotem[name] else { return Self.known[name] }
         return more.union(Self.known[name] ?? [])

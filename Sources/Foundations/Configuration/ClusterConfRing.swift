@@ -5,11 +5,12 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// cman on Totem has no file for the daemon below it: it makes that daemon's configuration from cluster.conf
-/// (docs/protocol/cman-on-totem.md#settings-for-the-ring). The same is done here, and then read as any corosync.conf. With two networks
-/// cman 3 is that of RHEL 6.3 and later, the first one that was made for them.
+/// cman on Totem has no file for the underlying daemon: it derives that daemon's configuration from cluster.conf
+/// (docs/protocol/cman-on-totem.md#settings-for-the-ring). This extension does the same, and reads the result like any
+/// corosync.conf. With two networks it follows the cman 3 of RHEL 6.3 and later, the first version designed for them.
 extension ClusterConf {
-    /// The ring below cman, and cman above it. `generation` is the daemon's: of 2005, openais 0.80 or corosync 1.
+    /// The configuration of the ring and of cman on top of it. `generation` is the daemon's: Totem of 2005, openais
+    /// 0.80 or corosync 1.
     func corosyncConf(of generation: TotemGeneration) throws(ConfigurationError) -> CorosyncConf {
         guard generation < .corosync2 else {
             throw ConfigurationError(
@@ -64,10 +65,10 @@ extension ClusterConf {
         return CorosyncSection(name: "", place: place, sections: [totem, list, quorum])
     }
 
-    /// The timers that cman sets; those of `<totem>` come behind them, and count.
+    /// The timers that cman sets. Those in `<totem>` follow them, and so override them.
     private func timers(of generation: TotemGeneration) -> KeyValuePairs<String, String> {
         let cman = TotemTimers.cman
-        // A number that is out of all bounds is refused when the settings are read.
+        // A number that is out of range is rejected later, when the settings are read.
         let token = ring.totem.last { $0.key == "token" }.flatMap { Int32($0.value) }.map(Int64.init) ?? cman.token.milliseconds
         let join = "\(cman.join.milliseconds)"
         switch generation {
@@ -82,7 +83,7 @@ extension ClusterConf {
         }
     }
 
-    /// What cman sets for two networks; `<totem>` comes behind it, too.
+    /// The settings that cman adds for two networks. `<totem>` overrides these too.
     private func redundantRing(of generation: TotemGeneration, networks: Int) -> KeyValuePairs<String, String> {
         guard networks > 1 else { return [:] }
         return generation < .corosync1 ? ["rrp_mode": "active"] : ["rrp_mode": "passive", "rrp_problem_count_threshold": "3"]
@@ -96,7 +97,7 @@ extension ClusterConf {
         // Broadcast is older than the other transports.
         let isBroadcast = ring.transport == "udpb" && generation > .totem2005
         guard let alternate = nodes.lazy.compactMap(\.alternate).first else { return [interface(0, first, isBroadcast, place)] }
-        // Each node reads its own.
+        // Each node reads only its own `<altname>`, so they must all agree.
         if let other = nodes.lazy.compactMap(\.alternate).first(where: { $0.multicast != alternate.multicast }) {
             throw ConfigurationError(
                 other.place,

@@ -1,29 +1,26 @@
 import Reporting
 
-/// A configuration that cannot be used. Its description is one line for each fault: where, what, and what to do.
+/// A configuration that cannot be used. The description has one line for each error, with its location, problem and
+/// remedy.
 public struct ConfigurationError: Error, Sendable, Hashable, CustomStringConvertible {
-    /// Where.
     public var place: ConfigurationPlace
-    /// What is wrong.
     public var problem: String
-    /// What to do about it.
     public var remedy: String
     /// Whether trying again later may succeed without any change to a file.
     package var canPass = false
-    /// The other faults that were found with it.
+    /// Further errors that were found at the same time.
     public private(set) var others: [ConfigurationError] = []
 
-    /// `problem` at `place`, to be fixed by `remedy`.
     public init(_ place: ConfigurationPlace, _ problem: String, remedy: String) {
         self.place = place
         self.problem = problem
         self.remedy = remedy
     }
 
-    /// How many faults the description lists.
+    /// The maximum number of errors that the description lists.
     private static let limit = 10
 
-    /// All of `errors` in one, in their order and each once; nil when there are none.
+    /// Combines `errors` in their order, without duplicates; nil if there are none.
     package init?(_ errors: [ConfigurationError]) {
         var seen: Set<ConfigurationError> = []
         let all = errors.flatMap(\.all).filter { seen.insert($0).inserted }
@@ -32,14 +29,14 @@ public struct ConfigurationError: Error, Sendable, Hashable, CustomStringConvert
         others = Array(all.dropFirst())
     }
 
-    /// This fault and the others, one by one.
+    /// This error and `others`, as separate errors.
     package var all: [ConfigurationError] {
         var first = self
         first.others = []
         return [first] + others
     }
 
-    /// The same as a failed check.
+    /// The error as a failed check.
     package var finding: Finding { .fail(place, problem, remedy: remedy) }
 
     public var description: String {
@@ -49,14 +46,11 @@ public struct ConfigurationError: Error, Sendable, Hashable, CustomStringConvert
     }
 }
 
-/// Something in a configuration file that has no effect, and that the operator ought to know about.
+/// A setting that has no effect, and that the operator should know about.
 public struct ConfigurationWarning: Sendable, Hashable, CustomStringConvertible {
-    /// Where.
     public var place: ConfigurationPlace
-    /// What has no effect.
     public var message: String
 
-    /// `message` about `place`.
     public init(_ place: ConfigurationPlace, _ message: String) {
         self.place = place
         self.message = message

@@ -3,13 +3,14 @@ import Reporting
 
 /// Reads small text files.
 package enum ConfigurationFile {
-    /// No configuration is longer.
+    /// The maximum size of a configuration file.
     static let limit = 4 << 20
 
     /// The text of the file at `path`.
     ///
-    /// The daemons look at bytes, and most of what is no ASCII stands in comments: what is not UTF-8 is taken for Latin-1. XML has to say so,
-    /// or cman does not take it either. A byte-order mark of UTF-8 stays, because corosync does not take that.
+    /// The daemons work on bytes, and most non-ASCII text is in comments, so a file that is not UTF-8 is read as
+    /// Latin-1. XML must declare that encoding, because cman rejects it otherwise. A UTF-8 byte order mark is kept,
+    /// because corosync rejects it.
     package static func text(of path: String) throws(ConfigurationError) -> String {
         try text(of: path, limit: limit, ifLarger: "check that it is a configuration file")
     }
@@ -34,7 +35,7 @@ package enum ConfigurationFile {
         return String(String.UnicodeScalarView(bytes.map { Unicode.Scalar($0) }))
     }
 
-    /// Whether the first line of an XML file names an encoding of one byte a letter.
+    /// Whether the XML declaration names a single-byte encoding.
     private static func declaresLatin1(_ bytes: [UInt8]) -> Bool {
         let declaration = String(decoding: bytes.prefix(200).prefix { $0 != UInt8(ascii: ">") }, as: UTF8.self).lowercased()
         return ["iso-8859-", "latin1", "latin-1", "windows-125"].contains { declaration.contains($0) }

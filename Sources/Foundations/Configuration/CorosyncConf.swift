@@ -11,13 +11,12 @@ public struct CorosyncConf: Sendable, Hashable {
     /// A `key: value` line and its place.
     package typealias Entry = CorosyncSection.Entry
 
-    /// How packets travel.
     public enum Transport: String, Sendable, Hashable {
         /// One copy per node.
         case udpu
         /// Multicast.
         case udp
-        /// Links of kronosnet, which corosync 3 has by default.
+        /// kronosnet links, the default of corosync 3.
         case knet
     }
 
@@ -50,17 +49,17 @@ public struct CorosyncConf: Sendable, Hashable {
     public var clusterName: String?
     /// `totem.transport`.
     public var transport: Transport
-    /// Whose file it is.
+    /// The daemon generation that the file is for.
     public var generation: TotemGeneration
     /// The networks, one for each `interface`; one with the defaults when there is none.
     public var networks = [TotemNetwork(port: TotemNetwork.defaultPort)]
-    /// `totem.rrp_mode` and the settings around it; node id 0.
+    /// `totem.rrp_mode` and related settings, with node id 0.
     public var redundantRing: RedundantRingConfiguration
-    /// What only knet has; nil with another transport.
+    /// The knet settings; nil with another transport.
     public var knet: KnetSettings?
     /// `totem.secauth`, `totem.crypto_cipher` and the like.
     var security = SecuritySettings()
-    /// Addresses of host names for which no resolver is asked.
+    /// Addresses that are used for host names instead of querying the resolver.
     var standIns: [String: IPAddress] = [:]
     /// `totem.ip_version`.
     package internal(set) var addressOrder = AddressOrder.ipv4First
@@ -68,7 +67,8 @@ public struct CorosyncConf: Sendable, Hashable {
     public var networkMTU: Int
     /// `totem.config_version`.
     public var configVersion: UInt64 = 0
-    /// Timers as the ring uses them: with the coefficient for the number of nodes, and derived from the token's unless given.
+    /// The effective timers: they include the token coefficient, and are derived from the token timeout unless they are
+    /// set.
     public var timers: TotemTimers
     /// `totem.token`, before the coefficient is added.
     package internal(set) var baseToken: Interval
@@ -90,14 +90,14 @@ public struct CorosyncConf: Sendable, Hashable {
     package var usesYKD = false
     /// The number of the cluster whose cman runs above the ring; nil without cman.
     package var cmanClusterID: UInt16?
-    /// What had no effect.
+    /// Warnings about settings that have no effect.
     public var warnings: [ConfigurationWarning] = []
     /// The totem section.
     public var place: ConfigurationPlace
 
     /// The file as it was written.
     package internal(set) var root: CorosyncSection
-    /// The line that counts for each path, e.g. `totem.token`; without nodes and interfaces.
+    /// The effective line for each path, e.g. `totem.token`; without nodes and interfaces.
     package internal(set) var entries: [String: Entry] = [:]
     /// The sections of the nodelist, in the order of `nodes` if nothing is `unread`.
     package internal(set) var nodeSections: [CorosyncSection] = []
@@ -105,9 +105,9 @@ public struct CorosyncConf: Sendable, Hashable {
     package internal(set) var interfaces: [Int: [CorosyncSection]] = [:]
     /// Every `ringN_addr`, or every `memberaddr` if there is no nodelist.
     package internal(set) var addressEntries: [Entry] = []
-    /// Faults that left a value unknown: a default stands in for it, or the node is missing from `nodes`.
+    /// Errors that left a value unknown: a default replaces the value, or the node is missing from `nodes`.
     package internal(set) var unread: [ConfigurationError] = []
-    /// Faults of values that are known, but with which the daemon does not start.
+    /// Errors in values that are known, but with which the daemon does not start.
     var conflicts: [ConfigurationError] = []
     /// Quorum options that the daemon does not accept together.
     package internal(set) var quorumConflicts: [ConfigurationError] = []
@@ -123,9 +123,10 @@ public struct CorosyncConf: Sendable, Hashable {
         try self.init(text: try ConfigurationFile.text(of: path), file: path, generation: generation)
     }
 
-    /// Reads as much as possible, and leaves `faults` to the caller. Throws only for broken syntax, which includes text in place of a number.
+    /// Reads as much as possible, and leaves `faults` to the caller. Throws only for broken syntax, which includes text
+    /// in place of a number.
     ///
-    /// With `knownIDs`, the ids that the file lacks are taken from there by node name, and no resolver is asked.
+    /// With `knownIDs`, missing ids are looked up there by node name, and the resolver is not queried.
     package init(
         tolerating text: String,
         file: String,
@@ -154,7 +155,7 @@ public struct CorosyncConf: Sendable, Hashable {
         if let error = ConfigurationError(faults) { throw error }
     }
 
-    /// The line that counts for `path`, e.g. `quorum.device.model`.
+    /// The effective line for `path`, e.g. `quorum.device.model`.
     package subscript(_ path: String) -> Entry? { entries[path] }
 
     /// The line of `path`, or else the file.
@@ -177,12 +178,12 @@ public struct CorosyncConf: Sendable, Hashable {
 
     /// UDP port of the first network.
     public var port: UInt16 { networks[0].port }
-    /// Where multicasts go on the first network; nil with udpu.
+    /// The multicast address of the first network; nil with udpu.
     public var multicast: IPAddress? { networks[0].group }
     /// Hop limit of multicasts on the first network.
     public var hops: Int { networks[0].hops }
 
-    /// Whether the resolver is asked for any address.
+    /// Whether any address needs the resolver.
     package var hasHostNames: Bool { addressEntries.contains { IPAddress($0.value) == nil } }
 
     /// Whether the ring runs over IPv6, as far as the file shows it.

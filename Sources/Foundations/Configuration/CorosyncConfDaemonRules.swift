@@ -2,8 +2,9 @@ import Reporting
 import TotemWire
 import WireFormat
 
-/// What the daemons refuse although none of it matters on the wire. Otherwise an administrator would find out only when corosync does not
-/// start on a node that has already left the cluster. `corosync -t` is the reference.
+/// Settings that the daemons reject although they have no effect on the wire. Without these checks, an administrator
+/// would find out only when corosync fails to start on a node that has already left the cluster. `corosync -t` is the
+/// reference.
 extension CorosyncConfReader {
     /// Values that corosync 3 accepts, by path (coroparse.c:581@cs3, main_config_parser_cb).
     private static let choices: KeyValuePairs<String, [String]> = [

@@ -5,13 +5,12 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// What a ring over knet has beyond others.
+/// The settings that are specific to knet.
 public struct KnetSettings: Sendable, Hashable {
-    /// What the links of one number have.
+    /// The settings of one link number.
     public struct Link: Sendable, Hashable {
         /// `knet_link_priority`.
         public var priority: UInt8 = 1
-        /// Times and counts.
         public var timers: KnetTimers
     }
 
@@ -23,36 +22,36 @@ public struct KnetSettings: Sendable, Hashable {
     public var mtu: Int?
     /// Whether other nodes compress what they send (`totem.knet_compression_model`).
     public var isCompressed = false
-    /// Where it stands.
+    /// The position of these settings in the file.
     public var place: ConfigurationPlace
 
     /// Totem gives knet packets of any size, and knet splits them (docs/protocol/totem.md#packet-sizes).
     static let largestPacket = 65_535
 
-    /// `links` links, with what follows from the token's timeout.
+    /// Creates `links` links, with timers derived from the token timeout.
     init(token: Interval, links: Int, place: ConfigurationPlace) {
         self.links = Array(repeating: Link(timers: KnetTimers(token: token)), count: links)
         self.place = place
     }
 
-    /// Times and counts of the first link.
+    /// The timers of the first link.
     public var timers: KnetTimers { links[0].timers }
 
-    /// What a host is told of its links; `interfaces` are the MTUs of the interfaces that have this host's ends, by the number of the link.
+    /// The link settings for one host. `interfaces` has the MTU of the local interface of each link, by link number.
     package func hostLinks(interfaces: [Int]) -> [KnetLinkSettings] {
         zip(links, interfaces).map { link, interface in
             KnetLinkSettings(priority: link.priority, timers: link.timers, interfaceMTU: packetLimit(interface: interface))
         }
     }
 
-    /// The largest IP packet over an interface with the MTU `interface`, in bytes. That of the loopback interface is more than any packet
-    /// has.
+    /// The largest IP packet, in bytes, over an interface with the MTU `interface`. The loopback interface's MTU
+    /// exceeds the maximum size of an IP packet.
     package func packetLimit(interface: Int) -> Int { min(mtu ?? interface, interface, 65_535) }
 
     /// The largest node id of knet (totemconfig.c:1451@cs3).
     package static let largestNodeID = UInt32(UInt16.max)
 
-    /// Refuses nodes that a knet host cannot have.
+    /// Rejects node ids that knet cannot use.
     func check(_ nodes: [UInt32]) throws(ConfigurationError) {
         guard let id = nodes.first(where: { $0 > Self.largestNodeID }) else { return }
         throw ConfigurationError(place, "node id \(id) is too large for knet", remedy: "use ids up to \(Self.largestNodeID)")
@@ -67,7 +66,7 @@ extension CorosyncConfReader {
         "knet_pong_count",
     ]
 
-    /// Reads what only knet has (corosync.conf.5), after the networks, which are its links.
+    /// Reads the knet settings (corosync.conf.5). Call it after reading the networks, which are knet's links.
     mutating func readKnet() {
         var settings = KnetSettings(token: conf.timers.token, links: conf.networks.count, place: totem.place)
         if let model = choice("knet_compression_model", in: totem, ["none", "zlib", "zstd"]) { settings.isCompressed = model != "none" }

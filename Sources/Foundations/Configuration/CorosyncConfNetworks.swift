@@ -20,14 +20,14 @@ extension CorosyncConf {
 
 /// The `interface` sections, and redundant rings.
 extension CorosyncConfReader {
-    /// How many rings or links there can be.
+    /// The maximum number of rings or links.
     private var networkLimit: Int {
         if isOverKnet { return KnetConfiguration.linkLimit }
         return generation == .corosync3 || generation == .totem2005 ? 1 : RedundantRingConfiguration.interfaceLimit
     }
 
     mutating func readNetworks() {
-        // Nodes with two addresses have two networks even when no section says so.
+        // Nodes with two addresses imply two networks, even without `interface` sections.
         let count = min(networkLimit, conf.nodes.map(\.addresses.count).max() ?? 1)
         conf.networks = (0..<count).map { defaultNetwork($0) }
         warnOfSections(in: totem, path: "totem.", besides: ["interface"])
@@ -80,7 +80,8 @@ extension CorosyncConfReader {
                 conflict(entry.place, "\(entry.line) is not a multicast address\(entry.hint())", "write one such as 239.192.1.1")
             }
         }
-        // It wins over mcastaddr. All rings then have one address, and need different ports (docs/protocol/totem.md#multicast-address).
+        // `broadcast` overrides mcastaddr. All rings then have one address, and need different ports
+        // (docs/protocol/totem.md#multicast-address).
         if section.value("broadcast")?.value == "yes" { network.group = TotemNetwork.broadcast }
         if network.group == TotemNetwork.broadcast { network.port = TotemNetwork.defaultPort + 2 * UInt16(ring) }
         if let port = number("mcastport", in: section, 1...65_535) { network.port = UInt16(port) }

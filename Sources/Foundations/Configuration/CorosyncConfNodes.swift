@@ -87,7 +87,7 @@ extension CorosyncConfReader {
     private mutating func readNode(_ section: CorosyncSection, _ addresses: [Entry], _ rules: IDRules) -> CorosyncConf.Node? {
         let (address, name) = (addresses[0].value, section.value("name")?.value)
         let votes = number("quorum_votes", in: section, 0...65_535)
-        // To the daemons, 0 is no id.
+        // The daemons treat node id 0 as unset.
         let hasOwnID = section.value("nodeid").map { $0.value != "0" } ?? false
         let found =
             hasOwnID
@@ -116,7 +116,8 @@ extension CorosyncConfReader {
         return nil
     }
 
-    /// The `member` sections of each `interface`, which udpu has since corosync 1.3: the nodes in the order of the first one.
+    /// Reads the `member` sections of each `interface`, which udpu has had since corosync 1.3. The first interface
+    /// determines the order of the nodes.
     private mutating func readMembers(_ rules: IDRules) {
         let lists: [[Entry]] = totem.sections.filter { $0.name == "interface" }
             .map { $0.sections.filter { $0.name == "member" }.compactMap { $0.value("memberaddr") } }.filter { !$0.isEmpty }

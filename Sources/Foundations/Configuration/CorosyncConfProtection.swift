@@ -5,7 +5,7 @@ import TotemWire
 extension CorosyncConfReader {
     mutating func readSecurity() {
         var settings = SecuritySettings()
-        // Before corosync 3 it is on unless it is off; since then it is the other way round (docs/protocol/totem-security.md).
+        // `secauth` is on by default before corosync 3, and off by default since (docs/protocol/totem-security.md).
         settings.isOn = totem.value("secauth").map { generation == .corosync3 ? $0.value == "on" : $0.value != "off" }
         if generation == .corosync2 || isOverKnet {
             let ciphers = SecurityCipher.allCases.filter { $0 != .sober128 }
@@ -25,7 +25,7 @@ extension CorosyncConf {
     /// The daemons prefer `keyfile` to `key`, and `key` to the default key file (totemconfig.c:1549@ne).
     fileprivate var usesInlineKey: Bool { protection != nil && security.keyFile == nil }
 
-    /// The refusal of a `key:` line, which never quotes its value.
+    /// The error for a `key:` line. It never quotes the value.
     package func refusal(ofInlineKey entry: Entry) -> ConfigurationError {
         let replacement =
             "create a key file with `corosync-keygen`, copy it to all nodes, remove the line everywhere, and restart corosync on all nodes "

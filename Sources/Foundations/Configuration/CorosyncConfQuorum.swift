@@ -26,7 +26,8 @@ extension CorosyncConfReader {
         }
         var options = readOptions(section)
         if options.allowDownscale || options.tracksExpectedVotes, conf.configuredExpectedVotes != nil, !conf.nodes.isEmpty {
-            // It gives way to the votes that were ever seen, and without any to the nodelist (docs/protocol/votequorum.md#quorum).
+            // The setting is overridden by the highest votes ever seen, or else by the nodelist
+            // (docs/protocol/votequorum.md#quorum).
             conf.configuredExpectedVotes = nil
             warn(section.place, "quorum.expected_votes has no effect with expected_votes_tracking, which allow_downscale implies")
         }
@@ -90,8 +91,8 @@ extension CorosyncConfReader {
 }
 
 extension VoteQuorumOptions {
-    /// Settles what does not go together as the daemons do (docs/protocol/votequorum.md#quorum). `votes` are those of all nodes, or 0 where
-    /// the configuration does not list them; `place` is where the options stand.
+    /// Resolves conflicting options as the daemons do (docs/protocol/votequorum.md#quorum). `votes` is the total of all
+    /// nodes, or 0 if the configuration does not list them. `place` is the position of the options.
     mutating func settle(votes: UInt32, place: ConfigurationPlace) throws(ConfigurationError) -> [ConfigurationWarning] {
         guard tieBreaker != nil else { return [] }
         var warnings: [ConfigurationWarning] = []
@@ -102,7 +103,7 @@ extension VoteQuorumOptions {
                 ConfigurationWarning(place, "two_node has no effect with auto_tie_breaker, except that it enables wait_for_all")
             )
         }
-        // More than half of them, without the node that decides, could form a second quorate partition.
+        // A majority of the votes without the tie-breaker node could form a second quorate partition.
         guard votes % 2 == 1, waitForAll != true else { return warnings }
         guard !lastManStanding else {
             throw ConfigurationError(
@@ -118,7 +119,7 @@ extension VoteQuorumOptions {
 }
 
 extension VoteQuorumOptions.TieBreaker {
-    /// `text` as `auto_tie_breaker_node` has it: `lowest`, `highest`, or node ids with blanks between them.
+    /// Parses a value of `auto_tie_breaker_node`: `lowest`, `highest`, or node ids separated by blanks.
     init(_ text: String, key: String, place: ConfigurationPlace) throws(ConfigurationError) {
         let words = text.split { $0 == " " || $0 == "\t" }
         let nodes = words.compactMap { UInt32($0) }.filter { $0 > 0 }

@@ -3,7 +3,7 @@ import Reporting
 import TotemNode
 import TotemWire
 
-/// The one interpretation of corosync.conf. It carries on after a fault, so that all faults are reported at once.
+/// The only interpreter of corosync.conf. It continues after an error, so that all errors are reported at once.
 struct CorosyncConfReader {
     typealias Entry = CorosyncSection.Entry
 
@@ -72,7 +72,7 @@ struct CorosyncConfReader {
             problem = "transport: knet exists only in corosync 3, but this is expected to be a file of \(generation.name)"
             remedy = "pass the file of the nodes that run \(generation.name)"
         } else if generation == .corosync2 {
-            // It falls back to multicast without a word (totemconfig.c:1279@ne).
+            // The daemon silently falls back to multicast (totemconfig.c:1279@ne).
             problem += ", so running nodes use multicast"
             remedy = "write transport: udp, which is what they use; changing to udpu needs a restart of corosync on all nodes together"
         }
@@ -104,12 +104,12 @@ struct CorosyncConfReader {
         return nil
     }
 
-    /// Records a fault that leaves a value unknown.
+    /// Records an error that leaves a value unknown.
     mutating func unread(_ place: ConfigurationPlace, _ problem: String, _ remedy: String) {
         conf.unread.append(ConfigurationError(place, problem, remedy: remedy))
     }
 
-    /// Records a fault of values that are known.
+    /// Records an error in values that are known.
     mutating func conflict(_ place: ConfigurationPlace, _ problem: String, _ remedy: String) {
         conf.conflicts.append(ConfigurationError(place, problem, remedy: remedy))
     }

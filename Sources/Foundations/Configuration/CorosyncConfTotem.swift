@@ -5,7 +5,7 @@ import TotemWire
 
 /// The timers and other plain values of the totem section.
 extension CorosyncConfReader {
-    /// Keys that are read, or that only other parts of the daemon than the ring care about.
+    /// Keys that are read here, or that do not concern the ring.
     private var totemKeys: Set<String> {
         var keys: Set<String> = [
             "version", "cluster_name", "ip_version", "transport", "crypto_cipher", "crypto_hash", "secauth", "netmtu", "config_version",
@@ -69,7 +69,7 @@ extension CorosyncConfReader {
             timers.cancelsHoldOnRetransmit = entry.value == "yes"
         }
         conf.timers = timers
-        // The one relation that the daemons insist on (docs/protocol/totem-ring.md#timers).
+        // The only relation between timers that the daemons enforce (docs/protocol/totem-ring.md#timers).
         guard timers.consensus < timers.join else { return }
         conflict(
             totem.value("consensus")?.place ?? totem.place,
@@ -78,7 +78,7 @@ extension CorosyncConfReader {
         )
     }
 
-    /// 0 stands for the default (totemconfig.c:311@cs3, totem_volatile_config_read).
+    /// 0 selects the default (totemconfig.c:311@cs3, totem_volatile_config_read).
     private mutating func count(_ key: String, _ range: ClosedRange<Int64>) -> Int64? { number(key, in: totem, range, zeroIsDefault: true) }
 
     private mutating func timeout(_ key: String) -> Interval? { milliseconds(key, in: totem, zeroIsDefault: true) }

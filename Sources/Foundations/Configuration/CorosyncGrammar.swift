@@ -3,8 +3,8 @@ import TotemWire
 
 /// The grammar of corosync.conf: sections in braces, `key: value` lines, comments (coroparse.c:288@cs3, parse_section).
 ///
-/// Until corosync 2 the daemons skip lines that they do not understand, and what stands beside a closing brace (coroparse.c:280@ne).
-/// corosync 3 does not start with them.
+/// Up to corosync 2, the daemons skip lines that they do not understand, and any text on the line of a closing brace
+/// (coroparse.c:280@ne). corosync 3 refuses to start with either.
 package struct CorosyncSection: Sendable, Hashable {
     /// A `key: value` line.
     package struct Entry: Sendable, Hashable {
@@ -21,7 +21,7 @@ package struct CorosyncSection: Sendable, Hashable {
 
     /// Its name; empty for the file itself.
     package var name: String
-    /// Where it opens.
+    /// The position of its opening line.
     package var place: ConfigurationPlace
     /// The line of its closing brace; for the file itself the last one.
     package var end = 0
@@ -29,16 +29,16 @@ package struct CorosyncSection: Sendable, Hashable {
     package var entries: [Entry] = []
     /// The sections inside, in order.
     package var sections: [CorosyncSection] = []
-    /// What is skipped of it.
+    /// The lines in it that are skipped.
     package var strayLines: [StrayLine] = []
 
-    /// The entry for `key` that counts: the last one.
+    /// The effective entry for `key`, which is the last one.
     package func value(_ key: String) -> Entry? { entries.last { $0.key == key } }
 
     /// The first section called `name`.
     package func section(_ name: String) -> CorosyncSection? { sections.first { $0.name == name } }
 
-    /// The entry that counts for each path below this section, apart from those of nodes and interfaces, which repeat.
+    /// The effective entry for each path below this section, except for nodes and interfaces, which repeat.
     var entriesByPath: [String: Entry] {
         var result: [String: Entry] = [:]
         func add(_ section: CorosyncSection, path: String) {
@@ -50,8 +50,9 @@ package struct CorosyncSection: Sendable, Hashable {
         return result
     }
 
-    /// The same with one section for each name: to the daemons since corosync 2 those with one name are one, of equal keys the last one
-    /// counts, and the nodes of a second nodelist go over those of the first, one by one (coroparse.c:581@cs3, main_config_parser_cb).
+    /// A copy in which sections of the same name are merged, as the daemons do since corosync 2. The last of equal keys
+    /// wins, and the nodes of a second nodelist override those of the first, one by one (coroparse.c:581@cs3,
+    /// main_config_parser_cb).
     var merged: CorosyncSection {
         var result = self
         result.sections = []
@@ -107,7 +108,8 @@ package struct CorosyncSection: Sendable, Hashable {
         }
     }
 
-    /// The lines of a file as the daemons count them: only a line feed ends one. Without the carriage returns that other systems leave.
+    /// The lines of a file as the daemons count them: only a line feed ends a line. Carriage returns from other systems
+    /// are removed.
     package static func lines(of text: String) -> [String] {
         text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map { line in
             String(decoding: line.last == UInt8(ascii: "\r") ? line.dropLast() : line, as: UTF8.self)
@@ -117,7 +119,7 @@ package struct CorosyncSection: Sendable, Hashable {
     private struct Lines {
         var rest: ArraySlice<String>
         var file: String
-        /// Whether what is not understood is skipped.
+        /// Whether unrecognised lines are skipped.
         var skips: Bool
         var number = 0
 
@@ -130,7 +132,8 @@ package struct CorosyncSection: Sendable, Hashable {
         }
     }
 
-    /// The daemon keeps a value under the names of all sections around it, which together have fewer bytes (ICMAP_KEYNAME_MAXLEN).
+    /// The daemon stores a value under the names of all enclosing sections, which together must be shorter than this
+    /// (ICMAP_KEYNAME_MAXLEN).
     private static let pathLimit = 255
 
     private static func parse(

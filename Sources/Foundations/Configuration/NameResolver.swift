@@ -3,7 +3,7 @@ import Reporting
 import TotemWire
 import WireFormat
 
-/// Which addresses of a host name count, by the words of `totem.ip_version`.
+/// Which address of a host name is used. The raw values are those of `totem.ip_version`.
 package enum AddressOrder: String, Sendable, Hashable {
     case ipv4
     case ipv6
@@ -12,7 +12,8 @@ package enum AddressOrder: String, Sendable, Hashable {
     /// IPv6 if there is one.
     case ipv6First = "ipv6-4"
 
-    /// What a daemon of `generation` makes of `text` and of the default (totemconfig.c:915@cs3, totemconfig.c:483@ne).
+    /// Interprets `text`, or applies the default, as a daemon of `generation` does (totemconfig.c:915@cs3,
+    /// totemconfig.c:483@ne).
     init(_ text: String?, _ generation: TotemGeneration, _ transport: CorosyncConf.Transport) {
         let standard: AddressOrder =
             switch generation {
@@ -23,7 +24,7 @@ package enum AddressOrder: String, Sendable, Hashable {
         self = text.flatMap { AddressOrder(rawValue: $0) } ?? standard
     }
 
-    /// Whether an address of `family` can count.
+    /// Whether an address of `family` is allowed.
     func takes(_ family: IPAddress.Family) -> Bool {
         switch self {
         case .ipv4: family == .ipv4
@@ -33,9 +34,10 @@ package enum AddressOrder: String, Sendable, Hashable {
     }
 }
 
-/// Asks the system's resolver (hosts file, DNS) for addresses. It may block: only used before the loop starts.
+/// Queries the system's resolver (hosts file, DNS). It may block, so it is used only before the event loop starts.
 enum NameResolver {
-    /// The address of `name` that counts with `order`, by default the first one; nil when there is none. An address in numbers is itself.
+    /// The address of `name` that `order` selects, by default the first one; nil if there is none. A numeric address is
+    /// returned as it is.
     static func address(of name: String, _ order: AddressOrder? = nil) -> IPAddress? {
         if let address = IPAddress(name) { return address }
         var hints = addrinfo()
@@ -62,7 +64,7 @@ enum NameResolver {
 }
 
 extension CorosyncConf {
-    /// The addresses of `node`, asked for where the file has host names.
+    /// The addresses of `node`, with host names resolved.
     func resolvedAddresses(of node: Node) throws(ConfigurationError) -> [IPAddress] {
         var result: [IPAddress] = []
         for (ring, text) in node.addresses.enumerated() {
@@ -81,7 +83,8 @@ extension CorosyncConf {
         return result
     }
 
-    /// Asks once for each host name of the nodelist that `known` lacks, and adds it there. Later questions are answered from `known`.
+    /// Resolves each host name of the nodelist that `known` lacks, and adds it there. Later lookups are answered from
+    /// `known`.
     mutating func resolveNames(_ known: inout [String: String]) throws(ConfigurationError) {
         standIns = known.compactMapValues { IPAddress($0) }
         for node in nodes {
@@ -98,9 +101,10 @@ extension CorosyncConf {
     func resolvedAddress(of node: Node) throws(ConfigurationError) -> IPAddress { try resolvedAddresses(of: node)[0] }
 }
 
-/// A host name that means the host itself is the classic of every first cluster: Debian writes `127.0.1.1` for it into /etc/hosts.
+/// Detects a common mistake: a host name that resolves to a loopback address. Debian maps the host's own name to
+/// `127.0.1.1` in /etc/hosts.
 enum LoopbackNames {
-    /// Refuses `nodes`, names and their addresses, when one was asked for and is a loopback address, and another is not.
+    /// Throws if a host name in `nodes` resolved to a loopback address while another node has a non-loopback address.
     static func check(_ nodes: [(name: String, address: IPAddress, place: ConfigurationPlace)]) throws(ConfigurationError) {
         guard nodes.contains(where: { !$0.address.isLoopback }),
             let node = nodes.first(where: { IPAddress($0.name) == nil && $0.address.isLoopback })

@@ -7,29 +7,26 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// Everything `ringbridge node` has to be told about the one member that it runs (docs/reference/configuration.md).
+/// The configuration of the single member that `ringbridge node` runs (docs/reference/configuration.md).
 public struct NodeConfiguration: Sendable {
     /// A member of the ring as every member knows it.
     public struct Peer: Sendable, Hashable {
-        /// Its id.
         public var id: UInt32
-        /// Its name.
         public var name: String
         /// Its address on each network.
         public var addresses: [IPAddress]
-        /// Its votes.
         public var votes: UInt32
     }
 
-    /// cman above the ring of openais or corosync.
+    /// cman on top of openais or corosync.
     public struct CmanOnTotem: Sendable, Hashable {
         /// The number of the cluster.
         public var clusterID: UInt16
-        /// This node's id. In 2005 Totem had none, and this is cman's alone.
+        /// This node's id. Totem had no node ids in 2005, so in that generation only cman uses it.
         public var nodeID: UInt32
         /// Names of all nodes by their id.
         public var names: [UInt32: String]
-        /// The cluster.conf.
+        /// The path of cluster.conf.
         public var file: String
     }
 
@@ -41,11 +38,10 @@ public struct NodeConfiguration: Sendable {
         public var networks: [TotemNetwork]
         /// How packets use two networks.
         public var redundantRing: RedundantRingConfiguration
-        /// How packets are protected; nil for not at all.
+        /// The encryption and authentication of packets; nil for none.
         public var security: RingSecurity?
         /// Every node.
         public var peers: [Peer]
-        /// Timers.
         public var timers: TotemTimers
         /// `totem.netmtu`: the largest IP packet.
         public var networkMTU: Int
@@ -55,16 +51,16 @@ public struct NodeConfiguration: Sendable {
         public var hasQuorum: Bool
         /// How votes are counted.
         public var quorumOptions: VoteQuorumOptions
-        /// cman, where it runs above the ring.
+        /// Set if cman runs on top of the ring.
         public var cman: CmanOnTotem?
-        /// What only knet has; nil with another transport.
+        /// The knet settings; nil with another transport.
         public var knet: KnetSettings?
-        /// Whether members ask the filter `ykd` which ring is primary.
+        /// Whether members use the `ykd` filter to determine the primary component.
         public var usesYKD = false
         /// Whether the quorum section has a device.
         package var hasQuorumDevice = false
 
-        /// The node with `id`, after every node was found to have an address on every network.
+        /// The node with `id`. Throws unless every node has an address on every network.
         package func own(_ id: UInt32, place: ConfigurationPlace) throws(ConfigurationError) -> Peer {
             for peer in peers where peer.addresses.count != networks.count {
                 throw ConfigurationError(
@@ -88,59 +84,57 @@ public struct NodeConfiguration: Sendable {
         public var configVersion: UInt32
         /// Two-node mode.
         public var twoNode: Bool
-        /// Whether NODEDOWN and RECONFIG of hosts that are no members are obeyed, as the original does.
+        /// Whether NODEDOWN and RECONFIG from non-members are obeyed, as the original cman does.
         public var obeysStrangers = false
         /// Whether the other members are known to survive `CmanNode.unsafePayloads`.
         public var allowsUnsafeSizes = false
-        /// Timers.
         public var timers: CmanTimers
     }
 
-    /// Of which side the member is, and what only that one needs.
+    /// The side that the member belongs to, with the settings specific to that side.
     public enum Side: Sendable {
         case legacy(Legacy)
         case totem(Totem)
     }
 
-    /// Of which side it is a member.
     public var side: Side
-    /// Name of the cluster.
+    /// The cluster name.
     public var cluster: String
-    /// Name of the node.
+    /// The node name.
     public var name: String
-    /// Its id; 0 to be given one (legacy only).
+    /// The node id; 0 to have one assigned (legacy only).
     public var id: UInt32
-    /// Its votes.
     public var votes: UInt32
     /// The votes that the whole cluster expects.
     public var expectedVotes: UInt32
     /// Its address and port.
     public var local: Endpoint
-    /// Folder for what a member of a ring keeps over restarts; nil for that of the service, if it is one.
+    /// The directory for the state that a ring member keeps across restarts; nil for the service's directory, if it
+    /// runs as a service.
     public var stateFolder: String?
-    /// Where packets are recorded.
+    /// The path of the capture file.
     public var capture: String?
-    /// Which packets are recorded.
+    /// Which packets are captured.
     package var captureDirection = CaptureDirection.all
-    /// What had no effect.
+    /// Warnings about settings that have no effect.
     public var warnings: [ConfigurationWarning] = []
-    /// The file.
+    /// The configuration file.
     public var place: ConfigurationPlace
     private var source: Source?
 
-    /// What a configuration was read from.
+    /// The origin of a configuration, kept for `reread`.
     private struct Source: Sendable {
         var path: String
         var name: String?
         var dialect: RingDialect?
     }
 
-    /// Reads the file at `path`: YAML, or a cluster.conf or corosync.conf, in which case `name` says which of its nodes is meant.
-    /// A corosync.conf or openais.conf is one of `dialect`, by default of corosync 3; of a cluster.conf it says on which Totem cman runs,
-    /// by default on none.
+    /// Reads the file at `path`: YAML, or else a cluster.conf or corosync.conf, in which `name` selects the node. For a
+    /// corosync.conf or openais.conf, `dialect` is the daemon's, by default corosync 3. For a cluster.conf, it is the
+    /// Totem generation that cman runs on, by default none.
     public init(contentsOf path: String, name: String?, dialect: RingDialect? = nil) throws(ConfigurationError) {
         let text = try ConfigurationFile.text(of: path)
-        // Editors of Windows begin a file with a byte-order mark.
+        // Windows editors begin a file with a byte order mark.
         let content = text.drop { $0.isWhitespace || $0 == "\u{FEFF}" }
         if content.hasPrefix("<") {
             let conf = try ClusterConf(text: text, file: path, isOnTotem: dialect != nil)
@@ -162,7 +156,7 @@ public struct NodeConfiguration: Sendable {
         source = Source(path: path, name: name, dialect: dialect)
     }
 
-    /// The same node's configuration as its files have it now.
+    /// Reads the same node's configuration again from its files.
     package func reread() throws(ConfigurationError) -> NodeConfiguration {
         guard let source else { return self }
         return try NodeConfiguration(contentsOf: source.path, name: source.name, dialect: source.dialect)
@@ -277,7 +271,7 @@ public struct NodeConfiguration: Sendable {
         conf: CorosyncConf
     ) throws(ConfigurationError) -> NodeConfiguration {
         var warnings = conf.warnings
-        // In 2005 there were no node ids: processors are told apart by their addresses.
+        // In 2005 there were no node ids, so processors are identified by their addresses.
         func ringID(of peer: Peer) -> UInt32 { conf.generation == .totem2005 ? peer.addresses.first?.ipv4Number ?? peer.id : peer.id }
         let id = givenPeers.first { $0.id == givenID }.map { ringID(of: $0) } ?? givenID
         let peers = givenPeers.map { Peer(id: ringID(of: $0), name: $0.name, addresses: $0.addresses, votes: $0.votes) }

@@ -4,7 +4,7 @@ import LinuxRuntime
 import TotemNode
 import WireFormat
 
-/// Takes the meaning out of the YAML configuration of one member.
+/// Interprets the YAML configuration of one member.
 struct NodeConfigurationReader {
     let root: YAMLSection
     let folder: String

@@ -2,10 +2,10 @@ import Reporting
 import TotemSecurity
 import TotemWire
 
-/// The two corosync.conf of an upgrade, each read once, and every reason why the relay would not start with them. The relay stops at
-/// these objections, and `ringbridge check` lists them.
+/// The two corosync.conf files of an upgrade, each read once, and every reason why the relay would not start with them.
+/// The relay refuses to start on these objections, and `ringbridge check` lists them.
 package struct RelayFiles: Sendable {
-    /// What an objection is about. Raw values are subjects of `ringbridge check`.
+    /// The subject of an objection. The raw values are subjects of `ringbridge check`.
     package enum Subject: String, Sendable, CaseIterable {
         case oldRing = "old ring"
         case newRing = "new ring"
@@ -87,7 +87,8 @@ package struct RelayFiles: Sendable {
         objections[.configVersion] = RelayRules.configVersion(old, new)
     }
 
-    /// What the relay runs with. A different token timeout or `config_version` does not throw, but becomes `difference`.
+    /// The relay's settings. A different token timeout or `config_version` does not throw, but is stored in
+    /// `difference`.
     package func settings() throws(ConfigurationError) -> RelaySettings {
         let differences: [Subject] = [.token, .configVersion]
         let errors = Subject.allCases.filter { !differences.contains($0) }.flatMap { objections[$0] ?? [] }

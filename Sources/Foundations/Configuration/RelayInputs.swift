@@ -1,7 +1,7 @@
 import TotemSecurity
 
-/// Everything that `RelaySettings` takes from outside: two files, the addresses of their host names, and their keys. With a saved copy, a
-/// relay restarts without the files and without the resolver.
+/// All external inputs of `RelaySettings`: two files, the addresses of their host names, and their keys. With a saved
+/// copy, a relay restarts without the files and without the resolver.
 package struct RelayInputs: Codable, Sendable, Equatable {
     /// One corosync.conf, and what it refers to.
     package struct File: Codable, Sendable, Equatable {

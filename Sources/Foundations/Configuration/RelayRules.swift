@@ -4,7 +4,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// What the relay requires of the two files. Each rule returns its violations.
+/// The relay's requirements for the two files. Each rule returns its violations.
 enum RelayRules {
     /// The rules for one file.
     static func ring(_ conf: CorosyncConf) -> [ConfigurationError] {
@@ -117,7 +117,7 @@ enum RelayRules {
     }
 }
 
-/// What the relay's rules, `convert` and `check` need to know of one file.
+/// Properties of one file that the relay's rules, `convert` and `check` share.
 extension CorosyncConf {
     /// The networks on which nodes have addresses.
     package var networksInUse: [TotemNetwork] { Array(networks.prefix(nodes.first?.addresses.count ?? 1)) }
@@ -125,8 +125,8 @@ extension CorosyncConf {
     /// The relays' port, if this is the new file: the one above its highest.
     package var relayPort: UInt16 { (networksInUse.map(\.port).max() ?? 0) &+ 1 }
 
-    /// A port for corosync 3 that is free beside this ring, as is the relay's above it. It also avoids the port below each `mcastport`,
-    /// which multicast uses.
+    /// A port for corosync 3 that this ring leaves free, along with the relay's port above it. It also avoids the port
+    /// below each `mcastport`, which multicast uses.
     package var freePort: UInt16 {
         let taken = Set(networks.flatMap { [$0.port, $0.port &- 1] })
         return [5406, 5410, 5408, 5412].first { taken.isDisjoint(with: [$0, $0 + 1]) } ?? 5414

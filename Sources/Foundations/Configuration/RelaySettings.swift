@@ -4,25 +4,22 @@ import TotemNode
 import TotemSecurity
 import WireFormat
 
-/// What `ringbridge relay` takes from the two corosync.conf of a cluster: that of its old nodes and that of its upgraded ones.
+/// The settings that `ringbridge relay` derives from the two corosync.conf files of a cluster: that of the old nodes
+/// and that of the upgraded nodes.
 public struct RelaySettings: Sendable, Hashable {
     /// A node of both files.
     public struct Node: Sendable, Hashable {
-        /// Its id.
         public var id: UInt32
-        /// Its name.
         public var name: String
         /// Its address on each network of the old nodes. The first one is the same in both files.
         public var addresses: [IPAddress]
         /// Its address on each link of the upgraded nodes; there is one unless they use knet.
         public var links: [IPAddress]
-        /// Its votes.
         public var votes: UInt32
 
         /// Its address on the first network and the first link.
         public var address: IPAddress { addresses[0] }
 
-        /// A node with all its values.
         package init(id: UInt32, name: String, addresses: [IPAddress], links: [IPAddress], votes: UInt32) {
             self.id = id
             self.name = name
@@ -44,48 +41,51 @@ public struct RelaySettings: Sendable, Hashable {
     public var relayPort: UInt16
     /// UDP port of the upgraded nodes' daemons on the first link.
     public var newPort: UInt16 { newPorts[0] }
-    /// What packets of old nodes are in, if they run corosync 2.
+    /// The security envelope and key of old nodes that run corosync 2.
     public var oldSecurity: RingSecurity
-    /// Whether old nodes may run corosync 3, whose packets are plain over udpu. With a key nobody else's packets are taken.
+    /// Whether old nodes may run corosync 3, whose packets are plaintext over udpu. With a key, only corosync 2's
+    /// packets are accepted.
     public var mayHaveCorosync3: Bool { !oldSecurity.scheme.needsKey }
-    /// How upgraded nodes protect their packets; nil for not at all.
+    /// The encryption and authentication of the upgraded nodes' packets; nil for none.
     public var newSecurity: RingSecurity?
-    /// What only knet has; nil when upgraded nodes use udpu.
+    /// The knet settings; nil if upgraded nodes use udpu.
     public var knet: KnetSettings?
     /// `totem.netmtu` of the new file: the bytes of its largest packet on the wire, with the headers of IP and UDP.
     package var networkMTU: Int
-    /// The time after which a ring loses its token, the same everywhere.
+    /// The token timeout, which is the same on all nodes.
     public var token: Interval
     /// `totem.consensus` of the new file.
     package var consensus: Interval
     /// Whether corosync gives itself real-time priority on upgraded nodes (`system.sched_rr`).
     public var usesRealTimePriority: Bool
-    /// The name of the node that the relay stands beside; nil where the host's addresses tell.
+    /// The name of the node that the relay serves; nil if the host's addresses identify it.
     public var nodeBeside: String?
-    /// A difference in timeout or `config_version`. No relay starts with one, but a running relay is better off following the rest.
+    /// A difference in token timeout or `config_version`. It prevents a relay from starting, but a running relay should
+    /// still apply the other settings.
     package var difference: ConfigurationError?
-    /// What had no effect.
+    /// Warnings about settings that have no effect.
     public var warnings: [ConfigurationWarning]
 
-    /// Reads the files at the two paths and brings them together.
+    /// Reads and combines the two files.
     public init(old oldPath: String, new newPath: String) throws(ConfigurationError) {
         try self.init(old: oldPath, new: newPath, isRehearsal: false)
     }
 
-    /// The same for whoever sends nothing, with `isRehearsal`: no key is read, so that packets count as plain, and no resolver is asked.
+    /// With `isRehearsal`, for callers that send no packets: no key is read, so packets count as plaintext, and the
+    /// resolver is not queried.
     package init(old oldPath: String, new newPath: String, isRehearsal: Bool) throws(ConfigurationError) {
         var inputs = try RelayInputs(old: oldPath, new: newPath)
         try self.init(&inputs, isRehearsal: isRehearsal)
         if let difference { throw difference }
     }
 
-    /// Brings the two files of `inputs` together. Addresses and keys that `inputs` lacks are looked up, and added to it. It leaves
-    /// a `difference` to the caller.
+    /// Combines the two files of `inputs`. Addresses and keys that `inputs` lacks are looked up, and added to it. The
+    /// caller must check `difference`.
     package init(_ inputs: inout RelayInputs, isRehearsal: Bool = false) throws(ConfigurationError) {
         self = try RelayFiles(&inputs, isRehearsal: isRehearsal).settings()
     }
 
-    /// The settings of two files against which the relay has no objection.
+    /// The settings for two files that meet the relay's requirements.
     init(old: CorosyncConf, new: CorosyncConf, oldSecurity: RingSecurity, newSecurity: RingSecurity?, warnings: [ConfigurationWarning]) {
         let oldNodes = Dictionary(old.nodes.map { ($0.id, $0) }) { first, _ in first }
         let networks = old.networksInUse

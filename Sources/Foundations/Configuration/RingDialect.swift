@@ -1,11 +1,10 @@
 import TotemSecurity
 import TotemWire
 
-/// Whose protocol a ring speaks, as configurations name it.
+/// The protocol dialect of a ring, as configuration files name it.
 public struct RingDialect: Sendable, Hashable {
-    /// The generation of Totem.
     public var generation: TotemGeneration
-    /// What packets of corosync 2 are in. It changed with 2.2 and with 2.3, and nothing else did.
+    /// The security envelope of corosync 2. It changed in 2.2 and in 2.3, and nothing else did.
     public var envelope = SecurityEnvelope.corosync23
 
     /// The dialect called `name`: that of a generation, e.g. `corosync-2` for 2.3 and later, or `corosync-2.0` (and 2.1) and `corosync-2.2`.
@@ -22,6 +21,6 @@ public struct RingDialect: Sendable, Hashable {
 
     private static let earlierEnvelopes: [SecurityEnvelope] = [.corosync20, .corosync22]
 
-    /// Every name.
+    /// All valid names.
     public static var names: [String] { TotemGeneration.allCases.map(\.name.description) + earlierEnvelopes.map(\.name.description) }
 }

@@ -24,7 +24,8 @@ enum TimerOverrides {
         timers.duplicateJoin = try section.interval("duplicateJoin") ?? timers.duplicateJoin
         timers.generationGrace = try section.interval("generationGrace") ?? timers.generationGrace
         timers.maxRetries = try section.number("maxRetries", 1...100) ?? timers.maxRetries
-        // Whoever copies cman's own settings, which are seconds, would have every member declared dead at once.
+        // cman's own settings are in seconds. Copied here as milliseconds, they would have every member declared dead
+        // at once.
         guard timers.deadNode > timers.hello else {
             let key = try section.text("deadNode") == nil ? "hello" : "deadNode"
             throw ConfigurationError(
@@ -37,7 +38,7 @@ enum TimerOverrides {
 
     /// The timers of a Totem processor of `generation` among `nodes`; a changed token changes what is derived from it.
     static func timers(_ section: YAMLSection?, of generation: TotemGeneration, nodes: Int) throws(ConfigurationError) -> TotemTimers {
-        // A token that is given here is meant as it is, however many nodes there are.
+        // A token timeout that is given here is used as it is, without a coefficient for the number of nodes.
         let token = try section?.interval("token") ?? TotemTimers(generation, nodes: nodes).token
         var timers = CorosyncConfReader.timers(generation, token: token)
         guard let section else { return timers }

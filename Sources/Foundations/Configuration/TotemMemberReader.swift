@@ -7,7 +7,7 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// Takes the meaning out of the YAML configuration of one Totem processor.
+/// Interprets the YAML configuration of one Totem processor.
 struct TotemMemberReader {
     let root: YAMLSection
     let folder: String
@@ -61,7 +61,8 @@ struct TotemMemberReader {
         return result
     }
 
-    /// The daemons' file that `name` names; what stands there must not stand here.
+    /// The path of the daemon configuration file in the key `name`. Settings from that file must not be repeated in the
+    /// YAML file.
     private func fileOfRing(_ name: String) throws(ConfigurationError) -> String? {
         guard let file = try root.text(name) else { return nil }
         let keys =
@@ -128,7 +129,7 @@ struct TotemMemberReader {
         return [address] + (try section.address("secondAddress").map { [$0] } ?? [])
     }
 
-    /// What corosync.conf would say.
+    /// Builds the equivalent corosync.conf.
     private func readRing(
         _ generation: TotemGeneration,
         _ peers: [NodeConfiguration.Peer]

@@ -7,9 +7,10 @@ import WireFormat
 
 /// One of the networks of a ring (`interface` of corosync.conf).
 public struct TotemNetwork: Sendable, Hashable {
-    /// UDP port of everything.
+    /// The UDP port for all traffic.
     public var port: UInt16
-    /// Where multicasts go: a multicast address, 255.255.255.255 with `broadcast: yes`, or nil with udpu, where each node gets a copy.
+    /// The destination of multicasts: a multicast address, 255.255.255.255 with `broadcast: yes`, or nil with udpu,
+    /// where each node gets a copy.
     public var group: IPAddress?
     /// Hop limit of multicasts (`ttl`).
     public var hops = 1
@@ -29,7 +30,7 @@ public struct RingSecurity: Sendable, Hashable {
     public var key: SecurityKey
 }
 
-/// What configurations say about security, by the words of corosync.conf, before a key is there.
+/// The security settings of a configuration, in the terms of corosync.conf, before the key is read.
 struct SecuritySettings: Sendable, Hashable {
     /// `secauth`.
     var isOn: Bool?
@@ -41,11 +42,11 @@ struct SecuritySettings: Sendable, Hashable {
     var usesNSS = false
     /// `keyfile`.
     var keyFile: String?
-    /// What that file held when it was read before; it is not read again.
+    /// The key from an earlier read of that file, which is then not read again.
     var knownKey: SecurityKey?
-    /// The cluster whose name is the key where there is no key file: cman's way.
+    /// The cluster name, which cman uses as the key if there is no key file.
     var clusterName: String?
-    /// What packets of corosync 2 are in.
+    /// The security envelope of corosync 2.
     var envelope = SecurityEnvelope.corosync23
 
     /// The scheme of a daemon of `generation` with these settings and `transport`, nil for none. Packets of 2005 are always encrypted, and those of
@@ -63,7 +64,7 @@ struct SecuritySettings: Sendable, Hashable {
             )
             return scheme
         case .corosync3:
-            // Off unless it is on, and with knet only.
+            // Off by default, and available only with knet.
             let isOn = isOn ?? false
             let scheme = SecurityScheme(.knet, cipher: cipher ?? (isOn ? .aes256 : .none), hash: hash ?? (isOn ? .sha256 : .none))
             return transport == .knet && scheme.needsKey ? scheme : nil
@@ -78,7 +79,7 @@ struct SecuritySettings: Sendable, Hashable {
     private static let keyRemedy =
         "copy the key from a node that has it, with mode 0400; if the cluster has none yet, create one with `corosync-keygen`"
 
-    /// Reads the key and puts both together. `place` is where the settings stand.
+    /// Reads the key and combines it with the scheme. `place` is the position of the settings.
     func security(
         of generation: TotemGeneration,
         over transport: CorosyncConf.Transport,
@@ -105,7 +106,7 @@ struct SecuritySettings: Sendable, Hashable {
         return try Self.checked(RingSecurity(scheme: scheme, key: loaded.key), place: place)
     }
 
-    /// `security`, if packets can be sealed so.
+    /// Returns `security` if it can be used to encrypt and authenticate packets, and throws otherwise.
     static func checked(_ security: RingSecurity, place: ConfigurationPlace) throws(ConfigurationError) -> RingSecurity {
         do throws(EnvelopeSealer.Failure) {
             _ = try EnvelopeSealer(security.scheme, key: security.key)
@@ -132,8 +133,8 @@ struct SecuritySettings: Sendable, Hashable {
 }
 
 extension TotemGeneration {
-    /// The largest totempg packet that a processor sends over networks with IP packets of `size` bytes. Of corosync 3 it is less than the
-    /// daemons send, whose packets IP fragments.
+    /// The largest totempg packet that a processor sends over networks with IP packets of `size` bytes. For corosync 3
+    /// this is less than the real daemon sends, since that relies on IP fragmentation.
     package func networkMTU(ofPackets size: Int, family: IPAddress.Family, networks: Int, envelope: Int) -> Int {
         let unfragmented = self == .corosync3 ? size - (family == .ipv4 ? 28 : 48) : size
         return TotemConfiguration.networkMTU(

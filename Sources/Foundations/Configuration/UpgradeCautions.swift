@@ -3,15 +3,15 @@ import CmanNode
 import Reporting
 import WireFormat
 
-/// What an operator has to know before the bridge starts, because the daemons' own settings can hurt the cluster during the upgrade although
-/// nothing goes wrong.
+/// Warnings for the operator before the bridge starts, about daemon settings that can harm the cluster even in an
+/// upgrade without any failure.
 package enum UpgradeCautions {
-    /// One of them for the log.
+    /// A caution as a warning for the log.
     package static func warning(_ caution: Finding) -> ConfigurationWarning {
         ConfigurationWarning(caution.place ?? ConfigurationPlace(file: ""), "\(caution.summary): \(caution.remedy ?? "")")
     }
 
-    /// How long fenced has to wait, in seconds: the bridge gives a proxy to one node after the other.
+    /// The seconds that fenced must wait, because the bridge starts the proxies one at a time.
     private static let longEnough = 120
 
     /// Whether the list of all nodes, which a kernel sends in one packet as JOINCONF and MASTERVIEW, can crash the other kernels.
@@ -33,7 +33,7 @@ package enum UpgradeCautions {
         )
     }
 
-    /// All that there are about the files of both sides.
+    /// All cautions for the files of both sides.
     package static func all(_ clusterConf: ClusterConf, _ corosyncConf: CorosyncConf) -> [Finding] {
         var cautions: [Finding] = []
         func add(_ subject: String, isGrave: Bool = false, at place: ConfigurationPlace? = nil, _ finding: String, _ remedy: String) {
@@ -57,7 +57,7 @@ package enum UpgradeCautions {
                 "add a third node first, or stop both nodes and start both with corosync (\(Documentation.path("docs/upgrade/cman-to-corosync.md#two-nodes")))"
             )
         }
-        // Without a fence device fenced switches nobody off.
+        // Without a fence device, fenced cannot fence any node.
         let delay = clusterConf.postJoinDelay ?? 6
         if clusterConf.hasFencing, delay >= 0, delay < longEnough {
             add(

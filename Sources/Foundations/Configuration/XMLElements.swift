@@ -1,8 +1,8 @@
 import CExpat
 
-/// Takes the elements of an XML text in their order.
+/// Receives the elements of an XML document in order.
 package protocol XMLElementHandler: AnyObject {
-    /// An element begins in `line`, from 1. False ends the reading.
+    /// Called for a start tag in `line`, counted from 1. Return false to stop parsing.
     func begin(_ element: String, attributes: [String: String], line: Int) -> Bool
     /// The innermost element ends.
     func end()
@@ -11,18 +11,17 @@ package protocol XMLElementHandler: AnyObject {
 /// Why a text cannot be read as XML, and where.
 package struct XMLProblem: Error {
     package var line: Int
-    /// What is wrong with the file.
     package var reason: String
 }
 
-/// Reads XML with expat, which follows no other files and bounds what entities may grow to.
+/// Reads XML with expat, which loads no external entities and limits entity expansion.
 package enum XMLElements {
-    /// How many elements may be open. Configurations have some ten, and the parser takes ever longer with each.
+    /// The maximum nesting depth. Real configurations have about ten levels, and each level slows the parser down.
     private static let depthLimit = 256
 
-    /// Hands the elements of `text` to `handler`, which may end the reading early.
+    /// Passes the elements of `text` to `handler`, which may stop the parser early.
     package static func read(_ text: String, _ handler: some XMLElementHandler) throws(XMLProblem) {
-        // What the text says of its encoding is not true of a Swift string.
+        // Ignore the declared encoding, because a Swift string is always UTF-8.
         guard let parser = XML_ParserCreate("UTF-8") else { throw XMLProblem(line: 1, reason: "cannot be read: out of memory") }
         defer { XML_ParserFree(parser) }
         let context = Context(parser: parser, handler: handler)
@@ -45,11 +44,11 @@ package enum XMLElements {
     private final class Context {
         let parser: XML_Parser
         let handler: any XMLElementHandler
-        /// Set when the handler has had enough.
+        /// Set when parsing should stop.
         var isEnded = false
-        /// Elements that are open.
+        /// The number of open elements.
         var depth = 0
-        /// The line in which too many were.
+        /// The line in which the depth limit was exceeded.
         var depthExceeded: Int?
 
         init(parser: XML_Parser, handler: any XMLElementHandler) {

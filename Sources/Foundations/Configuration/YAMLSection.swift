@@ -3,11 +3,11 @@ import Reporting
 import WireFormat
 import YAMLReading
 
-/// A mapping in a YAML file that knows where it stands, and which of its keys are allowed.
+/// A mapping in a YAML file, with its position for error messages and a check for unknown keys.
 package struct YAMLSection {
     private let node: YAMLNode
     private let file: String
-    /// How the mapping is called in messages, e.g. `legacy`; empty for the file itself.
+    /// The name of the mapping in messages, e.g. `legacy`; empty for the file itself.
     private let path: String
     package let place: ConfigurationPlace
 
@@ -55,7 +55,7 @@ package struct YAMLSection {
         self.place = place
     }
 
-    /// Refuses keys that are not in `known`: a misspelt key must not be taken for an absent one.
+    /// Rejects keys that are not in `known`, so that a misspelt key is not mistaken for an absent one.
     package func allowOnly(_ known: Set<String>) throws(ConfigurationError) {
         for key in (node.mapping ?? []).map(\.key) {
             guard let name = key.text, known.contains(name) else {
@@ -68,13 +68,13 @@ package struct YAMLSection {
         }
     }
 
-    /// Every key with its mapping or text, in the file's order.
+    /// The keys, in the file's order.
     var keys: [String] { (node.mapping ?? []).compactMap(\.key.text) }
 
-    /// Where the value of `key` stands.
+    /// The position of the value of `key`.
     package func place(of key: String) -> ConfigurationPlace { node[key].map(at) ?? place }
 
-    /// The text of `key`; nil when it is not there.
+    /// The text of `key`; nil if it is absent.
     package func text(_ key: String) throws(ConfigurationError) -> String? {
         guard let value = node[key] else { return nil }
         guard let text = value.text, !text.isEmpty else {
@@ -83,10 +83,10 @@ package struct YAMLSection {
         return text
     }
 
-    /// Whether `key` is there, whatever it holds.
+    /// Whether `key` is present, with any value.
     package func has(_ key: String) -> Bool { node[key] != nil }
 
-    /// The text of a key that must be there.
+    /// The text of a required key.
     package func requiredText(_ key: String) throws(ConfigurationError) -> String {
         guard let text = try text(key) else {
             throw ConfigurationError(place, "\(qualified(key)) is missing", remedy: "add it")
@@ -94,7 +94,7 @@ package struct YAMLSection {
         return text
     }
 
-    /// The number of `key`; nil when it is not there.
+    /// The number of `key`; nil if it is absent.
     package func number<T: FixedWidthInteger>(_ key: String, _ range: ClosedRange<T>) throws(ConfigurationError) -> T? {
         guard let text = try text(key) else { return nil }
         guard let number = T(text), range.contains(number) else {
@@ -107,7 +107,7 @@ package struct YAMLSection {
         return number
     }
 
-    /// `true` or `false` of `key`; nil when it is not there.
+    /// The Boolean value of `key`; nil if it is absent.
     package func flag(_ key: String) throws(ConfigurationError) -> Bool? {
         guard let text = try text(key) else { return nil }
         switch text.lowercased() {
@@ -118,7 +118,7 @@ package struct YAMLSection {
         }
     }
 
-    /// The IP address of `key`; nil when it is not there.
+    /// The IP address of `key`; nil if it is absent.
     func address(_ key: String) throws(ConfigurationError) -> IPAddress? {
         guard let text = try text(key) else { return nil }
         guard let address = IPAddress(text) else {
@@ -127,7 +127,7 @@ package struct YAMLSection {
         return address
     }
 
-    /// The length of time of `key`, in milliseconds, or with the unit s or ms; nil when it is not there.
+    /// The duration of `key`, in milliseconds or with the unit s or ms; nil if it is absent.
     package func interval(_ key: String) throws(ConfigurationError) -> Interval? {
         guard let text = try text(key) else { return nil }
         let digits = text.prefix { $0.isNumber }
@@ -142,7 +142,7 @@ package struct YAMLSection {
         return unit == "s" ? .seconds(number) : .milliseconds(number)
     }
 
-    /// The mapping of `key`; nil when it is not there.
+    /// The mapping of `key`; nil if it is absent.
     package func section(_ key: String) throws(ConfigurationError) -> YAMLSection? {
         guard let value = node[key] else { return nil }
         guard value.mapping != nil else {
@@ -151,7 +151,7 @@ package struct YAMLSection {
         return YAMLSection(node: value, file: file, path: qualified(key), place: at(value))
     }
 
-    /// The mapping of a key that must be there.
+    /// The mapping of a required key.
     func requiredSection(_ key: String) throws(ConfigurationError) -> YAMLSection {
         guard let section = try section(key) else {
             throw ConfigurationError(place, "\(qualified(key)) is missing", remedy: "add it")
@@ -159,7 +159,7 @@ package struct YAMLSection {
         return section
     }
 
-    /// The mappings in the list of `key`; nil when it is not there.
+    /// The mappings in the list of `key`; nil if it is absent.
     package func sections(_ key: String) throws(ConfigurationError) -> [YAMLSection]? {
         guard let value = node[key] else { return nil }
         guard let sequence = value.sequence else {
@@ -175,7 +175,7 @@ package struct YAMLSection {
         return result
     }
 
-    /// The texts in the list of `key`; nil when it is not there.
+    /// The strings in the list of `key`; nil if it is absent.
     package func texts(_ key: String) throws(ConfigurationError) -> [String]? {
         guard let value = node[key] else { return nil }
         guard let sequence = value.sequence else {
@@ -184,7 +184,7 @@ package struct YAMLSection {
         return sequence.compactMap { $0.text }
     }
 
-    /// Which packets are recorded; nil when it is not said.
+    /// Which packets are captured; nil if the key is absent.
     func captureDirection() throws(ConfigurationError) -> CaptureDirection? {
         guard let text = try text("captureDirection") else { return nil }
         guard let direction = CaptureDirection(rawValue: text) else {
@@ -193,7 +193,7 @@ package struct YAMLSection {
         return direction
     }
 
-    /// How `key` of this mapping is called in messages.
+    /// The full name of `key` in messages.
     func qualified(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
 
     private func at(_ node: YAMLNode) -> ConfigurationPlace { ConfigurationPlace(file: file, line: node.line) }

@@ -1,12 +1,12 @@
 import CLibYAML
 
 extension YAMLNode {
-    /// Nodes inside nodes that are read; no file of people comes near it.
+    /// The maximum nesting depth, far beyond that of any hand-written file.
     static let depthLimit = 64
 
-    /// The one document that `text` holds; nil when there is nothing in it.
+    /// The single document in `text`; nil if the text is empty.
     public static func document(_ text: String) throws(YAMLProblem) -> YAMLNode? {
-        // Editors of Windows begin a file with a byte-order mark.
+        // Windows editors begin a file with a byte order mark.
         var text = text.hasPrefix("\u{FEFF}") ? String(text.dropFirst()) : text
         return try text.withUTF8 { bytes in
             Result { () throws(YAMLProblem) in
@@ -17,13 +17,13 @@ extension YAMLNode {
     }
 }
 
-/// Puts the events of libyaml together to a tree.
+/// Builds a tree from libyaml's events.
 private struct YAMLEvents: ~Copyable {
     private let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
     private let bytes: UnsafeBufferPointer<UInt8>
-    /// Nodes with an anchor, for the aliases that come after them, and how many levels there are in each.
+    /// The anchored nodes and their depths, for resolving later aliases.
     private var anchors: [String: (node: YAMLNode, levels: Int)] = [:]
-    /// The deepest level since it was set to that of a node.
+    /// The deepest level reached within the current node.
     private var deepest = 0
 
     /// `bytes` must outlive the value.
@@ -57,7 +57,7 @@ private struct YAMLEvents: ~Copyable {
         }
     }
 
-    /// An event whose memory is taken over.
+    /// A copy of a libyaml event that owns its data.
     private struct Event {
         var type: yaml_event_type_t
         var line: Int
@@ -87,18 +87,19 @@ private struct YAMLEvents: ~Copyable {
         text.map { String(cString: $0) }
     }
 
-    /// What the parser complains of. The context is where the broken construct began: more useful than where the parser noticed.
+    /// The parser's error. The context marks where the broken construct began, which is more useful than where the
+    /// parser noticed.
     private var problem: YAMLProblem {
         let state = parser.pointee
         let reason = state.problem.map { String(cString: $0) } ?? "cannot be read"
         let line =
             if state.error == YAML_READER_ERROR {
-                // A character that YAML does not allow has a place, but no mark.
+                // An invalid character has a byte offset, but no mark.
                 bytes.prefix(state.problem_offset).count { $0 == UInt8(ascii: "\n") }
             } else {
                 (state.context == nil ? state.problem_mark : state.context_mark).line
             }
-        // Tabs cannot indent, and libyaml does not always say that it has met one.
+        // Tabs cannot indent, and libyaml's message does not always mention the tab.
         let found = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).dropFirst(state.problem_mark.line).first
         if state.error == YAML_SCANNER_ERROR, found?.first(where: { $0 != UInt8(ascii: " ") }) == UInt8(ascii: "\t") {
             let line = state.problem_mark.line + 1
@@ -127,7 +128,8 @@ private struct YAMLEvents: ~Copyable {
                     line: event.line
                 )
             }
-            // Aliases of what has aliases would otherwise build a tree of any depth, and whoever walks it needs a stack.
+            // Nested aliases could otherwise build a tree of any depth, which would overflow the stack of code that
+            // walks it.
             try enter(depth + levels, event)
             return YAMLNode(content: node.content, line: event.line)
         case YAML_SEQUENCE_START_EVENT: content = .sequence(try elements(depth: depth))
@@ -139,7 +141,7 @@ private struct YAMLEvents: ~Copyable {
         return node
     }
 
-    /// Refuses what is too deep.
+    /// Throws if `depth` exceeds the limit.
     private mutating func enter(_ depth: Int, _ event: Event) throws(YAMLProblem) {
         guard depth <= YAMLNode.depthLimit else {
             throw YAMLProblem(

@@ -1,11 +1,10 @@
-/// A part of a YAML document that knows where it stands.
+/// A node of a YAML document, with its line number.
 public struct YAMLNode: Sendable {
-    /// What it holds.
     public enum Content: Sendable {
         /// The text of a scalar, without its quotes. An absent value is an empty text.
         case scalar(String)
         case sequence([YAMLNode])
-        /// In the file's order; no key is there twice.
+        /// In the file's order, without duplicate keys.
         case mapping([Entry])
     }
 
@@ -15,21 +14,20 @@ public struct YAMLNode: Sendable {
         public var value: YAMLNode
     }
 
-    /// What it holds.
     public let content: Content
     /// The line of the file in which it begins, from 1.
     public let line: Int
 
-    /// The text; nil when it is no scalar.
+    /// The text; nil if the node is not a scalar.
     public var text: String? { if case .scalar(let text) = content { text } else { nil } }
 
-    /// The elements; nil when it is no sequence.
+    /// The elements; nil if the node is not a sequence.
     public var sequence: [YAMLNode]? { if case .sequence(let elements) = content { elements } else { nil } }
 
-    /// The entries; nil when it is no mapping.
+    /// The entries; nil if the node is not a mapping.
     public var mapping: [Entry]? { if case .mapping(let entries) = content { entries } else { nil } }
 
-    /// The value of `key`; nil when it is not there.
+    /// The value of `key`; nil if it is absent.
     public subscript(key: String) -> YAMLNode? { mapping?.first { $0.key.text == key }?.value }
 }
 
@@ -37,7 +35,6 @@ public struct YAMLNode: Sendable {
 public struct YAMLProblem: Error, Hashable, Sendable {
     /// What is wrong, e.g. `is not YAML: found character that cannot start any token`.
     public var reason: String
-    /// What to do about it.
     public var remedy: String
     /// The line in which the broken construct begins, from 1.
     public var line: Int

@@ -2,7 +2,7 @@ import Glibc
 
 /// Bytes that are read once, from start to end, with a window to look ahead.
 final class ByteStream {
-    /// Fills the buffer as far as it likes, and returns the count; 0 at the end.
+    /// Fills part or all of the buffer and returns the byte count; 0 at the end of the input.
     typealias Source = (UnsafeMutableRawBufferPointer) throws(LogError) -> Int
 
     /// The size of the window, and so of the longest line.
@@ -14,7 +14,7 @@ final class ByteStream {
     private var end = 0
     private var hasEnded = false
     private var isInLongLine = false
-    /// Bytes taken from the source.
+    /// The number of bytes read from the source.
     private(set) var count = 0
 
     init(_ source: @escaping Source) { self.source = source }

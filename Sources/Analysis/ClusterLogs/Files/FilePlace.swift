@@ -1,4 +1,4 @@
-/// Where a file is, and what that says about the host it came from.
+/// The location of a file, and what it implies about the originating host.
 struct FilePlace: Hashable {
     /// The path; a member of an archive is `ARCHIVE:MEMBER`.
     let name: String
@@ -30,8 +30,8 @@ struct FilePlace: Hashable {
 
     var fileName: String { String(relativePath.split(separator: "/").last ?? "") }
 
-    /// Whether the name is one that the daemons, syslog or the report tools give, possibly rotated, and so says nothing
-    /// about the host.
+    /// Whether the file has a standard name of the daemons, syslog or the report tools, possibly rotated. Such a name
+    /// does not identify the host.
     var hasStandardName: Bool {
         let words: Set<Substring> = [
             "corosync", "qdevice", "pacemaker", "sbd", "messages", "syslog", "daemon", "journal", "cluster", "ha",

@@ -2,13 +2,13 @@ import CArchive
 import FoundationEssentials
 import Glibc
 
-/// Walks files, directories and archives, and keeps what they say about the cluster.
+/// Walks files, directories and archives, and collects the cluster's logs and configuration.
 final class LogCollector {
-    /// What a report says about its host.
+    /// Host information found in a report.
     struct Home {
         var hostName: String?
         var zoneName: String?
-        /// What `date` and `date --utc` printed.
+        /// The output of `date` and `date --utc`.
         var localDate: String?
         var utcDate: String?
         var configuration: String?
@@ -26,7 +26,7 @@ final class LogCollector {
 
     init(limits: LogLimits) { self.limits = limits }
 
-    /// Reads what the user named. Only that is an error if it cannot be opened; the rest becomes a remark.
+    /// Reads an input that the user named, and throws if it cannot be opened. All other failures become remarks.
     func read(_ input: LogInput) throws(LogError) {
         let place = FilePlace(input.path == "-" ? "standard input" : input.path, label: input.node)
         let descriptor =
@@ -128,7 +128,7 @@ final class LogCollector {
             guard countFile(inner) else { return }
             if let contents = member.contents {
                 read(contents, at: inner, modified: member.modified, isNamed: false, layers: layers + 1)
-                // A failure has had its remark, and shows again in the next header.
+                // A failure has been reported already, and recurs when the next header is read.
                 if layer == .zip { try? Unpacker.skip(contents) }
             } else if let target = member.linkTarget {
                 takeLink(at: inner, to: target)
@@ -238,7 +238,7 @@ final class LogCollector {
         "the limit of \(limits.keptBytes >> 20) MiB of events was reached; name fewer files"
     }
 
-    /// Counts memory. At the limit, the older half of the largest log makes room, since an outage is usually at the
+    /// Accounts for memory. At the limit, drops the older half of the largest log, since an outage is usually at the
     /// end.
     private func reserve(_ count: Int) -> Bool {
         keptBytes += count

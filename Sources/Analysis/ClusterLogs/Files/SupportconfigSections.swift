@@ -11,7 +11,7 @@ struct SupportconfigSections {
     private var position = Position.elsewhere
     private var text: [UInt8] = []
 
-    /// The corosync.conf among the sections, unless it is longer than a file of its own may be.
+    /// The section that holds corosync.conf, unless it exceeds the size limit for a separate file.
     var configuration: String? {
         text.isEmpty || text.count >= ByteStream.capacity ? nil : String(decoding: text, as: UTF8.self)
     }

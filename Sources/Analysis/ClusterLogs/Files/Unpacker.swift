@@ -1,7 +1,7 @@
 import CArchive
 import Glibc
 
-/// Takes one layer off a stream, with libarchive: its compression, or a tar or zip archive. Nothing is written to disk.
+/// Removes one layer from a stream with libarchive: compression, or a tar or zip archive. Nothing is written to disk.
 final class Unpacker {
     enum Layer {
         case compression, tar, zip
@@ -39,7 +39,7 @@ final class Unpacker {
 
     private let archive: OpaquePointer
     private let input: ByteStream
-    /// Why `input` failed, which libarchive cannot carry.
+    /// The error from `input`, which cannot be passed through libarchive.
     private var inputFailure: LogError?
 
     init(_ layer: Layer, of input: ByteStream) throws(LogError) {
@@ -99,8 +99,8 @@ final class Unpacker {
         while try !contents.nextBlock().isEmpty {}
     }
 
-    /// The next member, whose contents can be read until the next call. Compressed data are one member. `onRead` is
-    /// told of the bytes that come out, and may end the reading.
+    /// The next member, whose contents can be read until the next call. Compressed data count as one member. `onRead`
+    /// receives the number of unpacked bytes, and may throw to stop reading.
     func next(onRead: @escaping (Int) throws(LogError) -> Void) throws(LogError) -> Member? {
         var entry: OpaquePointer?
         let status = archive_read_next_header(archive, &entry)

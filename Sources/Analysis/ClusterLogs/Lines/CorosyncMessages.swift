@@ -63,7 +63,7 @@ extension MessageRule {
     ]
 
     /// check_message_header_validity of corosync 3, totemcrypto.c of corosync 2, and libknet's crypto modules. corosync
-    /// 2 follows each with "invalid digest", whatever the reason, so that line is no event.
+    /// 2 follows each with "invalid digest", whatever the reason, so that line is not an event.
     private static let rejections: [MessageRule] = [
         MessageRule("{}Digest does not match", .rejectedPacket(.authentication, address: nil)),
         MessageRule("Incoming packet has different {} type", .rejectedPacket(.other, address: nil)),
@@ -107,7 +107,7 @@ extension MessageRule {
     /// main.c, util.c, service.c, cfg.c, cmap.c, votequorum.c and vsf_quorum.c.
     private static let services: [MessageRule] = [
         MessageRule("Members[{}]:{}") { values in
-            // A long list continues on further lines, of which none is the membership.
+            // A long list continues on further lines, so no single line has the whole membership.
             let nodes = values.nodes(1)
             return nodes.count == values.number(0) ? .members(nodes) : nil
         },

@@ -91,7 +91,7 @@ struct Cursor {
     }
 }
 
-/// A message in which `{}` stands for any text. It must match from the start of a line, which may go on after it.
+/// A message in which `{}` matches any text. The pattern is anchored at the start of a line, but not at its end.
 struct Pattern: Sendable, ExpressibleByStringLiteral {
     private let literals: [[UInt8]]
     /// The first byte of every match; nil if the pattern begins with `{}`.
@@ -104,7 +104,7 @@ struct Pattern: Sendable, ExpressibleByStringLiteral {
         initial = literals[0].first
     }
 
-    /// The text of each `{}`: as little as possible, and at the end of the pattern the rest of the line.
+    /// The text that each `{}` matched. Matching is non-greedy, but a final `{}` gets the rest of the line.
     func match(_ line: Cursor) -> [Cursor]? {
         if let initial, line[0] != initial { return nil }
         var rest = line

@@ -3,10 +3,10 @@ import FoundationEssentials
 /// Turns the lines of one log into streams, one for each host. Its functions return the bytes that they added to
 /// `streams`.
 struct LogFileReader {
-    /// An event keeps so many bytes of its message.
+    /// The maximum number of message bytes that an event keeps.
     private static let textLimit = 300
 
-    /// What is remembered of a host within the file.
+    /// The state of one host within the file.
     private struct Writer {
         let stream: Int
         var boot: String?
@@ -24,7 +24,8 @@ struct LogFileReader {
     private var followsBootMarker = false
     /// The lines so far of an entry of `journalctl -o json-pretty`.
     private var openRecord: Data?
-    /// A log line that is so short that a mail program may have wrapped it; its number; the length of its last part.
+    /// A log line short enough to have been wrapped by a mail program, its line number, and the length of its last
+    /// part.
     private var held: [UInt8] = []
     private var heldLine = 0
     private var heldWidth = 0
@@ -73,7 +74,7 @@ struct LogFileReader {
         return plain.withUnsafeBytes { take(text: Cursor($0), into: &streams) }
     }
 
-    /// Call it after the last line.
+    /// Must be called after the last line.
     mutating func finish(into streams: inout [LogStream]) -> Int {
         let cost = release(into: &streams)
         for writer in writers { streams[writer.stream].finish() }

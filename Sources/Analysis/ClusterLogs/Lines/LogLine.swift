@@ -1,4 +1,4 @@
-/// Who wrote a line. Only these programs are believed: anyone can make sshd log a text of their choice.
+/// The program that wrote a line. Only these programs are trusted, because anyone can make sshd log arbitrary text.
 enum Program {
     case corosync, qdevice, pacemaker, sbd, systemd, kernel, watchdog, other
     /// A resource agent, whose tag is `AGENT(RESOURCE)`.
@@ -65,7 +65,7 @@ struct LogLine {
         (self.time, self.host, self.program, self.message) = (time, host, program, message)
     }
 
-    /// The time may follow whatever quoting, numbering, `grep`, pdsh or an editor put in front of a line.
+    /// The timestamp may follow a prefix added by quoting, line numbering, `grep`, pdsh or an editor.
     init?(_ line: Cursor) {
         var rest = line
         var isRFC5424 = false
@@ -93,8 +93,7 @@ struct LogLine {
         (byte | 0x20) &- UInt8(ascii: "a") < 26 || byte &- UInt8(ascii: "0") < 10
     }
 
-    /// pdsh and clush put `HOST: ` in front of each line. A number there is that of the line, and a path is from
-    /// `grep`.
+    /// pdsh and clush prefix each line with `HOST: `. A numeric prefix is a line number, and a path comes from `grep`.
     private static func host(inPrefix prefix: Cursor) -> Cursor {
         var rest = prefix
         if rest.skip("node "), rest.number() != nil, rest.equals(": ") { return prefix.prefix(prefix.count - 2) }

@@ -6,7 +6,7 @@ struct LogStream {
         var text: String
         var kind: LogEvent.Kind
 
-        /// Roughly the bytes that it takes, here and later as an event.
+        /// The approximate size in bytes, both here and later as an event.
         var cost: Int {
             let lists =
                 switch kind {
@@ -24,12 +24,12 @@ struct LogStream {
     let section: Int
     /// When the file was last modified, in seconds since 1970.
     let modified: Int
-    /// The name in the lines.
+    /// The host name that the lines carry.
     let hostName: String?
     private(set) var first: Timestamp
     private(set) var last: Timestamp
     private(set) var entries: [Entry] = []
-    /// How many more lines are later than the line before them than earlier.
+    /// The number of forward steps in time between consecutive lines, minus the number of backward steps.
     private var ascents = 0
     /// For the line after each of the journal's boot markers, the time of the line before the marker.
     private var timeBeforeMarker: [Int: Timestamp] = [:]
@@ -57,7 +57,7 @@ struct LogStream {
         last = time
     }
 
-    /// Returns the bytes that the entry takes.
+    /// Returns the size of the entry in bytes.
     mutating func add(_ entry: Entry) -> Int {
         entries.append(entry)
         return entry.cost
@@ -95,8 +95,8 @@ struct LogStream {
         last = last.countingYears(after: previous)
     }
 
-    /// Syslog lacks the node id in Pacemaker's lines. But if corosync drops one node, that is the one that Pacemaker
-    /// loses.
+    /// Pacemaker's lines in syslog lack the node id. But if corosync drops exactly one node, Pacemaker loses that same
+    /// node.
     private mutating func nameLostNodes() {
         var dropped: (node: UInt32, time: Int64)?
         var named: Set<UInt32> = []

@@ -1,4 +1,4 @@
-/// A message of a daemon, and the events that it stands for.
+/// A daemon's message, and the events that it maps to.
 struct MessageRule: Sendable {
     /// The texts that a pattern's `{}` matched.
     struct Values {
@@ -6,7 +6,8 @@ struct MessageRule: Sendable {
         private static let nodeLimit = 384
 
         static let textLimit = 255
-        /// The scheduler runs within seconds of a failure. It must allow for the clocks of two nodes.
+        /// The scheduler runs within seconds of a failure, but the limit must allow for the clock offset between two
+        /// nodes.
         private static let recentFailure = 5 * 60 * Timestamp.second
 
         let all: [Cursor]
@@ -28,10 +29,10 @@ struct MessageRule: Sendable {
             return Number(exactly: value)
         }
 
-        /// A duration or a size. It has 31 bits, so that it can be converted to nanoseconds.
+        /// A duration or a size, limited to 31 bits so that conversion to nanoseconds cannot overflow.
         func amount(_ index: Int) -> Int? { (number(index) as Int?).map { min($0, Int(Int32.max)) } }
 
-        /// Whether a date such as `Dec 27 13:28:11 2026` is long before the line. Nil if that cannot be told.
+        /// Whether a date such as `Dec 27 13:28:11 2026` is long before the line; nil if that cannot be determined.
         func isLongAgo(_ index: Int) -> Bool? {
             var rest = all[index]
             guard var now = time, let then = Timestamp(&rest) else { return nil }
@@ -99,12 +100,12 @@ struct MessageRule: Sendable {
         static let watchdog = Table(MessageRule.watchdog)
     }
 
-    /// What a message says.
+    /// The result of matching a message against the rules.
     struct Reading {
         var kinds: [LogEvent.Kind] = []
-        /// Without what differs between syslog and the daemon's own file.
+        /// The message without the parts that differ between syslog and the daemon's own file.
         var text: Cursor
-        /// Whether a rule knows the message, even if it is no event.
+        /// Whether a rule matches the message, even if it yields no event.
         var isKnown = false
         /// Whether it is marked as a warning or worse. Syslog keeps no such mark for corosync.
         var isWarning = false
@@ -129,7 +130,7 @@ struct MessageRule: Sendable {
         case .pacemaker, .sbd:
             reading.isWarning = skipLevelAndFunction(&body)
             reading.text = body.prefix(body.offset(of: detailSeparator) ?? body.count)
-            // Only the node id among the details is of use.
+            // The node id is the only useful part of the details.
             if !body.starts(with: "Node ") { body = reading.text }
             table = program.source == .watchdog ? .sbd : .pacemaker
         case .qdevice: table = .qdevice
@@ -153,7 +154,7 @@ struct MessageRule: Sendable {
 
     private static let sourceFile = Array(".c:".utf8)
     private static let underscore = Array("_".utf8)
-    /// Pacemaker's file has details after this, which syslog does not get.
+    /// In Pacemaker's own file, this separator precedes details that are not sent to syslog.
     private static let detailSeparator = Array(" | ".utf8)
 
     private static func isWarning(_ text: Cursor) -> Bool {
@@ -185,7 +186,7 @@ struct MessageRule: Sendable {
             guard isLabel || word.starts(with: "(") || word.equals("*") else { break }
             hasWarning = hasWarning || isWarning(word)
             rest.skipSpaces()
-            // rsyslog writes the tab after a function's name so.
+            // rsyslog escapes the tab after a function's name.
             rest.skip("#011")
             body = rest
         }

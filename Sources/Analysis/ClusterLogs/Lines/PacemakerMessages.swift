@@ -145,14 +145,14 @@ extension MessageRule {
         "--ban", "-B", "--move", "-M", "--clear", "--un-move", "-U", "--cleanup", "-C", "--restart",
     ]
     private static let daemonNames: Set<String> = ["crmd", "cib", "lrmd", "attrd", "pengine", "stonith-ng", "stonithd"]
-    /// How the results begin that are no failure. A promoted instance answers its monitor with a status of its own.
+    /// Prefixes of results that are not failures. A promoted instance answers its monitor with a status of its own.
     private static let harmlessResults = ["cancelled", "pending", "master", "promoted", "ocf_degraded", "active but"]
 
     /// Without the number of a clone instance.
     private static func resource(_ name: String) -> String { String(name.prefix { $0 != ":" && $0 > " " }) }
 
-    /// The executor begins an agent's output with `RESOURCE_ACTION_INTERVAL`. The agents of resources that are not
-    /// meant for a node complain in each probe.
+    /// The executor prefixes an agent's output with `RESOURCE_ACTION_INTERVAL`. The agents of resources that are not
+    /// meant for a node log errors in every probe.
     private static func resource(inOutput prefix: String) -> String? {
         let key = prefix.prefix { !":[@ ".contains($0) }
         guard !key.hasSuffix("_monitor_0"), case .pacemaker(let news)? = result(key: String(key), on: nil, "error")
@@ -187,7 +187,7 @@ extension MessageRule {
         return .pacemaker(.result(PacemakerEvent.Operation(resource(name), action, on: node, outcome)))
     }
 
-    /// A probe may find a resource running, stopped or not installed. It fails only if it cannot tell.
+    /// A probe may find a resource running, stopped or not installed. It fails only if it cannot determine the state.
     private static func probe(_ name: String, on node: String?, _ text: String) -> LogEvent.Kind? {
         guard let outcome = outcome(text), outcome != .succeeded else { return nil }
         if case .failed(let reason) = outcome, !probeFailures.contains(where: reason.lowercased().hasPrefix) {

@@ -1,19 +1,19 @@
-/// Thins out what one host logs again and again, so that it does not crowd out the events that matter.
+/// Limits the messages that one host logs repeatedly, so that they do not crowd out the events that matter.
 struct Repeats {
     enum Verdict {
         case news
-        /// It says nothing that an earlier line has not said.
+        /// The line adds nothing to an earlier line.
         case redundant
-        /// It was left out for lack of room, which the user has to be told.
+        /// The line was dropped at a limit, which must be reported to the user.
         case flood
     }
 
-    /// Of each message that corosync logs per packet, so many are kept in a second.
+    /// The number of lines kept per second for each message that corosync logs per packet.
     static let floodLimit = 20
-    /// Of the warnings that no rule knows, so many are kept for each file and host.
+    /// The number of unrecognised warnings kept for each file and host.
     static let unrecognisedLimit = 200
     private static let tableLimit = 1024
-    /// The scheduler runs several times for one failure, and the kernel repeats its complaints.
+    /// The scheduler runs several times for one failure, and the kernel repeats its warnings.
     private static let burst = 60 * Timestamp.second
 
     private enum Subject: Hashable {

@@ -4,7 +4,7 @@ struct Timestamp: Hashable {
     /// The years that are accepted, so that no sum or difference of times overflows.
     static let years = 1970...2100
 
-    /// Stands in where only the difference of two dates matters.
+    /// A placeholder year, used where only the difference of two dates matters.
     static let leapYear = 2000
     /// No two time zones are further apart.
     static let widestZone = 26 * 3600 * second
@@ -19,7 +19,7 @@ struct Timestamp: Hashable {
     var year = 0
     var month = 1
     var day = 1
-    /// Nanoseconds since midnight. For seconds since 1970, which count from their first day, this is all.
+    /// Nanoseconds since midnight. A Unix timestamp is dated 1970-01-01 and held entirely in this field.
     var nanoseconds: Int64 = 0
     /// Seconds east of UTC.
     var offset: Int?
@@ -120,7 +120,8 @@ struct Timestamp: Hashable {
         return rest.isEmpty && minutes < 60 ? sign * (hours * 3600 + minutes * 60) : nil
     }
 
-    /// What the wall clock showed, as nanoseconds since it showed 1970. `firstYear` is that of the file's first line.
+    /// The wall-clock time, as nanoseconds since 1970-01-01 00:00 local time. `firstYear` is the year of the file's
+    /// first line.
     func wallClock(firstYear: Int) -> Int64 {
         let year = min(max(hasYear ? year : firstYear + year, Self.years.lowerBound), Self.years.upperBound)
         return Int64(CivilDate.days(year: year, month: month, day: day)) * 86400 * Self.second + nanoseconds

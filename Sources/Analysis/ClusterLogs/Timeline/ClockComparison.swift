@@ -1,6 +1,6 @@
 /// Compares clocks by the rings that they saw. All members log a new ring within one rotation of the token.
 enum ClockComparison {
-    /// Something that several hosts log at the same moment.
+    /// An event that several hosts log at the same moment.
     enum Landmark: Hashable {
         case ring(LoggedRing)
         /// The hosts of these two clocks lost each other.
@@ -31,7 +31,7 @@ enum ClockComparison {
     /// The median of `differences`, which must not be empty, and whether any is far from it.
     static func median(of differences: [Int64]) -> (value: Int64, isUnsteady: Bool) {
         let sorted = differences.sorted()
-        // Of two middle values, the one that corrects less.
+        // Of two middle values, prefer the smaller correction.
         let value = [sorted[(sorted.count - 1) / 2], sorted[sorted.count / 2]].min { $0.magnitude < $1.magnitude } ?? 0
         return (value, sorted.contains { $0 < value - 5 * Timestamp.second || $0 > value + 5 * Timestamp.second })
     }
@@ -94,10 +94,11 @@ extension Timestamp {
 }
 
 extension ClusterLog {
-    /// Moves the logs onto the clock of a capture, given the times at which it first shows rings that formed during it.
+    /// Aligns the logs with the clock of a capture, given the times at which the capture first shows each newly formed
+    /// ring.
     ///
-    /// Without a common ring, the host `recorder` decides, whose clock dated the packets of `period`: its log can
-    /// differ from them only by a time zone.
+    /// Without a common ring, the reference is `recorder`, the host whose clock dated the packets of `period`: its log
+    /// can differ from the packets only by a time zone.
     public mutating func align(
         withCapturedRings rings: [(representative: UInt32, sequence: UInt64, time: Int64)],
         recorder: String? = nil,
@@ -126,8 +127,8 @@ extension ClusterLog {
         move(by: ClockComparison.median(of: differences).value, "the rings in both")
     }
 
-    /// By how much the logs are ahead of a capture. A zone is assumed only if the capture is otherwise outside the
-    /// logs, which are then taken to have been collected right after it.
+    /// How far the logs are ahead of a capture. A zone offset is assumed only if the capture would otherwise lie
+    /// outside the logs, which are then assumed to have been collected right after the capture.
     private func zone(of recorder: LogHost?, during period: ClosedRange<Int64>) -> Int64 {
         let drift = recorder.map { Timestamp.nearestZone(to: $0.correction) - $0.correction } ?? 0
         let compared = hosts.filter { recorder == nil || $0.clock == recorder?.clock }

@@ -11,14 +11,15 @@ enum Duplicates {
         let section: Int
     }
 
-    /// Files with whole seconds are up to one behind, and syslog stamps a line when it receives it.
+    /// Files with whole seconds lag by up to one second, and syslog stamps a line when it receives it.
     private static let window = 2 * Timestamp.second
 
-    /// `events` are sorted by time. A message that one file repeats stays repeated. Of copies, the one with a fraction
-    /// of a second stays.
+    /// `events` must be sorted by time. Repeats within one file are kept. Among copies, the one with a fractional
+    /// timestamp is kept.
     static func removed(from events: [LogEvent]) -> [LogEvent] {
         var isKept = [Bool](repeating: true, count: events.count)
-        // For each message: its distinct occurrences, and for each file the first of them that the file has not had.
+        // For each message: its distinct occurrences, and for each file the first occurrence not yet matched in that
+        // file.
         var seen: [Message: (occurrences: [(index: Int, time: Int64)], next: [Log: Int], oldest: Int)] = [:]
         for (index, event) in events.enumerated() {
             let message = Message(host: event.host, text: event.text, kind: event.kind)

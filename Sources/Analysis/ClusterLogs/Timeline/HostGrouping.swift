@@ -1,4 +1,4 @@
-/// Works out which streams are of the same host, and the hosts' names and node ids.
+/// Groups the streams by host, and determines the hosts' names and node ids.
 struct HostGrouping {
     struct Host {
         /// From the user, the lines or the report.
@@ -17,9 +17,9 @@ struct HostGrouping {
     private(set) var hosts: [Host] = []
     private var hostOfKey: [String: Int] = [:]
 
-    /// More hosts than corosync supports are not a cluster. The limit keeps the searches among them short.
+    /// corosync supports no more hosts than this. The limit also keeps the searches among hosts short.
     static let limit = 384
-    /// Streams that were left out for that reason.
+    /// The number of streams omitted because of `limit`.
     private(set) var omittedStreams = 0
 
     init(streams: [LogStream], homes: [String: LogCollector.Home], nodelist: [(node: UInt32, name: String)]) {
@@ -52,7 +52,7 @@ struct HostGrouping {
             }
             hosts[host].hasAnonymousLog = true
         }
-        // A system log without any line of the cluster, beside corosync's own file, still tells of boots and crashes.
+        // A system log next to corosync's own file still records boots and crashes, even if it has no cluster lines.
         let others = Dictionary(
             grouping: streams.indices.filter { names[$0].map { !clusterKeys.contains(Self.key($0)) } ?? false }
         ) {
@@ -155,9 +155,9 @@ struct HostGrouping {
         }
     }
 
-    /// Nodes that start together over udp or udpu form no ring of one, and if they then stay together, their logs are
-    /// alike. If as many ids are left as hosts, they are taken to ascend with the addresses or names, provided that no
-    /// log contradicts this.
+    /// Nodes that start together over udp or udpu never form a single-node ring, and if they stay together, their logs
+    /// look alike. If as many ids remain as hosts, the ids are assumed to ascend with the addresses or names, provided
+    /// that no log contradicts this.
     private mutating func assumeOrder(of indices: [Int], among nodes: Set<UInt32>) -> Bool {
         func order(_ index: Int) -> (Int, String) {
             let text = hosts[index].identity.addresses.min() ?? hosts[index].name ?? hosts[index].fallbackName

@@ -36,7 +36,7 @@ public struct LogZone: Sendable {
         self.init(name: name, tzif: Array(file))
     }
 
-    /// The offset between what `date` and `date --utc` printed, a few seconds apart.
+    /// The offset between the outputs of `date` and `date --utc`, which ran a few seconds apart.
     init?(localDate: String, utcDate: String) {
         func read(_ date: String) -> (day: Substring, minute: Int)? {
             let words = date.split(whereSeparator: \.isWhitespace)

@@ -1,13 +1,13 @@
-/// What a log says about the node that wrote it. corosync never logs its own node id as such.
+/// The clues in a log to the node that wrote it. corosync never logs its own node id explicitly.
 struct NodeIdentity {
     /// The id that the user gave.
     var given: UInt32?
     private(set) var addresses: Set<String> = []
-    /// The node of the latest ring of one.
+    /// The member of the latest single-node ring.
     private var alone: UInt32?
     /// The nodes that were in every membership.
     private var alwaysMembers: Set<UInt32>?
-    /// The nodes that the log speaks of as peers.
+    /// The nodes that the log mentions as peers.
     private var peers: Set<UInt32> = []
 
     init() {}
@@ -49,7 +49,7 @@ struct NodeIdentity {
 
     var node: UInt32? { candidates.flatMap { $0.count == 1 ? $0.first : nil } }
 
-    /// Every id that the log speaks of.
+    /// Every id that the log mentions.
     var mentioned: Set<UInt32> { peers.union(alwaysMembers ?? []) }
 
     func canBe(_ node: UInt32) -> Bool { candidates?.contains(node) ?? !peers.contains(node) }

@@ -1,26 +1,26 @@
-/// When a host lost the token, and then a peer. Both sides of a split lose the token at the same moment, and
-/// a node that stops or crashes is missed soon.
+/// When a host lost the token, and then a peer. Both sides of a partition lose the token at the same moment, and peers
+/// soon notice a node that stops or crashes.
 struct PeerLosses {
     private struct Loss {
-        /// When the token last came, by the first warning.
+        /// When the token last arrived, derived from the first warning.
         var lastToken: Int64?
         var timeout: Int64?
     }
 
     private var losses: [UInt32: [Loss]] = [:]
-    /// When the host gave each peer up: at its token timeout, or else with the new ring.
+    /// When the host lost each peer: at its token timeout, or else with the new ring.
     private var departures: [UInt32: [Int64]] = [:]
-    /// When the host's own corosync ended, each time that it ran, and how much later its peers can have noticed.
+    /// Each exit of the host's own corosync, and how much later its peers can have noticed it.
     private var ends: [(time: Int64, delay: Int64)] = []
 
     /// A smaller difference may be the time for which a node held the token.
     private static let leastOffset = 5 * Timestamp.second
-    /// Apart from zones, no clock is assumed to be further off. The lines would then be of two faults.
+    /// The largest clock offset that is assumed, apart from time zones. Lines further apart belong to different faults.
     private static let greatestOffset = 300 * Timestamp.second
 
     /// The peers log a leave within this time of the first line of the stop.
     private static let longestLeave = 3 * Timestamp.second
-    /// They notice a crash after the token timeout, which is seldom more than 30 s.
+    /// The peers notice a crash after the token timeout, which is seldom more than 30 s.
     private static let longestCrash = 35 * Timestamp.second
 
     init(_ events: [LogEvent]) {

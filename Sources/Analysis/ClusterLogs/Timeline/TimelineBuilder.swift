@@ -134,7 +134,8 @@ struct TimelineBuilder {
                 )
             }
         }
-        // The journal's JSON and many exports are in UTC wherever the host is, so only another offset says something.
+        // The journal's JSON and many exports are in UTC wherever the host is, so only a non-zero offset reveals the
+        // zone.
         let offsets = Set(hosts[host].streams.compactMap { streams[$0].last.offset }).subtracting([0])
         guard offsets.count == 1, let zone = offsets.first.map(LogZone.init(offset:)) else { return nil }
         remarks.append("local times of \(names[host]) were read as \(zone.name), the offset in its other lines")
@@ -241,8 +242,8 @@ struct TimelineBuilder {
         return .membership(representative: node, sequence: sequence, joined: joined, left: left)
     }
 
-    /// Notes when each clock saw each ring. A ring id is of no use if it stands for two rings: if a host logged it
-    /// twice, after its ring id file was lost, or if two hosts with the same node id did, as in two clusters.
+    /// Records when each clock saw each ring. A ring id is useless if it denotes two rings: if a host logged it twice,
+    /// after its ring id file was lost, or if two hosts with the same node id logged it, as in two clusters.
     private func findRings(in clocks: inout [Clock]) {
         var ambiguous: Set<ClockComparison.Landmark> = []
         var witnesses: [LoggedRing: [UInt32: Int]] = [:]

@@ -1,8 +1,8 @@
 import ClusterLogs
 import Reporting
 
-/// Links failures, fences and outages to the incident that they follow from, or lets them begin one. `ChainWriter`
-/// words them.
+/// Attaches failures, fences and outages to the incident that caused them, or starts a new incident. `ChainWriter`
+/// supplies the text.
 struct Chains {
     /// The faults of the ring in order of time, and then the other incidents as they were found.
     private(set) var incidents: [Incident]
@@ -17,11 +17,11 @@ struct Chains {
     private var fencesOfHost: [Host: [(fence: Fence, index: Int)]] = [:]
     private var failuresOfResource: [String: [(time: Int64, index: Int)]] = [:]
 
-    /// Pacemaker takes the next step of a recovery within this time, unless an operation runs into its timeout.
+    /// Pacemaker starts the next step of a recovery within this time, unless an operation times out.
     private static let nextStep = 60 * Span.second
     /// The timeouts of operations on databases reach this.
     private static let longestOperation = 3600 * Span.second
-    /// So many of the latest incidents are considered.
+    /// The number of recent incidents that are considered.
     private static let lookback = 32
 
     init(_ faults: [Incident], _ log: ClusterLog, _ roster: Roster, _ wording: Wording, _ timeouts: Timeouts) {
@@ -127,7 +127,8 @@ struct Chains {
             return
         }
         let isMonitor = failure.operation.action == .monitor
-        // A monitor that fails is news, unless its node is in trouble. Any other operation is a step of some recovery.
+        // A failed monitor starts a new incident, unless its node is already in trouble. Any other operation is a step
+        // of some recovery.
         let ongoing = recovery(at: time) { incident in
             guard isMonitor else { return true }
             return incident.resource == nil
@@ -156,7 +157,7 @@ struct Chains {
 
     private mutating func linkFence(_ fence: Fence) {
         let owner = owner(of: fence)
-        // A request that came to nothing, as that of a node which was fenced first, is no incident.
+        // A request without any effect, such as that of a node which was fenced first, is not an incident.
         guard
             owner != nil || fence.reset != nil || fence.failure != nil || fence.decision != nil || fence.client != nil,
             owner != nil || !fence.isPresumed
@@ -203,7 +204,7 @@ struct Chains {
             index < ringFaults && (incidents[index].isDisruptive || incidents[index].isLoss)
         }
         func isOwn(_ index: Int) -> Bool { incidents[index].involved.contains(target) }
-        // The scheduler's log may be missing, or it only says that the node has not come back.
+        // The scheduler's log may be missing, or may only show that the node has not come back.
         let previous = latestFence(of: target, at: time).flatMap { $0.fence.rejoin ?? .max > time ? $0.index : nil }
         let own =
             candidates.first { isLoss($0) && isOwn($0) }
@@ -259,7 +260,7 @@ struct Chains {
 
     // MARK: Circumstances
 
-    /// Adds a line to the incident that it may explain, or reports it by itself.
+    /// Adds a line to the incident that it may explain, or else reports it separately.
     private mutating func linkCircumstance(_ event: LogEvent) {
         let host = roster[event]
         func following(within span: Int64, where fits: (Incident) -> Bool) -> Int? {
@@ -291,7 +292,7 @@ struct Chains {
             else { return }
             add([writer.quote(event, as: .administration)], to: index)
         case .pacemaker(.fencingBlocked):
-            // A node without quorum says so too, and is fenced by those that have it.
+            // A node without quorum logs this too, and is fenced by the quorate partition.
             guard let index = recovery(at: event.time), !incidents[index].has(.nodeFenced) else { return }
             add([writer.quote(event, as: .fenceDecided)], to: index)
         case .pacemaker(.maintenance(isOn: true)): begin(writer.incident(ofMaintenance: event))
@@ -301,7 +302,7 @@ struct Chains {
 }
 
 extension ResourceHistory {
-    /// Whether one outage lasts from the one time to the other.
+    /// Whether a single outage covers the whole interval.
     fileprivate func isDown(_ resource: String, from: Int64, until: Int64) -> Bool {
         outages[..<outages.from(from + 1, by: \.from.time).startIndex].suffix(256).contains {
             $0.resource == resource && $0.end?.time ?? .max >= until

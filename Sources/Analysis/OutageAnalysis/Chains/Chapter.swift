@@ -10,7 +10,7 @@ struct Chapter {
     /// Nil at the start and at the end of the input.
     var from: Int64?
     var until: Int64?
-    /// Whether the node whose fence ends it had been dropped before, so that the ring had come to rest without it.
+    /// Whether the node whose fence ends the chapter had already been dropped, so that the ring had settled without it.
     var endsAtRest = false
     /// The hosts that were fenced before, and when each is a member again.
     var absences: [(host: Host, until: Int64?)] = []
@@ -18,7 +18,7 @@ struct Chapter {
     /// Fences that follow each other within this time end one chapter.
     private static let shortest = 3 * Span.second
 
-    /// `fences` are in order of their beginnings.
+    /// `fences` must be sorted by start time.
     static func all(between fences: [Fence]) -> [Chapter] {
         var chapters = [Chapter()]
         var absent: [Host: Fence] = [:]
@@ -42,7 +42,7 @@ struct Chapter {
     }
 }
 
-/// What a first look at the whole input shows: who is who, and where the chapters end.
+/// The result of the first pass over the whole input: the hosts' identities, and the chapter boundaries.
 struct Outline {
     let roster: Roster
     let wording: Wording
@@ -67,16 +67,16 @@ struct Outline {
     }
 }
 
-/// Follows a capture a second time, chapter by chapter. Where the chapters end is known only after the first time.
+/// The second pass over a capture, chapter by chapter. The chapter boundaries are known only after the first pass.
 public struct ChapterPackets {
     private let cuts: [Int64]
     /// One for each chapter that has begun.
     private(set) var parts: [CaptureAnalysis]
 
-    /// Each part takes memory. Packets after so many fences are left to the tables.
+    /// Each part costs memory. Packets after this many fences count only in the tables.
     static let limit = 64
 
-    /// Nil if `analysis`, which has taken all packets and logs, needs no second pass.
+    /// Nil if `analysis`, which has processed all packets and logs, needs no second pass.
     public init?(_ analysis: CaptureAnalysis) {
         guard analysis.recording.packets > 0 else { return nil }
         cuts = Outline(analysis).cutsInCapture
@@ -86,7 +86,7 @@ public struct ChapterPackets {
 
     var isIncomplete: Bool { cuts.count >= Self.limit }
 
-    /// Takes the next packet, as `CaptureAnalysis.take` does.
+    /// Processes the next packet, as `CaptureAnalysis.process` does.
     public mutating func take(_ packet: Dissection, frame: CapturedPacket? = nil) {
         while parts.count <= cuts.count, packet.time > cuts[parts.count - 1] {
             guard parts.count < Self.limit else { return }
@@ -96,7 +96,7 @@ public struct ChapterPackets {
     }
 }
 
-/// Hands out the packets and log events of one chapter after the other.
+/// Yields the packets and log events of each chapter in turn.
 struct ChapterSplitter {
     private let analysis: CaptureAnalysis
     private let roster: Roster
@@ -126,7 +126,7 @@ struct ChapterSplitter {
         let until = chapter.until ?? .max
         let hasPackets = analysis.recording.first?.time ?? .max <= until && analysis.recording.last?.time ?? .min > from
         var part = (hasPackets ? packets.popFirst() : nil) ?? analysis.withoutEvidence
-        // Fencing can follow a new ring within less time than the clocks are compared to.
+        // Fencing can follow a new ring more closely than the clocks can be aligned.
         let lastLine = chapter.endsAtRest ? until + Episode.slack : until
         let own = events.prefix { $0.time <= lastLine }
         events = events.dropFirst(own.count)

@@ -1,9 +1,9 @@
 import ClusterLogs
 
-/// Something that a log line or a packet says at some time.
+/// A log line or a packet that reports an event.
 struct Sighting {
     var moment: Moment
-    /// Who wrote or sent it.
+    /// The host that wrote or sent it.
     var host: Host?
     var line: Citation?
 
@@ -25,16 +25,16 @@ struct Fence {
     /// How an attempt ended.
     struct Result {
         var sighting: Sighting
-        /// What the packets say about it.
+        /// The attempt as the packets show it.
         var attempt: FencingWatch.Attempt?
         var report: FencingWatch.Report?
-        /// The log's words.
+        /// The result text from the log.
         var text: String?
     }
 
     let target: Host
     let begin: Int64
-    /// Whether the ring still had the node when this began.
+    /// Whether the node was still a member of the ring when the attempt began.
     let wasMember: Bool
     var decision: (event: LogEvent, reason: PacemakerEvent.FenceReason)?
     var request: Sighting?
@@ -43,7 +43,7 @@ struct Fence {
     var failure: Result?
     var failures = 0
     var success: Result?
-    /// The node's own last words: a watchdog is about to reset it.
+    /// The node's own last message, which announces a watchdog reset.
     var watchdog: LogEvent?
     /// The node that this one tried to fence at the same time, if both lost their power.
     var rival: Host?
@@ -51,9 +51,9 @@ struct Fence {
     var reset: Int64?
     var boot: Sighting?
     var rejoin: Int64?
-    /// Whether nothing but the course of a silence suggests it.
+    /// Whether the fence is only inferred from the pattern of a silence.
     var isPresumed = false
-    /// The latest time at which anything was said about it.
+    /// The time of the latest report about it.
     var last: Int64
 
     /// Whether Pacemaker's controller asked for it.

@@ -1,8 +1,8 @@
 import ClusterLogs
 
-/// Collects what logs and packets say about fencing into one `Fence` for each attempt, however many nodes report it.
+/// Merges the fencing reports in logs and packets into one `Fence` for each attempt, however many nodes report it.
 struct FenceHistory {
-    /// In order of their beginnings.
+    /// Sorted by start time.
     private(set) var fences: [Fence] = []
 
     private enum Step {
@@ -42,7 +42,7 @@ struct FenceHistory {
         var reports = analysis.log.events.compactMap(report) + capturedReports
         for view in evidence.views {
             reports += view.left.map { ($0, Sighting(view.moment), .lost) }
-            // The first ring that a node logs after its start has the others join it.
+            // The first ring that a node logs after its start lists the other nodes as joined.
             if !view.joined.isEmpty, view.members.count > 1, view.ring != nil {
                 reports += view.members.map { ($0, Sighting(view.moment), .joined) }
             }
@@ -123,12 +123,12 @@ struct FenceHistory {
         switch step {
         case .lost: lost.insert(target)
         case .joined:
-            // A ring that another node joins says nothing about one that was never dropped, and is still to be fenced.
+            // A ring that another node joins is irrelevant to a node that was never dropped and is still to be fenced.
             guard lost.remove(target) != nil || current[target].map({ fences[$0].boot != nil }) == true,
                 let index = current[target]
             else { return }
             fences[index].rejoin = sighting.time
-            // The fencing of a node that came back by itself still goes ahead.
+            // Fencing still goes ahead if the node has rejoined on its own.
             if fences[index].success != nil || fences[index].boot != nil { current[target] = nil }
         case .booted:
             guard let index = current[target], fences[index].boot == nil else { return }
@@ -183,7 +183,7 @@ struct FenceHistory {
         }
     }
 
-    /// Two nodes that ask for each other's fencing can both lose their power. At most one lives to log a result.
+    /// Two nodes that request each other's fencing can both lose power. At most one survives to log a result.
     private mutating func findRaces() {
         func isPending(_ fence: Fence) -> Bool { fence.failure == nil && fence.request?.line != nil }
         func wasReset(_ fence: Fence) -> Bool {
@@ -205,14 +205,14 @@ struct FenceHistory {
         }
     }
 
-    /// When the power went off: after the request and the node's last sign of life, and before the result.
+    /// When the power went off: after the request and the node's last activity, and before the result.
     private func reset(by fence: Fence) -> Int64? {
         let hasBooted =
             fence.failure == nil && fence.request != nil
             && fence.boot.map { $0.time - fence.last <= Self.retryInterval } == true
         guard fence.success != nil || fence.watchdog != nil || fence.rival != nil || hasBooted else { return nil }
         let success = fence.success?.sighting.time
-        // After a failure, a later attempt or an administrator did it.
+        // After a failure, a later attempt or an administrator reset the node.
         let asked =
             fence.failure == nil ? fence.request?.time ?? fence.watchdog?.time ?? fence.decision?.event.time : nil
         let earliest = asked ?? success ?? fence.begin

@@ -2,8 +2,8 @@ import Captures
 import Dissection
 import WireFormat
 
-/// Finds the resets that may have been fencing, in a capture that could not show Pacemaker's messages: it is encrypted,
-/// or one node was left, which sends them to nobody.
+/// Finds resets that may have been fencing, in a capture that cannot show Pacemaker's messages: either it is encrypted,
+/// or the only remaining node had no peer to send them to.
 struct PresumedFences {
     let analysis: CaptureAnalysis
     let evidence: Evidence

@@ -6,7 +6,7 @@ struct ResourceHistory {
         var operation: PacemakerEvent.Operation
         var host: Host
         var event: LogEvent
-        /// Whether only the scheduler's memory tells of it, and it happened long before that line.
+        /// Whether it is known only from the scheduler's failure record, and happened long before that line.
         var isOld = false
     }
 
@@ -35,7 +35,7 @@ struct ResourceHistory {
         var plans: [LogEvent] = []
         /// Whether a stop has succeeded since, so that the resource surely did not run on.
         var hasStopped = false
-        /// Whether the scheduler's latest word is that it stays stopped.
+        /// Whether the scheduler's latest decision is to leave the resource stopped.
         var isGivenUp = false
     }
 

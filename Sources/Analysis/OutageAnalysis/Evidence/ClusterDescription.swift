@@ -1,6 +1,6 @@
 import WireFormat
 
-/// What an analysis uses of corosync.conf.
+/// The parts of corosync.conf that the analysis uses.
 public struct ClusterDescription: Sendable {
     /// An entry of the nodelist.
     public struct Node: Sendable {

@@ -1,5 +1,5 @@
-/// What long gatherings show. A node that hears a join answers it, and a ring that has dropped a node which nobody
-/// hears comes to rest.
+/// Evidence from long gather phases. A node that receives a join answers it, and a ring settles once it has dropped a
+/// node that no member hears.
 struct GatheringEvidence {
     private let analysis: CaptureAnalysis
     private let roster: Roster
@@ -47,8 +47,8 @@ struct GatheringEvidence {
         return Set(gatherings.filter { $0.key != host && !$0.value.overlapping(from, until).isEmpty }.keys)
     }
 
-    /// The long gatherings in which `host` would have been seen. From one node, only that node's view of the others is
-    /// complete.
+    /// The long gather phases in which `host` would have been seen. A capture on one node is complete only for that
+    /// node's view of its peers.
     func missed(by host: Host, _ from: Int64, _ until: Int64) -> [Spell] {
         gatherings.keys.filter {
             $0 != host && (roster.recorders.isEmpty || !roster.recorders.isDisjoint(with: [host, $0]))
@@ -89,8 +89,8 @@ struct GatheringEvidence {
         }
     }
 
-    /// Where the commit token does not get from one node to the next, only the nodes behind that hop gather for long,
-    /// and they take turns.
+    /// If the commit token is lost on one hop, only the nodes behind that hop gather for long, and they do so
+    /// alternately.
     private func addRestlessPeers(_ others: Set<Host>, to evidence: inout Evidence) -> Bool {
         let rounds = others.flatMap { gatherings[$0] ?? [] }.sorted { $0.first.frame < $1.first.frame }
         let breaks = evidence.breaks.sorted { $0.until.time < $1.until.time }
@@ -119,7 +119,7 @@ struct GatheringEvidence {
     /// The hosts that announce a ring of their own while the recorder gathers, and since when. They do not hear the
     /// recorder.
     private func aloofHosts(of recorder: Host) -> [(host: Host, since: Moment)] {
-        // A host that cannot read the recorder's packets says nothing about the network.
+        // A host that cannot read the recorder's packets is no evidence about the network.
         let own = protection(of: recorder)
         return roster.members.subtracting([recorder]).sorted().compactMap { host in
             guard own == nil || protection(of: host) ?? own == own else { return nil }
@@ -152,7 +152,7 @@ struct GatheringEvidence {
                     && analysis.traffic.lastData(of: $0) > later
             }
             if !isAnswered, !hasToken {
-                // Their silence says nothing about the others, which are in that ring.
+                // Their silence is no evidence about the other members of that ring.
                 evidence.breaks.removeAll { $0.asker == recorder && $0.link == nil && $0.until.time >= since.time }
                 evidence.observations.removeAll {
                     ($0.sign == .pairApart || $0.sign == .unsettled) && $0.until >= since.time
@@ -247,7 +247,7 @@ struct GatheringEvidence {
         }
     }
 
-    /// What readable rings say of a host that is silent here.
+    /// Describes the membership, in readable rings, of a host that is silent here.
     private func membership(of host: Host, _ rounds: [Spell], since before: Moment?, pings: Spell?) -> String? {
         let name = wording.host(host)
         if let node = host.node, let change = analysis.membership.changes.all.last, !change.members.contains(node),
@@ -272,8 +272,7 @@ struct GatheringEvidence {
             ? "the ring went on without dropping \(name)" : nil
     }
 
-    /// The port is open again and the other nodes keep trying to take the host in, but it has nothing to say to the
-    /// recorder.
+    /// The port is open again and the other nodes keep trying to admit the host, but it sends nothing to the recorder.
     func addReopenedPort(of host: Host, after closed: Moment, to evidence: inout Evidence) {
         guard let recorder, recorder != host else { return }
         // Much later trouble has a cause of its own, and the host may simply have been switched off.
@@ -306,7 +305,7 @@ private enum Threshold {
     static let joinsUnderWay = 500 * Span.millisecond
     /// A third node that sent within this time of the end of the capture still runs.
     static let heardAtEnd = 5 * Span.second
-    /// So does one that sent this long after the silence began.
+    /// A third node that sent this long after the silence began still runs too.
     static let heardAfterOnset = 8 * Span.second
     /// The default token timeout of corosync 2. A shorter estimate is more likely wrong.
     static let shortestToken = Span.second

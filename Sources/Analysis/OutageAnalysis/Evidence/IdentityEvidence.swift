@@ -1,7 +1,7 @@
 import Dissection
 import WireFormat
 
-/// What packets show of node ids and addresses that two hosts share.
+/// Packet evidence of node ids and addresses that two hosts share.
 struct IdentityEvidence {
     let analysis: CaptureAnalysis
     let roster: Roster
@@ -47,10 +47,8 @@ struct IdentityEvidence {
                 )
                 continue
             }
-            // All hosts of a second cluster send when it starts. Later its representative is all that there is to see
-            // of an idle one.
-            // Its other hosts take no part in a gathering if they have aborted, so the start itself must be in the
-            // capture.
+            // All hosts of a second cluster send when it starts. Once it is idle, only its representative is visible.
+            // Its other hosts do not gather if they have aborted, so the start itself must be in the capture.
             let hasGathered = [conflict.first, conflict.second].contains {
                 analysis.traffic[$0]?.gatherings.all.isEmpty == false
             }
@@ -93,8 +91,8 @@ extension CaptureAnalysis {
         conflict.turns >= 3 || conflict.turns == 2 && conflict.last.time - conflict.begin.time < Threshold.quickReturn
     }
 
-    /// Of each two addresses with one node id, the other cluster's: it is not in the nodelist, began later, or gets no
-    /// token here.
+    /// For each pair of addresses with one node id, the address of the other cluster: it is not in the nodelist,
+    /// started later, or gets no token here.
     var intruders: [IPAddress] {
         guard hasForeignNodeIDs else { return [] }
         let listed = Set(cluster?.nodes.flatMap { $0.addresses.compactMap { $0 } } ?? [])

@@ -1,4 +1,4 @@
-/// What resent tokens show of a node that stops for a moment in a ring without pings. See `ResendWatch`.
+/// Evidence from resent tokens that a node paused briefly in a ring without pings. See `ResendWatch`.
 struct LapseEvidence {
     let analysis: CaptureAnalysis
     let roster: Roster

@@ -2,8 +2,7 @@ import ClusterLogs
 import Reporting
 import TotemWire
 
-/// Something that packets or logs show about some hosts at some time. It states a fact; its sign says what that
-/// implies.
+/// A fact that packets or logs show about some hosts at some time. Its sign determines what the fact implies.
 struct Observation {
     var sign: Sign
     /// Empty if the evidence does not show whom it concerns.
@@ -17,7 +16,7 @@ struct Observation {
     var isOpen = false
     /// Whether it is about breaks that no packets show.
     var isOnlyLogged = false
-    /// Whether the fault may as well be on another host, from which `hosts` only suffer.
+    /// Whether the fault may as well be on another host, and `hosts` are only affected by it.
     var mayBeBystanders: Bool
     /// Whether its causes or its hosts are only a guess from circumstances, such as sizes, rhythms or the absence of
     /// other signs.
@@ -31,7 +30,7 @@ struct Observation {
     private(set) var rules: [Rule.Name] = []
     /// The causes of the sign, as the rules have changed them.
     private(set) var suggests: Set<Cause>
-    /// Includes what it suggests.
+    /// The causes that it does not rule out, including `suggests`.
     private(set) var admits: Set<Cause>
 
     init(_ sign: Sign, _ hosts: [Host], from: Moment, until: Moment? = nil, _ text: String) {
@@ -65,7 +64,7 @@ struct Observation {
     func applying(_ rule: Rule.Name) -> Observation { with { $0.apply(rule) } }
 }
 
-/// Where a claim can be checked.
+/// The source at which a claim can be checked.
 enum Citation: Hashable {
     case line(file: String, number: Int)
     case frame(Int)
@@ -90,7 +89,7 @@ struct Break {
         case oneWay
         /// The target is heard, and its own pings go unanswered too.
         case mutual
-        /// A log says so.
+        /// A log reports the break.
         case logged
     }
 
@@ -99,13 +98,13 @@ struct Break {
     var manner: Manner
     /// The link, if another one still worked.
     var link: Int?
-    /// The last sign that the two were in touch; nil if the evidence has none.
+    /// The last evidence that the two hosts were in contact, if any.
     var lastContact: Moment?
-    /// The first sign that they were not.
+    /// The first evidence that contact was lost.
     var onset: Moment
     var until: Moment
     var isOpen: Bool
-    /// The log line that says so.
+    /// The log line that reports the break.
     var line: Citation?
 }
 
@@ -118,7 +117,7 @@ struct View {
     var members: [Host]
     var joined: [Host] = []
     var left: [Host] = []
-    /// Whether a log has it, which also says whether there was quorum.
+    /// Whether it comes from a log, which also shows whether the ring had quorum.
     var isLogged = false
     /// Whether the ring may have ended before its votes were counted.
     var isBrief = false
@@ -157,7 +156,7 @@ struct Consequence {
 
     var kind: Kind
     var moment: Moment
-    /// Whom it happened to.
+    /// The affected hosts.
     var hosts: [Host] = []
     var text: String
     /// How often it happened, if repeats are folded into it.
@@ -170,7 +169,7 @@ struct Consequence {
     var citation: Citation? { line ?? (moment.frame > 0 ? .frame(moment.frame) : nil) }
 }
 
-/// All that is known, on one timeline, whether it comes from packets or from logs.
+/// All evidence from packets and logs, on one timeline.
 struct Evidence {
     var observations: [Observation] = []
     var breaks: [Break] = []

@@ -1,7 +1,7 @@
 import Dissection
 import WireFormat
 
-/// What several kinds of evidence need to know of the paths between hosts.
+/// Facts about the paths between hosts that several kinds of evidence need.
 extension CaptureAnalysis {
     var usesMulticast: Bool { traffic.senders.contains { $0.profile?.transport == .udp } }
 

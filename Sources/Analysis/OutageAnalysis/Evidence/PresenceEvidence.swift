@@ -3,10 +3,10 @@ import Dissection
 import TotemWire
 import WireFormat
 
-/// What packets show of hosts that stop sending or answering, and of how they come back.
+/// Packet evidence of hosts that stop sending or answering, and of how they come back.
 ///
-/// A silence counts only where the vantage point would have seen an answer: the host was pinged, ICMP complained about
-/// it, or the ring was gathering, when every member sends to every other.
+/// A silence counts only where the vantage point would have seen an answer: the host was pinged, an ICMP error
+/// concerned it, or the ring was gathering, when every member sends to every other.
 struct PresenceEvidence {
     private let analysis: CaptureAnalysis
     private let roster: Roster
@@ -80,7 +80,7 @@ struct PresenceEvidence {
     private func errors(_ failure: ICMPMessage.Failure, about address: IPAddress, _ from: Int64, _ until: Int64)
         -> [Spell]
     {
-        // A port on which the host does not listen by its configuration says nothing about its daemon.
+        // An error for a port that the host is not configured to use is no evidence about its daemon.
         let profile = analysis.traffic[address]?.profile
         func isItsPort(_ port: UInt16) -> Bool {
             guard let profile else { return false }
@@ -150,7 +150,7 @@ struct PresenceEvidence {
         let length = until.time - onset.time
         let margin = analysis.usesKnet ? min(timeouts.together, length / 2) : min(Threshold.ringsApart, length / 3)
         let isDeaf = !analysis.usesKnet && missesReplies(host, from.time, until.time)
-        // An idle member is silent on every ring. If nobody misses it, only the ring on which ARP fails is down.
+        // An idle member is silent on every ring. If no peer misses it, only the ring on which ARP fails is down.
         let isOnlyOneRing =
             !analysis.usesKnet && missed.isEmpty && refusals.isEmpty && roster.members.count > 2 && isInRing
             && others.contains { errors(.unreachable, about: $0, from.time, until.time).isEmpty }
@@ -158,7 +158,7 @@ struct PresenceEvidence {
             isDeaf || (gap.after != nil && !refusals.isEmpty)
             || !isOnlyOneRing
                 && others.allSatisfy { isSilent($0, from: onset.time + margin, until: until.time - margin) }
-        // While nodes gather, redundant rings are used by fits and starts.
+        // While nodes gather, redundant rings are used irregularly.
         if !isTotal, !analysis.usesKnet, refusals.isEmpty, unreachable.isEmpty {
             return redundancy.add(gap, of: sender, to: &evidence)
         }
@@ -273,8 +273,8 @@ struct PresenceEvidence {
         }
     }
 
-    /// A node with an old `config_version` joins, learns that, and leaves. Without the key, only its haste tells that
-    /// from a stop.
+    /// A node with an old `config_version` joins, detects the mismatch, and leaves. Without the key, only the short
+    /// stay distinguishes this from a clean stop.
     private func addBriefVisits(to evidence: inout Evidence) {
         for sender in analysis.traffic.senders
         where sender.profile?.protection == .locked && roster.link(of: sender.address) == 0 {
@@ -377,7 +377,7 @@ struct PresenceEvidence {
         .filter { $0.count >= 4 && $0.duration >= Threshold.ignoredPackets }.map(\.first).min { $0.frame < $1.frame }
     }
 
-    /// Whether the recorder has nobody else to pass the token to.
+    /// Whether the recorder has no other peer to pass the token to.
     private func getsEveryToken(_ host: Host) -> Bool {
         roster.members.count == 2 && !roster.recorders.subtracting([host]).isEmpty
     }
@@ -421,7 +421,7 @@ struct PresenceEvidence {
                 ? (.resumed, "came back without the first join of a start") : nil
         }
         if after == before { return hasOutlasted ? (.resumed, "came back still in its old ring") : nil }
-        // The other nodes take over the ring number of one that has started.
+        // The other nodes adopt the ring number of a node that has just started.
         if after > before, (after - before) % 4 != 0, hasAnotherStarted(than: sender.address, in: gap) { return nil }
         if after < before || (after - before) % 4 != 0 {
             return (.restarted, "came back with the ring number of a fresh start")
@@ -444,7 +444,7 @@ struct PresenceEvidence {
             }
     }
 
-    /// Only on the node itself is that join sure to be seen, and over knet it is never sent.
+    /// The first join of a start is sure to be captured only on the node itself, and over knet it is never sent.
     private func isBackWithoutStart(_ gap: TrafficWatch.Gap, _ sender: TrafficWatch.Sender) -> Bool {
         let host = roster[sender.address]
         guard let after = gap.after, gap.ringAfter != nil, roster.recorders.contains(host), !analysis.usesKnet else {
@@ -480,7 +480,7 @@ struct PresenceEvidence {
             for (pings, answer) in list {
                 let middle = pings.first.time + pings.duration / 2
                 let late = pings.last.time - min(Threshold.lastPings, pings.duration / 4)
-                // That the target sent nothing at all has been noted already.
+                // A target that sent nothing at all is reported by `PresenceEvidence` already.
                 if isGone(route.destination, at: middle), answer != nil || isGone(route.destination, at: late) {
                     continue
                 }
@@ -540,13 +540,14 @@ struct PresenceEvidence {
             for spell in spells.all {
                 if complaint.failure == .prohibited {
                     let text = "\(complaint.reporter) rejected packets \(path) as administratively prohibited"
-                    // The rule stands until a packet passes. A sender that has given the host up draws no more errors.
+                    // The firewall rule is assumed to persist until a packet passes. A sender that has dropped the host
+                    // triggers no more errors.
                     let until = lastSent - spell.last.time < Threshold.lastRejection ? end : spell.last
                     evidence.observations.append(
                         Observation(.rejectedByFirewall, hosts, from: spell.first, until: until, text)
                     )
                 } else if complaint.failure == .tooBig, !analysis.usesKnet {
-                    // knet finds the path MTU by itself, and draws such errors on purpose.
+                    // knet discovers the path MTU automatically, and triggers such errors on purpose.
                     let text =
                         "packets \(path) are too big"
                         + (analysis.network.pathMTUs[complaint].map { " for an MTU of \($0)" } ?? "")
@@ -596,6 +597,6 @@ private enum Threshold {
     static let staleLink = 8 * Span.second
     /// A daemon that has started answers pings after this time.
     static let firstPings = 1500 * Span.millisecond
-    /// The rate limit can spare the packets of this time an ICMP error.
+    /// The ICMP rate limit can suppress the errors for packets within this time.
     static let lastRejection = 1500 * Span.millisecond
 }

@@ -2,8 +2,7 @@ import Captures
 import Dissection
 import WireFormat
 
-/// What packets show of a cluster that works badly: delays, losses, messages that cannot pass, and a silent quorum
-/// server.
+/// Packet evidence of a degraded cluster: delays, losses, messages that cannot pass, and a silent quorum server.
 struct QualityEvidence {
     let analysis: CaptureAnalysis
     let roster: Roster
@@ -13,7 +12,7 @@ struct QualityEvidence {
     /// A delay that no scheduler of a healthy host causes again and again.
     private static let longDelay = 200 * Span.millisecond
 
-    /// The breaks must be in `evidence` already: the pings that they cost say nothing about quality.
+    /// The breaks must be in `evidence` already, so that the pings lost in them do not count against link quality.
     func add(to evidence: inout Evidence) {
         addPings(to: &evidence)
         addTokenPauses(to: &evidence)
@@ -36,8 +35,8 @@ struct QualityEvidence {
         }
     }
 
-    /// Whether delays are as alike as those of a path are. A starved process answers after any time up to the length of
-    /// its pauses.
+    /// Whether the delays are as uniform as those of a network path. A starved process answers after any time up to the
+    /// length of its pauses.
     private static func areSteady(_ delays: [Int64]) -> Bool {
         let sorted = delays.sorted()
         return sorted[sorted.count / 4] >= sorted[sorted.count * 3 / 4] / 10 * 8
@@ -80,7 +79,7 @@ struct QualityEvidence {
             if counts.number != nil, !roster.recorders.contains(roster[route.source]), counts.slowAnswers.all.isEmpty {
                 lost += counts.skips.all.filter { isCalm(route, $0) }.map { (route, $0, 0, 0) }
             }
-            // A guess takes a ping for a pong now and then.
+            // The heuristic occasionally mistakes a ping for a pong.
             if counts.number != nil || (!missing.isEmpty && counts.pings - counts.pongs >= 2) { lost += missing }
         }
         func spells(_ samples: [Sample]) -> [[Sample]] {
@@ -142,7 +141,7 @@ struct QualityEvidence {
     /// The time between two tokens is the node's own only if both were recorded at that node, or on a switch that has
     /// shown no delay.
     private func addTokenPauses(to evidence: inout Evidence) {
-        // A token that cannot leave for want of an ARP reply seems to be kept.
+        // A token that is waiting for an ARP reply looks as if the node held it.
         guard !evidence.breaks.contains(where: { $0.link != nil && !analysis.usesKnet }) else { return }
         guard analysis.inputs.count == 1, !roster.recorders.isEmpty || roster.members.count > 2 else { return }
         let trusted = analysis.tokens.pauses.all.filter {
@@ -202,7 +201,7 @@ struct QualityEvidence {
                 $0.longTokens?.tokens.first.frame ?? .max < $1.longTokens?.tokens.first.frame ?? .max
             }),
             let (tokens, hasLarge) = flow.longTokens, tokens.duration >= Threshold.stuckMessage,
-            // A ring that lacks a message passes the token without a rest.
+            // A ring that lacks a message passes the token without holding it.
             tokens.duration < Int64(tokens.count) * Self.longDelay
         else { return }
         let sender = roster[traffic.senders[flow.sender].address]
@@ -314,7 +313,7 @@ struct QualityEvidence {
             let lacking = Set(spell.map(\.lacking)).subtracting([0]).map(Host.node)
             var text =
                 "message \(spell[0].sequence) was still missing after \(spell[0].requests.count) passes of the token"
-            // Whether short messages pass tells an MTU from multicast.
+            // Whether short messages pass distinguishes an MTU problem from blocked multicast.
             let othersArrive = hasMulticast(after: first)
             var sign = Sign.messagesStuck
             if let length = messages.shortestStuck {
@@ -374,8 +373,8 @@ extension Roster {
     /// The other node, if the recorder is one of two.
     var onlyPeer: [Host] { members.count == 2 && recorders.count == 1 ? members.subtracting(recorders).sorted() : [] }
 
-    /// The host that all of `pairs` have in common; none if there is no such host. Of a single pair it is the end that
-    /// did not record, since the recorder's other pairs are visible and well.
+    /// The host that all of `pairs` have in common, if any. For a single pair it is the end that did not record, since
+    /// the recorder's other pairs are visible and healthy.
     func common(to pairs: [Pair]) -> [Host] {
         guard let first = pairs.first else { return [] }
         let shared = pairs.reduce(into: Set([first.low, first.high])) { $0.formIntersection([$1.low, $1.high]) }

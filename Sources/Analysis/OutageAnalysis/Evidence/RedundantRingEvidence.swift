@@ -1,6 +1,6 @@
 import WireFormat
 
-/// What packets show of the redundant rings of corosync 2, which have no pings.
+/// Packet evidence about the redundant rings of corosync 2, which have no pings.
 struct RedundantRingEvidence {
     let analysis: CaptureAnalysis
     let roster: Roster
@@ -34,9 +34,8 @@ struct RedundantRingEvidence {
         }
     }
 
-    /// Passive rings take turns. So a dead one costs the token a retransmit timeout in nearly every rotation, which
-    /// chance would not do.
-    /// The other breaks must be in `evidence` already.
+    /// Passive rings alternate, so a dead ring costs the token a retransmit timeout in nearly every rotation, which
+    /// random loss would not do. The other breaks must be in `evidence` already.
     func addLossyRing(to evidence: inout Evidence) {
         guard !analysis.usesKnet, let recorder = roster.recorders.first, roster.addresses[recorder]?.count ?? 0 > 1,
             !evidence.breaks.contains(where: { $0.link == nil && $0.isOpen })
@@ -96,7 +95,7 @@ struct RedundantRingEvidence {
         }
         guard isBusyElsewhere else { return }
         let link = roster.link(of: sender.address)
-        // Once corosync has marked a ring as faulty, nobody sends on it, wherever the fault is.
+        // Once corosync has marked a ring as faulty, no node sends on it, wherever the fault is.
         let witness = roster.recorders.sorted().first { recorder in
             recorder != host
                 && (roster.addresses[recorder] ?? []).contains {

@@ -1,7 +1,7 @@
 import Dissection
 import TotemWire
 
-/// What the nodes themselves say in readable packets: rings, leaves, failed lists, kills and fencing.
+/// Evidence that the nodes state in readable packets: rings, leaves, failed lists, kills and fencing.
 struct RingEvidence {
     let analysis: CaptureAnalysis
     let roster: Roster
@@ -69,8 +69,8 @@ struct RingEvidence {
         }
     }
 
-    /// A node is called failed although it is heard here. The first such list of a gathering shows who does not hear
-    /// whom; the later ones only copy it, or answer it.
+    /// A node is listed as failed although it is heard here. The first failed list of a gather phase shows which node
+    /// does not hear which; later lists only copy it or respond to it.
     private func addAccusations(to evidence: inout Evidence) {
         let accusations = analysis.membership.accusations.all
         for round in accusations.runs({ $1.moment.time - $0[0].moment.time < DaemonTime.reaction }) {
@@ -79,7 +79,8 @@ struct RingEvidence {
                 next.unheard.count == 1 && round[0].failed == next.unheard && next.failed == [round[0].by]
                     && next.gathering == next.failed
             }
-            // A node whose very first list has all others has heard none of them, whoever timed out first.
+            // A node whose very first failed list has all other nodes has heard none of them, regardless of which node
+            // timed out first.
             let deaf = accusations.from(round[0].moment.time, by: \.moment.time).prefix(64).first {
                 $0.moment.time < round[0].moment.time + Threshold.firstLists && $0.isOfAll && $0.failed.count > 1
                     && round[0].failed == [$0.by]
@@ -115,9 +116,8 @@ struct RingEvidence {
             } else if first.isOfAll {
                 note(.halfConnected, [accuser])
             } else if heard.count == 1, roster.recorders.contains(heard[0]), first.unheard.count == 1 {
-                // The accuser passes on what it has from a node that the recorder does not hear.
-                // Or it does not hear the recorder itself, in which case it never answers the recorder again.
-                // Over knet, its pings would show that.
+                // Either the accuser repeats the list of a node that the recorder does not hear, or it does not hear
+                // the recorder itself, and then never answers the recorder again. Over knet, its pings would show that.
                 let answers =
                     analysis.usesKnet
                     || isInTouch(first.by, with: heard[0], after: first.moment.time + Threshold.joinsUnderWay)
@@ -134,7 +134,7 @@ struct RingEvidence {
                     .first {
                         $0.failed == first.failed
                     }
-                // In a list that is older than the recording, nothing shows whose it was.
+                // The origin of a list that predates the capture is unknown.
                 let origin = source.flatMap {
                     $0.moment.time > evidence.start.time + ClockTime.captureStart ? Host.node($0.by) : nil
                 }
@@ -152,8 +152,8 @@ struct RingEvidence {
             }
     }
 
-    /// A node that was frozen reads the joins that have queued up for it, and accuses in turn those who gave up on it.
-    /// They answer in kind.
+    /// A node that was frozen reads the joins that queued up for it, and lists the nodes that dropped it as failed.
+    /// They then list it in return.
     private func hasJustResumed(_ node: UInt32, at time: Int64) -> Bool {
         (roster.addresses[.node(node)] ?? []).contains { address in
             guard
@@ -170,7 +170,7 @@ struct RingEvidence {
         }
     }
 
-    /// Whether only one node reported failures by itself.
+    /// Whether only one node detected failures independently.
     private func isRetaliation(_ round: [MembershipWatch.Accusation]) -> Bool {
         round.count == 1 || !round.contains(where: \.isOfAll) && Set(round.flatMap(\.failed)).count <= 2
     }
@@ -231,7 +231,8 @@ struct RingEvidence {
                     ($0.isOpen, $0.settings) = (true, [.nodelist])
                     if !roster.recorders.isEmpty { $0.apply(.outsiderIsHeard) }
                     if everMembers.contains(node), !stopped.contains(node) { $0.apply(.outsiderWasMember) }
-                    // A deaf node comes to rest alone. One that keeps proposing others may hear all but one of them.
+                    // A node that receives nothing settles in a ring of its own. A node that keeps proposing peers may
+                    // hear all but one of them.
                     if roster.members.count > 2, standings[node]?.joins != nil,
                         standings[node]?.proposal.count ?? 0 > 1,
                         !analysis.usesMulticast, !hasLead
@@ -252,8 +253,8 @@ struct RingEvidence {
         }
     }
 
-    /// Over multicast, corosync takes in any host that has its key. Newcomers that expect fewer votes than the ring has
-    /// are not of this cluster.
+    /// Over multicast, corosync admits any host that has its key. Newcomers that expect fewer votes than the ring has
+    /// belong to another cluster.
     private func addMergedStrangers(to evidence: inout Evidence) {
         guard analysis.usesMulticast, let first = analysis.membership.first,
             let last = analysis.membership.changes.all.last
@@ -320,9 +321,9 @@ private enum Threshold {
     static let briefRing = 200 * Span.millisecond
     /// The consensus timeouts of the nodes in one gathering expire within this time of each other.
     static let firstLists = 2500 * Span.millisecond
-    /// A fault is taken to begin this long before a node is listed as failed.
+    /// A fault is assumed to begin this long before a node is listed as failed.
     static let accusationLead = 5 * Span.second
-    /// It is taken to last this long after the list, until the ring has formed.
+    /// The fault is assumed to last this long after the list, until the ring has formed.
     static let accusationTail = 4 * Span.second
     /// Joins within this time of a failed list still belong to its gathering, and answer nothing.
     static let joinsUnderWay = 2 * Span.second

@@ -16,7 +16,7 @@ enum Host: Hashable, Comparable {
     var isName: Bool { if case .name = self { true } else { false } }
 }
 
-/// Who is who: which addresses and names belong to which host, and where the packets were recorded.
+/// Maps addresses and names to hosts, and records where the packets were captured.
 struct Roster {
     private(set) var addresses: [Host: [IPAddress]] = [:]
     private(set) var names: [Host: String] = [:]
@@ -83,7 +83,7 @@ struct Roster {
 
     subscript(writer: LogHost) -> Host { writer.node.map(Host.node) ?? writers[writer.name] ?? .name(writer.name) }
 
-    /// The host that Pacemaker calls so.
+    /// The host with this Pacemaker node name.
     subscript(name name: String) -> Host { hostOfName[Self.key(name)] ?? .name(name) }
 
     /// Short and fully qualified names are the same host.
@@ -141,7 +141,7 @@ struct Roster {
         hostOfName[Self.key(name)] = host
     }
 
-    /// A node that is gone sends nothing that has its name. But Pacemaker fences the one that the ring has just
+    /// A node that is down sends nothing that carries its name. But Pacemaker fences the node that the ring has just
     /// dropped, or else the only one whose name is still unknown.
     private mutating func nameFenceTargets(_ analysis: CaptureAnalysis) {
         let targets =
@@ -194,7 +194,8 @@ struct Roster {
             }
     }
 
-    /// An address that never names its node is taken for the host whose address on another link ends in the same byte.
+    /// An address that never reveals its node id is assigned to the host whose address on another link ends in the same
+    /// byte.
     private mutating func matchAcrossLinks(_ networks: [[IPAddress]]) {
         var byEnding: [UInt8: Host] = [:]
         for address in networks.joined() {
@@ -214,8 +215,7 @@ struct Roster {
         }
     }
 
-    /// If one node has no address and one address has no node, they are the same. So are several that stand in the same
-    /// order.
+    /// If one node has no address and one address has no node, they belong together. Several are matched in order.
     private mutating func identifyByElimination(_ analysis: CaptureAnalysis) {
         var named = Set(analysis.membership.first?.members ?? [])
         for change in analysis.membership.changes.all {
@@ -245,7 +245,7 @@ struct Roster {
         let addressees = Set(analysis.network.addressees.filter { $0.input == input }.map { self[$0.address] })
         if local.isEmpty, addressees.count == 1 { return addressees.first }
         guard analysis.inputs.count == 1 else { return analysis.places.host(of: input).map { self[$0] } }
-        // Only its own kernel tells a host that a neighbour does not answer ARP.
+        // The error for a neighbour that does not answer ARP comes from the sender's own kernel.
         let told = Set(analysis.network.complaints.keys.filter { $0.reporter == $0.source }.map { self[$0.source] })
         if told.count == 1 { return told.first }
         // Otherwise it is the one host that takes part in every conversation. Of two hosts, both do.

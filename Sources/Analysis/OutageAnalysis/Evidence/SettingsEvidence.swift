@@ -4,7 +4,7 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// What packets show of configurations that differ.
+/// Packet evidence of configurations that differ.
 struct SettingsEvidence {
     let analysis: CaptureAnalysis
     let roster: Roster
@@ -99,11 +99,11 @@ struct SettingsEvidence {
             // The usual profile is that of most hosts. Of two, it is the one that the key opens, the older one, or the
             // recorder's.
             let sample = network.prefix(64)
-            // If nobody was seen to start, a node that sends the token to itself is the one that is left out.
+            // If no node was seen to start, a node that sends the token to itself is the one that is left out.
             let hasStart = sample.contains {
                 $0.profile.packets.first.time - evidence.start.time >= Threshold.startStep
             }
-            // Of a ring that works, a node outside it hears only the representative.
+            // A node outside a working ring hears only the ring's representative.
             let isLeftOut =
                 !roster.recorders.isEmpty && !passers.contains { roster.recorders.contains(roster[$0]) }
                 && !analysis.usesMulticast
@@ -314,12 +314,12 @@ struct SettingsEvidence {
             guard roster.isVisible(TrafficWatch.Route(source: sender.address, destination: receiver.address)) else {
                 continue
             }
-            // What the receiver sent before its latest start, it sent with another nodelist.
+            // Packets that the receiver sent before its latest start reflect an earlier nodelist.
             let stopped = closedPorts[receiver.address].flatMap {
                 flow.packets.last.time - $0.time >= HostTime.icmpSilence ? $0 : nil
             }
             let isIgnored = back.map { $0.packets.last.time < stopped?.time ?? 0 } ?? true
-            // The other nodes leave a stranger alone. One that they accept keeps the ring from forming.
+            // The other nodes ignore an unlisted node. A node that they accept keeps the ring from forming.
             let isRestless = gatherings.hasGathered(other, during: flow.packets)
             let text: String
             if !listed.isEmpty, listed.contains(receiver.address), !roster.members.contains(host), isIgnored {

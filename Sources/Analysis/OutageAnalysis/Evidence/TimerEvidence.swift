@@ -1,4 +1,4 @@
-/// What packets show of a node whose token timeout differs from that of the others.
+/// Packet evidence of a node whose token timeout differs from that of its peers.
 struct TimerEvidence {
     let analysis: CaptureAnalysis
     let roster: Roster

@@ -2,7 +2,7 @@ import Dissection
 import TotemWire
 import WireFormat
 
-/// Finds the members that are missing although no packet asks for them, from the rings and the way of the token.
+/// Finds missing members that no packet is addressed to, from the rings and the route of the token.
 struct TokenRouteEvidence {
     let analysis: CaptureAnalysis
     let roster: Roster
@@ -51,7 +51,7 @@ struct TokenRouteEvidence {
         }
     }
 
-    /// A recorder that passes the token to itself and hears nobody is more likely cut off than all the others are down.
+    /// If a recorder passes the token to itself and hears no peer, it is more likely isolated than the only survivor.
     private func addLoneRecorder(to evidence: inout Evidence) -> Bool {
         guard roster.members.count > 2, let recorder = roster.recorders.first else { return false }
         let senders = analysis.traffic.senders
@@ -95,8 +95,8 @@ struct TokenRouteEvidence {
         addAbsence(of: absent, count: missing, text, to: &evidence)
     }
 
-    /// Without the key, corosync 2's tokens are known by their socket. They show whom a ring passes over that has never
-    /// changed.
+    /// Without the key, corosync 2's tokens are recognised by their socket. They show which hosts are missing from a
+    /// ring that has never changed.
     private func addUnreadableHops(to evidence: inout Evidence) {
         let traffic = analysis.traffic
         guard traffic.senders.allSatisfy({ $0.gatherings.all.isEmpty && $0.bursts.all.isEmpty }),

@@ -1,7 +1,7 @@
 import ClusterLogs
 import Reporting
 
-/// Puts failures, fences and outages into words: as steps of a chain, and as incidents of their own.
+/// Describes failures, fences and outages, both as steps of a chain and as separate incidents.
 struct ChainWriter {
     let roster: Roster
     let wording: Wording
@@ -56,7 +56,7 @@ struct ChainWriter {
 
     func incident(ofDeath step: Consequence) -> Incident { incident(.warning, .pacemakerDied, step.text, from: step) }
 
-    /// Nil for what matters only as the trigger of something else.
+    /// Nil for trouble that matters only as the trigger of another incident.
     func incident(of trouble: HostTrouble, _ event: LogEvent) -> Incident? {
         let name = wording.host(roster[event])
         let step = quote(event, as: .hostTrouble)

@@ -14,7 +14,7 @@ public struct Incident: Sendable {
     var links: [Int] = []
     var settings: [Setting] = []
     var consequences: [Consequence] = []
-    /// What to record in order to decide between the candidates.
+    /// Advice on what to capture in order to decide between the candidates.
     var next: String?
     /// The resource whose failure or move it is.
     var resource: String?
@@ -26,7 +26,7 @@ public struct Incident: Sendable {
     var isLoss = false
     /// How long a pause lasted. Of a series, the longest leads.
     var magnitude: Int64 = 0
-    /// What `--explain` prints.
+    /// Printed by `--explain`.
     var signs: [Sign] = []
     var rules: [Rule.Name] = []
     /// How often it happened, and when it first and last began. `time` is that of the worst.
@@ -113,7 +113,7 @@ public struct Incident: Sendable {
         }
     }
 
-    /// So many steps are searched, which keeps the cost of a long chain linear.
+    /// The number of steps that are searched. The limit keeps the cost of a long chain linear.
     private static let chainLimit = 64
 
     /// Among incidents of one severity, faults come before planned changes, and those before remarks about the input.
@@ -127,9 +127,8 @@ public struct Incident: Sendable {
         return confidence == .unconfirmed && !isDataAtStake ? max(finding.severity, .warning) : finding.severity
     }
 
-    /// Folds incidents with the same cause and hosts into the worst of them. A lesser one whose cause is open joins one
-    /// that has decided it.
-    /// Each fence stays an incident of its own.
+    /// Folds incidents with the same cause and hosts into the worst of them. A lesser incident with an undecided cause
+    /// joins one whose cause is decided. Each fence stays a separate incident.
     static func folded(_ incidents: [Incident]) -> [Incident] {
         var result: [Incident] = []
         var byHosts: [[Host]: [Int]] = [:]

@@ -1,6 +1,6 @@
 import Reporting
 
-/// Puts an episode into words.
+/// Describes an episode as an incident.
 struct IncidentWriter {
     let episode: Episode
     let confidence: Confidence
@@ -13,7 +13,7 @@ struct IncidentWriter {
     var incident: Incident {
         let candidates = Cause.allCases.filter(episode.candidates.contains)
         var seen: Set<String> = Set(episode.consequences.map(\.text))
-        // The first of each sign says more than many of one.
+        // One observation of each sign is more informative than many of the same sign.
         var signs: [Sign: Int] = [:]
         let all = (episode.accepted + episode.explained).filter {
             // A start is evidence only for a join or a new configuration.

@@ -190,7 +190,7 @@ struct LegacyFindings {
             "\(wording.node(pair.sender)) to \(pair.receiver == 0 ? "all" : wording.node(pair.receiver)): "
                 + "\(counts.count)"
         }
-        // A node that has died or was killed acknowledges nothing, and that is reported already.
+        // A node that has died or was killed acknowledges nothing, and its departure is reported already.
         let isExplained = analysis.legacy.departures.contains {
             $0.killer != nil || !LegacyWatch.isOnPurpose($0.reason)
         }
@@ -219,7 +219,7 @@ struct LegacyFindings {
         )
     }
 
-    /// Transitions for want of a master.
+    /// Transitions that were started because there was no master.
     private func elections() -> Incident? {
         let elections = analysis.legacy.elections.filter {
             $0.reason == CmanTransitionReason.newMaster.rawValue
@@ -240,6 +240,6 @@ struct LegacyFindings {
 }
 
 private enum Threshold {
-    /// A member of a cman cluster says HELLO this often.
+    /// A member of a cman cluster sends HELLO at this interval.
     static let helloInterval = 5 * Span.second
 }

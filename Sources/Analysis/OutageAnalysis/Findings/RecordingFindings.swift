@@ -1,7 +1,7 @@
 import ClusterLogs
 import Reporting
 
-/// What the input cannot tell, and how to record better.
+/// Findings about gaps in the input, with advice on how to capture better.
 struct RecordingFindings {
     let analysis: CaptureAnalysis
     let roster: Roster
@@ -163,7 +163,7 @@ extension CaptureAnalysis {
 }
 
 extension LogEvent {
-    /// The version of a corosync before 2 that starts.
+    /// The version, if this event is the start of corosync 1.
     fileprivate var unsupportedVersion: String? {
         guard case .started(let version?) = kind, version.hasPrefix("1.") else { return nil }
         return version

@@ -4,7 +4,7 @@ import Reporting
 import TotemWire
 import WireFormat
 
-/// How findings and tables call things.
+/// Formats names and values for findings and tables.
 struct Wording {
     var dialect: Dialect?
     /// Gives nodes their names.
@@ -75,7 +75,7 @@ struct Wording {
         "{" + ids.map { isOf2005 ? IPAddress(ipv4: $0).description : "\($0)" }.joined(separator: ",") + "}"
     }
 
-    /// A duration as people say it: `1.9 s`, `240 ms`, `85 us`.
+    /// A human-readable duration: `1.9 s`, `240 ms`, `85 us`.
     static func duration(_ nanoseconds: Int64) -> String {
         let magnitude = Double(nanoseconds.magnitude)
         let sign = nanoseconds < 0 ? "-" : ""
@@ -92,7 +92,7 @@ struct Wording {
             + rest
     }
 
-    /// A number with so many decimals.
+    /// A number with `digits` decimals.
     static func decimal(_ number: Double, digits: Int) -> String {
         let scale = digits == 0 ? 1.0 : digits == 1 ? 10 : 1000
         guard number >= 0 else { return "-" + decimal(-number, digits: digits) }
@@ -102,12 +102,12 @@ struct Wording {
         return "\(scaled / Int(scale))." + String(repeating: "0", count: max(0, digits - rest.count)) + rest
     }
 
-    /// A log message without Pacemaker's padding, and without anything that a terminal would obey.
+    /// A log message without Pacemaker's padding, and without terminal control characters.
     static func line(_ text: String) -> String {
         text.split(whereSeparator: \.isWhitespace).joined(separator: " ").visible
     }
 
-    /// Foreign text without anything that a terminal would obey.
+    /// Untrusted text without terminal control characters.
     static func text(_ bytes: [UInt8]) -> String {
         var text = TextBuffer()
         bytes.withUnsafeBytes { text.append(foreign: $0) }

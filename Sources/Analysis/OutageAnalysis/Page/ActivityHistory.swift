@@ -1,18 +1,18 @@
 import Captures
 import Dissection
 
-/// How the token and the messages went over time. There is a bounded number of steps: when the recording outgrows them,
-/// two become one, so that what a page draws is as large for a day as for a minute.
+/// Token and message activity over time. The number of steps is bounded: when the capture outgrows them, adjacent steps
+/// are merged, so the chart data is as large for a day as for a minute.
 struct ActivityHistory {
-    /// What a node did in one step.
+    /// One node's activity in one step.
     struct Cell {
-        /// How long it had the token at most, in nanoseconds, and the frame with which it passed it on; 0 when it had
-        /// none.
+        /// Its longest token hold time in nanoseconds, and the frame in which it passed that token on; 0 if it had no
+        /// token.
         var longestHolding: Int64 = 0
         var frame = 0
         var messages = 0
         var bytes = 0
-        /// Messages of it that were sent again.
+        /// The number of its messages that were retransmitted.
         var repetitions = 0
 
         mutating func add(_ other: Cell) {
@@ -27,20 +27,20 @@ struct ActivityHistory {
     private(set) var width = Span.millisecond
     /// When the first step begins.
     private(set) var start: Int64 = 0
-    /// The steps of each node, and in `ring` how long the token took to come round.
+    /// The steps of each node. `ring` has the token rotation times.
     private(set) var nodes: [UInt32: [Cell]] = [:]
     private(set) var ring = Self.empty
     /// The longest round trip of each step, by link.
     private(set) var links: [LinkWatch.Link: [Cell]] = [:]
-    /// Nodes that found no room.
+    /// Nodes omitted because of the limit.
     private(set) var omittedNodes: Set<UInt32> = []
 
     static let stepCount = 512
     private static let nodeLimit = 128
     private static let empty = [Cell](repeating: Cell(), count: stepCount)
 
-    /// Takes a message that `node` sent, or the token that it passed on: `holding` is how long it had had it,
-    /// `rotation` how long the token took to come back to the node that counts rounds.
+    /// Records a message or a token that `node` sent. `holding` is the token hold time, and `rotation` the time until
+    /// the token returned to the node that counts rotations.
     mutating func take(_ packet: Dissection, from node: UInt32, holding: Int64? = nil, rotation: Int64? = nil) {
         let step = step(of: packet)
         if let rotation { ring[step].add(Cell(longestHolding: rotation, frame: packet.frame)) }
@@ -60,7 +60,7 @@ struct ActivityHistory {
         nodes[node, default: Self.empty][step].add(cell)
     }
 
-    /// Takes the pong that ended a round trip of `delay` nanoseconds.
+    /// Records the pong that ended a round trip of `delay` nanoseconds.
     mutating func take(_ packet: Dissection, _ link: LinkWatch.Link, _ delay: Int64) {
         let step = step(of: packet)
         guard links[link] != nil || links.count < 2 * Self.nodeLimit else { return }

@@ -3,14 +3,13 @@ import Reporting
 import TotemWire
 import WireFormat
 
-/// The report as one page for a browser, which loads nothing from anywhere: findings and tables as text, and beside
-/// them numbers that the page's script draws.
+/// The report as one self-contained HTML page: findings and tables as text, and chart data for the page's script.
 struct AnalysisPage {
     let analysis: CaptureAnalysis
     let diagnosis: Diagnosis
     let report: AnalysisReport
 
-    /// How much there is in a page at most, so that a browser opens it whatever the recording was like.
+    /// Size limits, so that a browser can open the page for any capture.
     private static let findingLimit = 200
     private static let lineLimit = 1000
     private static let logLineLimit = 5000
@@ -21,7 +20,7 @@ struct AnalysisPage {
     private static let script = String(decoding: PackageResources.page_js, as: UTF8.self)
 
     func append(to text: inout TextBuffer) {
-        // Nothing but the page's own script runs, whatever a recording holds, and nothing is loaded.
+        // Only the page's own script may run, whatever a capture contains, and nothing is loaded.
         let policy = "default-src 'none'; style-src 'unsafe-inline'; script-src \(Page.source(of: Self.script))"
         let title = report.isCalm ? report.calm : report.findings[0].summary
         text.append(Page.head(title: title, style: Self.style, policy: policy))
@@ -157,9 +156,9 @@ struct AnalysisPage {
         text.append("</section>\n")
     }
 
-    // MARK: Pictures
+    // MARK: Charts
 
-    /// Where the script draws.
+    /// The containers that the script draws into.
     private static let pictures = """
         <noscript><p>The pictures need JavaScript. Findings and tables are complete without it.</p></noscript>
         <div id="pictures" hidden>
@@ -205,7 +204,7 @@ struct AnalysisPage {
 }
 
 extension CaptureAnalysis {
-    /// The report with pictures, as a page for a browser. The analysis has to be one that `keepsPackets`.
+    /// Appends the report with charts as an HTML page. The analysis must have been created with `keepsPackets`.
     public func appendPage(to text: inout TextBuffer) {
         let diagnosis = Diagnosis(self)
         AnalysisPage(analysis: self, diagnosis: diagnosis, report: report(diagnosis)).append(to: &text)

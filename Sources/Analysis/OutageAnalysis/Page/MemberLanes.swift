@@ -1,4 +1,4 @@
-/// Who was in which ring over time, as a lane for each node.
+/// Ring membership over time, as one lane for each node.
 struct MemberLanes {
     /// How a node left its ring, as a lane shows it.
     enum Absence: Int {
@@ -8,7 +8,7 @@ struct MemberLanes {
     struct Span {
         var from: Int64
         var to: Int64
-        /// Place in `rings`; nil where the node is in none.
+        /// An index into `rings`; nil while the node is in no ring.
         var ring: Int?
         var absence = Absence.silent
         /// How many rings are drawn as this one, because each would be thinner than a line.
@@ -27,15 +27,15 @@ struct MemberLanes {
 
     private(set) var rings: [Ring] = []
     private(set) var lanes: [(node: UInt32, spans: [Span])] = []
-    /// Rings that are drawn together with others.
+    /// The number of rings that are merged with others for drawing.
     private(set) var merged = 0
 
     private static let ringLimit = 2000
     private static let laneLimit = 128
-    /// The narrowest span that is drawn by itself, as a part of the recording.
+    /// The narrowest span that is drawn separately is the length of the capture divided by this.
     private static let resolution: Int64 = 2000
 
-    /// Lanes for `entries`, of a recording that ends at `end`.
+    /// Lanes for `entries`, from a capture that ends at `end`.
     init(_ entries: [CaptureAnalysis.MembershipEntry], end: Int64) {
         guard let start = entries.first?.moment.time else { return }
         var spans: [UInt32: [Span]] = [:]
@@ -50,7 +50,7 @@ struct MemberLanes {
                 spans[node, default: []].append(Span(from: now, to: end, ring: ring))
             }
             for node in entry.left {
-                // Who is in another part of the ring already stays there.
+                // A node that is already in another partition stays there.
                 guard let absence = entry.absences[node], let last = spans[node]?.last,
                     last.ring.map({ rings[$0].members.contains { entry.members.contains($0) } }) ?? false
                 else { continue }
@@ -71,7 +71,7 @@ struct MemberLanes {
         spans[last].to = max(spans[last].from, min(spans[last].to, time))
     }
 
-    /// Finds the rings beside which there was a larger one.
+    /// Marks the rings that coexisted with a larger ring.
     private mutating func markParts(_ end: Int64) {
         // A ring lasts until one of its members is in another one.
         var ends = [Int64](repeating: end, count: rings.count)
@@ -82,7 +82,7 @@ struct MemberLanes {
                 current[node] = index
             }
         }
-        // Rings stand in the order in which they began: those that still last are few.
+        // Rings are sorted by start time, and few of them are current at once.
         var lasting: [Int] = []
         for index in rings.indices {
             lasting.removeAll { ends[$0] <= rings[index].begin }
@@ -97,7 +97,7 @@ struct MemberLanes {
         }
     }
 
-    /// `spans` without those that nobody would see.
+    /// `spans` without those that are too narrow to be visible.
     private mutating func joined(_ spans: [Span], _ shortest: Int64) -> [Span] {
         var result: [Span] = []
         for span in spans where span.to > span.from || span.ring != nil {

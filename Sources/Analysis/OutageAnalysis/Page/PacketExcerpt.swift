@@ -2,27 +2,27 @@ import Captures
 import Dissection
 import WireFormat
 
-/// The packets that a sequence diagram shows: of a short recording all, of a long one those around what happened.
+/// The packets that a sequence diagram shows: all of a short capture, and those around notable events of a long one.
 struct PacketExcerpt {
     struct Entry {
         var moment: Moment
         var source: IPAddress?
         var destination: IPAddress?
         var message: StaticString
-        /// Whether it shows that something happens.
+        /// Whether the packet marks a notable event.
         var isRemarkable: Bool
-        /// Whether it was sent before.
+        /// Whether the packet is a retransmission.
         var isRepeated: Bool
-        /// Which of all packets it is.
+        /// Its position among all packets.
         fileprivate(set) var number: Int
-        /// Where what it says stands in `text`.
+        /// The range of its summary in `text`.
         fileprivate var detail: Range<Int>
     }
 
     private(set) var entries: [Entry] = []
-    /// Packets that there were.
+    /// The number of packets seen, including those that were not kept.
     private(set) var count = 0
-    /// What the packets say, one behind the other.
+    /// The summaries of the packets, concatenated.
     private var text: [UInt8] = []
 
     private static let memoryLimit = 65_536
@@ -35,7 +35,7 @@ struct PacketExcerpt {
         if entries.count >= Self.memoryLimit { thin() }
         let begin = text.count
         packet.detail.withBytes { detail in
-            // A character is not cut in two.
+            // Do not split a UTF-8 sequence.
             var end = min(detail.count, showsDetail ? Self.detailLimit : 0)
             while end < detail.count, end > 0, detail[end] & 0xC0 == 0x80 { end -= 1 }
             text.append(contentsOf: detail[..<end])
@@ -56,7 +56,7 @@ struct PacketExcerpt {
 
     func detail(of entry: Entry) -> String { String(decoding: text[entry.detail], as: UTF8.self) }
 
-    /// At most `limit` packets: all, or those around `frames`, of which the first ones count most.
+    /// At most `limit` packets: all, or those around `frames`, with priority for the first frames in the list.
     func selection(around frames: [Int], limit: Int) -> [Entry] {
         guard entries.count > limit else { return entries }
         var chosen = Set<Int>()
@@ -84,8 +84,7 @@ struct PacketExcerpt {
         return low
     }
 
-    /// Makes room: what is far from everything remarkable goes, and when that is not enough, the middle of what
-    /// remains.
+    /// Frees space by dropping packets far from any remarkable one, and if that is not enough, the middle of the rest.
     private mutating func thin() {
         var isKept = [Bool](repeating: false, count: entries.count)
         for index in entries.indices where entries[index].isRemarkable {

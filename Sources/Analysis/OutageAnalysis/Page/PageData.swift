@@ -60,7 +60,7 @@ struct PageData {
         )
     }
 
-    /// Times in which the token did not go on.
+    /// The intervals in which the token stalled.
     private var stalls: String {
         Self.list(
             analysis.rotations.stalls.prefix(2000).map { Self.list([seconds($0.from.time), seconds($0.to.time)]) }
@@ -73,7 +73,7 @@ struct PageData {
         host.node.map(name) ?? PageText.json(diagnosis.roster.shortName(of: host).visible)
     }
 
-    /// For each its target, its time, and whether it succeeded.
+    /// The target, time and success of each fence.
     private var fences: String {
         let known = diagnosis.fences.filter { !$0.isPresumed && ($0.reset != nil || $0.failure != nil) }
         return Self.list(
@@ -227,7 +227,8 @@ struct PageData {
         return Self.object([
             ("columns", Self.list(columns.titles(wording).map(PageText.json))), ("messages", Self.list(names)),
             ("packets", Self.list(rows)), ("total", "\(excerpt.count)"),
-            // Seconds without a packet that are worth a line: legacy cman says something every five.
+            // The shortest pause, in seconds, that gets a line of its own. Legacy cman sends a packet every five
+            // seconds.
             ("pause", analysis.tokens.count > 0 ? "0.5" : "6"),
         ])
     }

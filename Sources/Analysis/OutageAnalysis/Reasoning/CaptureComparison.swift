@@ -2,12 +2,12 @@ import Captures
 import Dissection
 import WireFormat
 
-/// Decides between a split, a blocked pair and a one-way break from captures that were made on both ends.
+/// Distinguishes a partition, a blocked pair and a one-way break, using captures from both ends.
 ///
-/// In the merged packets every recorder seems to be heard, if only in its own capture. So what arrived where is
-/// compared here, and replaces what was concluded from the merged packets.
+/// In the merged packets every recorder seems to be heard, if only in its own capture. So this compares which packets
+/// arrived where, and replaces the conclusions drawn from the merged packets.
 struct CaptureComparison {
-    /// What one recorder's capture shows.
+    /// The view of one recorder's capture.
     private struct Side {
         let host: Host
         /// When a cluster packet of each host, the recorder included, was last recorded.
@@ -80,7 +80,7 @@ struct CaptureComparison {
         return (returned + sent).max() ?? 0
     }
 
-    /// Since when nothing of `sender` has arrived at `receiver`, although both ran.
+    /// The time since which no packet from `sender` has arrived at `receiver`, although both were running.
     private func loss(from sender: Side, to receiver: Side) -> Moment? {
         let last = receiver.heard[sender.host] ?? analysis.recording.first ?? Moment(time: 0)
         return last.time + Self.silence < min(sender.end, receiver.end) ? last : nil

@@ -3,15 +3,15 @@ enum Confidence: Comparable {
     case shown
     /// The fault was seen to begin, but its cause or its hosts follow from circumstances.
     case probable
-    /// Circumstances are all there is: the fault is older than the recording.
+    /// The evidence is only circumstantial, because the fault predates the capture.
     case unconfirmed
 }
 
-/// Tells the diagnoses that the evidence shows from those that it only makes probable.
+/// Distinguishes diagnoses that the evidence proves from those that it only makes probable.
 ///
-/// A ring that does not come to rest looks much the same from one node whether a path is blocked, one-way or lossy, and
-/// sizes and rhythms only hint at settings. Such a diagnosis is usually right, but not safe to act on without a second
-/// look.
+/// From one node, a ring that does not settle looks much the same whether a path is blocked, one-way or lossy, and
+/// packet sizes and intervals only hint at settings. Such a diagnosis is usually right, but should be verified before
+/// acting on it.
 struct Assessor {
     private let start: Int64
     private let nodes: Int
@@ -39,7 +39,7 @@ struct Assessor {
             ? .unconfirmed : .probable
     }
 
-    /// A log line tells when a break began, even if it is the first line.
+    /// A log line dates the start of a break, even if it is the first line.
     private func isOlderThanInput(_ observation: Observation, margin: Int64) -> Bool {
         !observation.isOnlyLogged && observation.from <= start + margin
     }
@@ -53,7 +53,7 @@ struct Assessor {
         else {
             return false
         }
-        // What is left is a silence. Of three nodes, the one that is missing here may still be talking to the third.
+        // The remaining case is a silence. With three nodes, the one that is missing here may still reach the third.
         if nodes > 2, isOlderThanInput(lead, margin: Threshold.firstPackets) { return true }
         return (episode.observations + episode.explained).contains {
             Self.unrest.contains($0.sign) && $0.sign != lead.sign

@@ -1,7 +1,7 @@
 /// Turns breaks between pairs of hosts into observations about the hosts at fault.
 ///
-/// The pairs that still work divide the hosts into groups. The largest group is taken for the cluster, and whoever is
-/// outside it has been cut off. So a recorder that hears nobody is itself suspected, and not everybody else.
+/// The pairs that still work divide the hosts into groups. The largest group is assumed to be the cluster, and the
+/// hosts outside it to be cut off. So a recorder that hears no peer is itself the suspect, rather than all its peers.
 struct Connectivity {
     private let evidence: Evidence
     private let roster: Roster
@@ -94,7 +94,7 @@ struct Connectivity {
         for spell in unexplained.filter({ $0.link == nil }).runs({
             $1.onset.time - $0[$0.count - 1].onset.time <= 3 * timeouts.together
         }) {
-            // Links that go down by turns, always to the same host, are that host's.
+            // If links go down alternately, always to the same host, that host is at fault.
             let pairs = Set(spell.map { Pair($0.asker, $0.target) })
             let hub = roster.common(to: Array(pairs))
             // A mute recorder loses its peers one by one, as their ARP entries expire.
@@ -109,7 +109,7 @@ struct Connectivity {
                 rest += spell
             }
         }
-        // A node that is fenced, or kept out by its settings, reaches nobody, although nobody logs a break.
+        // A node that is fenced, or excluded by its settings, reaches no peer, although no node logs a break.
         let absences = evidence.observations.filter {
             $0.sign == .fenced || $0.sign == .settingDiffers && !$0.isInferred && $0.settings != [.nodelist]
         }
@@ -230,7 +230,7 @@ struct Connectivity {
         let others = wording.hosts(Set(breaks.flatMap { [$0.asker, $0.target] }).subtracting(hosts).sorted())
         let manners = Set(breaks.map(\.manner))
         let isFromStart = breaks.allSatisfy { $0.lastContact == nil }
-        // The others log that they miss a recorder, whose capture shows that it still sends.
+        // The other nodes log the loss of a recorder whose own capture shows that it still sends.
         let isUnheardOnlyInLogs =
             manners != [.logged] && hosts.allSatisfy(roster.recorders.contains)
             && inbound.allSatisfy { $0.manner == .logged }
@@ -328,9 +328,9 @@ struct Connectivity {
 private enum Threshold {
     /// Losses that one node logs closer together than this show no order.
     static let distinctLosses = 500 * Span.millisecond
-    /// Nobody repairs a firewall or a route within this time, which includes the pongs that knet waits for.
+    /// No firewall or route is repaired within this time, which includes the pongs that knet waits for.
     static let briefOneWay = 5 * Span.second
-    /// No host boots, and nobody replaces a cable, within this time.
+    /// No host boots, and no cable is replaced, within this time.
     static let briefSilence = 3 * Span.second
     /// Heavy loss can keep a link down for this long.
     static let passingBreak = 15 * Span.second

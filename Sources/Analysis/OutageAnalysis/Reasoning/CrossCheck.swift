@@ -1,7 +1,7 @@
 import Captures
 import ClusterLogs
 
-/// Weighs observations against the other evidence of their time, where one cause can pass for another.
+/// Checks observations against other evidence from the same time, where one cause can be mistaken for another.
 struct CrossCheck {
     let analysis: CaptureAnalysis
     let roster: Roster
@@ -63,8 +63,8 @@ struct CrossCheck {
         return (join - beacon + 24 + 22) / 44
     }
 
-    /// A node that receives nothing is dropped and proposed again and again, as one of a blocked pair is. It soon falls
-    /// silent too, for want of ARP replies. But a node of a pair is not heard to repeat ARP requests that were
+    /// A node that receives nothing is dropped and proposed repeatedly, like a node of a blocked pair. It soon falls
+    /// silent too, because it gets no ARP replies. But a node of a blocked pair does not repeat ARP requests that were
     /// answered.
     private func preferOneWay(_ evidence: inout Evidence) {
         let deaf = analysis.unheardReplies(roster).filter { !$0.value.isEmpty }

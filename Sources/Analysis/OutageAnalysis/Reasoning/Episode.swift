@@ -2,7 +2,7 @@
 struct Episode {
     /// The observations about the fault itself, the most reliable first.
     private(set) var observations: [Observation]
-    /// Those of other episodes that this one explains.
+    /// The observations of other episodes that this episode explains.
     private(set) var explained: [Observation] = []
     private(set) var candidates: Set<Cause> = []
     private(set) var from: Int64
@@ -32,7 +32,7 @@ struct Episode {
             accepted.append(observation)
         }
         if candidates.count > 1, candidates.contains(.nodeJoined) { apply(.startIsNoNews) }
-        // Symptoms are weighed, not added up.
+        // For symptoms, only the most reliable observation counts.
         if topic == .symptom { candidates = observations[0].suggests }
     }
 
@@ -42,12 +42,12 @@ struct Episode {
         rules.append(rule)
     }
 
-    /// Whether it is what an earlier fence has left behind.
+    /// Whether it is the aftermath of an earlier fence.
     var isAftermath: Bool { observations[0].sign == .fenced }
 
     var topic: Sign.Topic { observations[0].sign.meaning.topic }
 
-    /// The most reliable observation that speaks for one of the candidates.
+    /// The most reliable observation that supports one of the candidates.
     var lead: Observation { observations.first { !$0.suggests.isDisjoint(with: candidates) } ?? observations[0] }
 
     var hosts: [Host] {
@@ -120,8 +120,9 @@ struct Episode {
         return joinRivals(merge(episodes.sorted { ($0.rank, $0.lead.text) < ($1.rank, $1.lead.text) }))
     }
 
-    /// One fault that was misread is more common than two at once. So a guess does not stand beside another fault of
-    /// its time: it yields to direct evidence, and two guesses become one that leaves both open.
+    /// One misread fault is more common than two simultaneous faults. So a guess is not reported alongside another
+    /// fault of the same time: it yields to direct evidence, and two guesses merge into one with the candidates of
+    /// both.
     private static func joinRivals(_ episodes: [Episode]) -> [Episode] {
         var result: [Episode] = []
         for episode in episodes {
@@ -151,7 +152,7 @@ struct Episode {
 
     private func isRival(of other: Episode) -> Bool {
         guard isLoss, other.from <= until, other.from - from < timeouts.onset else { return false }
-        // Once node ids are mixed up, daemons abort, and nothing that they say of each other holds.
+        // Once node ids are duplicated, daemons abort, and their reports about each other are unreliable.
         return [lead, other.lead].contains { $0.isInferred || $0.sign == .foreignRing || $0.sign == .sharedNodeID }
     }
 

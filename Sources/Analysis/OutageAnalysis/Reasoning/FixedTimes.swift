@@ -5,19 +5,19 @@
 enum ClockTime {
     /// Syslog has whole seconds, and clocks that agree within this time are not corrected.
     static let resolution = Span.second
-    /// What shows this soon after the start of a capture may have begun before it.
+    /// Anything seen this soon after the start of a capture may have begun before it.
     static let captureStart = Span.second
     /// The copies of a packet for several receivers, or on several interfaces, are recorded within this time.
     static let copies = 20 * Span.millisecond
 }
 
-/// The pace of Linux and of hardware.
+/// Timing of Linux and of hardware.
 enum HostTime {
     /// No host boots faster.
     static let shortestBoot = 4 * Span.second
     /// Linux repeats an ARP request after this time (`retrans_time_ms`).
     static let arpRetry = Span.second
-    /// Linux gives an address up after three ARP requests, and asks again for the next packet.
+    /// Linux gives up on an address after three ARP requests, and retries for the next packet.
     static let arpRound = 4 * Span.second
     /// Linux sends ICMP errors to one host at most this often (`icmp_ratelimit`).
     static let icmpInterval = Span.second
@@ -25,7 +25,7 @@ enum HostTime {
     static let icmpSilence = 4 * Span.second
 }
 
-/// The pace of corosync where it does not depend on the token timeout. For the rest, see `Timeouts`.
+/// Timing of corosync that does not depend on the token timeout. For the rest, see `Timeouts`.
 enum DaemonTime {
     /// corosync has formed its first ring this long after its first log line.
     static let start = 3 * Span.second
@@ -33,7 +33,7 @@ enum DaemonTime {
     static let stop = 5 * Span.second
     /// A running node answers a join, and a ring whose members agree is formed, within this time.
     static let reaction = Span.second
-    /// A ring or a node that stands still for this long has a fault. Shorter delays occur under load.
+    /// A ring or a node that stalls for this long has a fault. Shorter delays occur under load.
     static let longStall = Span.second
     /// Joins and merge detects come several times a second, so they have ended after this silence.
     static let beaconGap = 2 * Span.second

@@ -1,10 +1,10 @@
 import ClusterLogs
 import UpgradeModel
 
-/// Works out what membership changes meant for quorum.
+/// Works out how membership changes affected quorum.
 ///
-/// The flag in votequorum's messages cannot tell: a node sends it before it counts the votes of the new ring. So the
-/// votes are counted here, unless a log says that quorum was lost.
+/// The quorate flag in votequorum's messages is no help: a node sends it before it counts the votes of the new ring. So
+/// the votes are counted here, unless a log reports that quorum was lost.
 struct QuorumReckoning {
     private let analysis: CaptureAnalysis
     private let roster: Roster
@@ -98,14 +98,14 @@ struct QuorumReckoning {
         )
     }
 
-    /// The consequences of a view, which `episode` brought about. Views have to be taken in order.
+    /// Returns the consequences of a view that `episode` caused. Views must be processed in order.
     mutating func take(viewAt index: Int, in episode: Episode?) -> [Consequence] {
         let view = views[index]
         let isFault = episode.map { !$0.isPlanned && !$0.isOrderly } ?? false
         let othersRun =
             episode.map { $0.candidates.isSubset(of: Cause.network) && $0.candidates != [.configMismatch] } ?? false
         func hasCounted(_ side: [Host], without other: [Host]) -> Bool {
-            // Rings and votes are mixed up where node ids are.
+            // Duplicate node ids make rings and votes unreliable.
             if episode?.candidates.isDisjoint(with: [.duplicateNodeID, .foreignCluster]) == false { return false }
             guard let episode, othersRun, isRestless(episode) else { return true }
             return isSeenApart(side, from: other, around: index, isOpen: episode.isOpen)
@@ -115,7 +115,7 @@ struct QuorumReckoning {
             result.append(Consequence(kind: kind, moment: view.moment, hosts: hosts, text: text, line: view.line))
         }
         let time = view.moment.time
-        // Those that have left may be in a ring with nodes that this side never saw.
+        // The nodes that have left may be in a ring with nodes that this side never saw.
         let otherSide = Set(view.left + (view.left.first.flatMap { companions[$0] } ?? [])).subtracting(view.members)
             .sorted()
         for host in view.members { companions[host] = view.members }

@@ -9,7 +9,7 @@ struct RingDiagnosis {
     private(set) var evidence = Evidence()
     /// In order of time.
     private(set) var incidents: [Incident] = []
-    /// What followed from the faults and fences of earlier chapters.
+    /// The consequences of faults and fences in earlier chapters.
     private(set) var aftermath: [Consequence] = []
     /// Whether each host had quorum in the end, where that could be worked out.
     private(set) var quorumVerdicts: [Host: Bool] = [:]
@@ -24,7 +24,7 @@ struct RingDiagnosis {
         let orphans = attachConsequences(to: &episodes, analysis)
         let start = min(evidence.start.time, analysis.log.hosts.map(\.first).min() ?? .max)
         let assessor = Assessor(episodes, roster, timeouts, since: start)
-        // What goes on when a chapter begins has been diagnosed in the one before.
+        // A fault that is in progress when a chapter begins was diagnosed in the previous chapter.
         let news = chapter.from.map { $0 + timeouts.together } ?? .min
         while let episode = episodes.popLast() {
             guard !episode.isAftermath, episode.lead.from > news else {
@@ -152,7 +152,7 @@ struct RingDiagnosis {
         evidence.views.sort { $0.moment.time < $1.moment.time }
     }
 
-    /// Gives each consequence to the episode that was going on at its time, and returns those for which there is none.
+    /// Assigns each consequence to the episode that was in progress at its time, and returns the unassigned ones.
     private mutating func attachConsequences(to episodes: inout [Episode], _ analysis: CaptureAnalysis) -> [Consequence]
     {
         var reckoning = QuorumReckoning(analysis, roster, wording, timeouts, episodes, evidence)
@@ -211,7 +211,7 @@ struct RingDiagnosis {
     }
 }
 
-/// Finds the episode behind an event. Events have to be asked for in order of time.
+/// Finds the episode behind an event. Events must be looked up in order of time.
 private struct EpisodeFinder {
     private let episodes: [(from: Int64, until: Int64, hosts: [Host], isPlanned: Bool, isJoin: Bool, topic: Sign.Topic)]
     private var next = 0
@@ -249,7 +249,7 @@ private struct EpisodeFinder {
 }
 
 extension LogEvent.Kind {
-    /// Whether the line can say something about corosync's layer.
+    /// Whether the line can be relevant to corosync's layer.
     var isAboutRing: Bool {
         switch self {
         case .pacemaker(.started), .pacemaker(.stopped), .trouble(.networkCardHang), .trouble(.panic): true

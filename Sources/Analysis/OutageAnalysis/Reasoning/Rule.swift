@@ -1,14 +1,14 @@
-/// The rules that weigh the causes, in the order in which they apply. `analyze --explain` prints those that fired.
+/// The rules that adjust the causes, in the order in which they apply. `analyze --explain` prints those that fired.
 ///
-/// An observation starts with the causes of its `Sign`. The code that collects evidence only finds out whether a rule's
-/// condition holds; what follows from it stands here, and nothing else changes an observation's causes.
+/// An observation starts with the causes of its `Sign`. The code that collects evidence only determines whether a
+/// rule's condition holds. The rule's effect is defined here, and nothing else changes an observation's causes.
 struct Rule: Sendable, Equatable {
     enum Effect: Sendable, Equatable {
         case adds(Set<Cause>)
         case removes(Set<Cause>)
-        /// These are the only causes that the observation speaks for.
+        /// The observation suggests only these causes.
         case leaves(Set<Cause>)
-        /// It also contradicts all others.
+        /// The observation suggests only these causes, and contradicts all others.
         case decides(Set<Cause>)
         /// The observation does not contradict these.
         case admits(Set<Cause>)
@@ -36,11 +36,11 @@ struct Rule: Sendable, Equatable {
         case linkWasDownBriefly, linkStaysDown, pingsArriveUnanswered, groupIsIgnored, neverHeardAnybody
         case hostsMayShareTheirPower, recorderWasNoMember, tooBriefForARepair, contactCameBackSoon
         case silenceOverMulticast, droppedNodesAreApart, everyNodeEndsUpAlone
-        // Who heard whom, by the logs
+        // Reachability according to the logs
         case settingsAgree, sidesKeepReforming, logsShowNoICMPOrARP, knetGivesUpBothEnds, heardAndHearing
         case twoNodesHearEachOther, heardButNotHearing, hearingButNotHeard, hearingSomeNodes, stillGathering
         case neitherSideHears, linkCameBack, loggedLossWasBrief, briefLossOfRunningNode, logsShowOneDirection
-        // Observations against each other
+        // Cross-checks between observations
         case pairHadWorkedTogether, stuckSinceAStart, breakEndsWithTheLosses, breakAmidLosses, unseenMembers
         case ringWasMarkedFaulty, quorumServerIsSilentToo, rejectionsWouldBeUnseen, captureShowsNoRejection
         // Captures from both ends
@@ -245,7 +245,7 @@ extension Rule {
         case .everyNodeEndsUpAlone:
             self.init(.adds(Cause.deafness), "one node that hears nobody can break up a whole ring")
 
-        // MARK: Who heard whom, by the logs
+        // MARK: Reachability according to the logs
         case .settingsAgree:
             self.init(.removes([.configMismatch]), "all nodes have the same values for the settings in question")
         case .sidesKeepReforming:
@@ -298,7 +298,7 @@ extension Rule {
         case .logsShowOneDirection:
             self.init(.removes([.nodeIsolated]), "the logs show that one side still heard the other")
 
-        // MARK: Observations against each other
+        // MARK: Cross-checks between observations
         case .pairHadWorkedTogether:
             self.init(
                 .removes([.configMismatch]),

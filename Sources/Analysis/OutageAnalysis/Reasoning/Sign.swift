@@ -10,24 +10,24 @@ enum Sign: Int, Comparable, CaseIterable {
     /// ICMP reports a closed port only after a silence, or at once.
     case portClosedLater, portClosed
     case restarted, carrierLost
-    /// Captures from both ends show which packets did not arrive. The observation says what that leaves.
+    /// Captures from both ends show which packets did not arrive. The observation's rule gives the remaining causes.
     case lostOnTheWay
     case ranOn
     /// Two nodes miss each other, and both are heard by a third.
     case pairApart
-    /// It is heard, and does not hear; or the reverse.
+    /// The host is heard but does not hear, or the reverse.
     case halfConnected
     /// Both ends send, and neither answers.
     case ignored
-    /// It is gone, and the ring never had to wait for it.
+    /// The host is gone, and the ring never had to wait for it.
     case unmissed
     case workedBefore, hostAnswers, noPortError, noQueuedAnswers, logEnds, keepsReforming
     case hearsNobody, groupSilent, recorderSilent, silent
-    /// It is silent here, and the evidence ends before it shows whether the other nodes miss it too.
+    /// The host is silent here, and the evidence ends before it shows whether the other nodes lost it too.
     case unsettled
-    /// It was missing from the start, and stayed so, or joined.
+    /// The host was missing from the start, and either stayed away or joined.
     case absent, appeared
-    /// It runs in a ring of its own, or in none.
+    /// The host runs in a ring of its own, or in none.
     case staysApart
     case linkSilent, quorumServerSilent, timersDiffer
     case tooBig, largeMessagesStuck, multicastStuck, messagesStuck, starved, pingsSlow, pingsErratic, pingsLost,
@@ -132,7 +132,7 @@ enum Sign: Int, Comparable, CaseIterable {
         }
     }
 
-    /// Whether it says that nodes missed a host.
+    /// Whether the sign means that nodes lost contact with a host.
     var isSilence: Bool {
         switch self {
         case .lostOnTheWay, .halfConnected, .ignored, .hearsNobody, .groupSilent, .recorderSilent, .silent, .unsettled,
@@ -142,6 +142,6 @@ enum Sign: Int, Comparable, CaseIterable {
         }
     }
 
-    /// Whether the sign by itself explains why other nodes miss this host, and why this host misses them.
+    /// Whether the sign alone explains why this host and the other nodes lost each other.
     var explainsAbsence: Bool { self <= .restarted || self == .appeared }
 }

@@ -4,7 +4,7 @@ import ClusterLogs
 ///
 /// Most have a floor, because a short timeout makes neither the hosts nor their logs any faster.
 struct Timeouts {
-    /// With the coefficient.
+    /// Includes `token_coefficient`.
     let token: Int64
 
     /// corosync 3's default, for evidence that shows no other.
@@ -50,7 +50,7 @@ struct Timeouts {
     /// The signs of one fault begin within this time of each other: packets show it at once, and logs after a timeout.
     var onset: Int64 { max(15 * Span.second, token + together) }
 
-    /// Trouble that pauses for longer than this is another spell.
+    /// Trouble that pauses for longer than this starts a new period.
     var pause: Int64 { max(30 * Span.second, detection) }
 
     /// How long one gathering can last, with a second round of the consensus timeout.
@@ -90,7 +90,7 @@ struct Timeouts {
     /// An idle ring whose timeouts do not fit breaks again within this time.
     var idleBreak: Int64 { max(10 * Span.second, token) }
 
-    /// A ring that cannot come to rest gathers again within this time.
+    /// A ring that cannot settle gathers again within this time.
     var nextRound: Int64 { max(15 * Span.second, detection) }
 
     /// A node that was restarted with a wrong nodelist disturbs the ring within this time.

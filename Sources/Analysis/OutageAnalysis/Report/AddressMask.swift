@@ -5,10 +5,9 @@ import WireFormat
 public struct AddressMask {
     private var standIns: [IPAddress: String] = [:]
 
-    /// A mask that has seen no address.
     public init() {}
 
-    /// `text` with stand-ins for its addresses.
+    /// `text` with placeholders for its addresses.
     public mutating func apply(to text: String) -> String {
         var (result, word): ([UInt8], [UInt8]) = ([], [])
         for byte in text.utf8 {
@@ -34,7 +33,7 @@ public struct AddressMask {
             }
         }
         guard word.count(where: { $0 == dot }) >= 3 else { return word }
-        // IPv4 addresses also stand before ports, and inside file names.
+        // IPv4 addresses also occur before ports and inside file names.
         func isDigit(_ index: Int) -> Bool {
             word.indices.contains(index) && (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(word[index])
         }

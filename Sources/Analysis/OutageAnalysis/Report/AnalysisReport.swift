@@ -4,14 +4,13 @@ import Reporting
 import TotemWire
 import WireFormat
 
-/// What an analysis found, in numbers and sentences, for people and for programs. Times in it are seconds since the
-/// first frame.
+/// The result of an analysis, for both text and JSON output. Times are seconds since the first frame.
 public struct AnalysisReport: Encodable, Sendable {
     /// One finding.
     public struct Entry: Encodable, Sendable {
         /// `critical`, `warning` or `notice`.
         public var severity: String
-        /// What kind of thing it is: `node-lost`, ...
+        /// The machine-readable kind: `node-lost`, ...
         public var kind: String
         /// When it began.
         public var at: Double
@@ -19,7 +18,7 @@ public struct AnalysisReport: Encodable, Sendable {
         public var time: String
         /// What happened.
         public var summary: String
-        /// What else shows it.
+        /// The supporting evidence.
         public var details: [String]
         /// Frames to look at.
         public var frames: [Int]
@@ -38,20 +37,20 @@ public struct AnalysisReport: Encodable, Sendable {
         public var addresses: [String]
         public var names: [String]
         public var links: [Int]
-        /// The setting that differs, and those that may if the evidence cannot tell.
+        /// The setting that differs, and the candidates if the evidence is inconclusive.
         public var setting: String?
         public var settings: [String]
         public var consequences: [Effect]
         /// How often it happened, and when it last began.
         public var count: Int
         public var lastAt: Double
-        /// What to record in order to learn more.
+        /// Advice on what to capture in order to learn more.
         public var next: String?
         /// When the first of a series began. `at` is the time of the worst.
         public var firstAt: Double
         /// The resource whose failure or move it is.
         public var resource: String?
-        /// Who was fenced, and which services were down.
+        /// Which nodes were fenced, and which services were down.
         public var outcome: String?
         /// The signs and rules behind it, if they were asked for.
         public var rules: [Reason]?
@@ -84,7 +83,7 @@ public struct AnalysisReport: Encodable, Sendable {
         public var addresses: [String]
     }
 
-    /// Members from a moment on.
+    /// The membership from a given time on.
     public struct Membership: Encodable, Sendable {
         public var at: Double
         public var frame: Int
@@ -97,22 +96,21 @@ public struct AnalysisReport: Encodable, Sendable {
         public var left: [UInt32]
     }
 
-    /// What one node did. Durations are in seconds.
+    /// The activity of one node. Durations are in seconds.
     public struct Node: Encodable, Sendable {
         public var node: UInt32
         public var addresses: [String]
         public var packets: Int
         public var bytes: Int
-        /// How often it passed the token on, how long it kept it on average and at most, and the frames between which
-        /// that was.
+        /// How often it passed the token on, its mean and longest hold time, and the frames around the longest hold.
         public var tokens: Int
         public var tokenHeldMean: Double?
         public var tokenHeldLongest: Double?
         public var tokenHeldFrames: [Int]?
         /// How often it sent its last token again.
         public var tokensRepeated: Int
-        /// Messages that it sent on the ring, their bytes, how many were sent again, and how many of others it asked
-        /// for.
+        /// The messages that it sent on the ring, their bytes, how many were retransmitted, and how many
+        /// retransmissions it requested.
         public var messages: Int
         public var messageBytes: Int
         public var retransmitted: Int
@@ -133,7 +131,7 @@ public struct AnalysisReport: Encodable, Sendable {
         public var longestFrame: Int?
     }
 
-    /// What a program's group got from one node.
+    /// The traffic from one node to one process group.
     public struct Group: Encodable, Sendable {
         public var group: String
         public var node: UInt32
@@ -143,7 +141,7 @@ public struct AnalysisReport: Encodable, Sendable {
         public var leaves: Int
     }
 
-    /// What got lost between two recorded places. Durations are in seconds.
+    /// The packet loss between two capture points. Durations are in seconds.
     public struct Passage: Encodable, Sendable {
         public var from: String
         public var to: String
@@ -156,7 +154,7 @@ public struct AnalysisReport: Encodable, Sendable {
         public var longestFrame: Int?
     }
 
-    /// The version of this form: keys may be added to it, and none goes or changes.
+    /// The format version. Keys may be added, but are never removed or changed.
     public let version = 1
     public var files: [String]
     public var vantage: [Vantage]
@@ -173,7 +171,7 @@ public struct AnalysisReport: Encodable, Sendable {
     public var findings: [Entry]
     public var members: [Membership]
     public var nodes: [Node]
-    /// How long the token took to come round, on average and at most.
+    /// The mean and longest token rotation time.
     public var rotationMean: Double?
     public var rotationLongest: Double?
     public var links: [Link]
@@ -198,7 +196,7 @@ extension CaptureAnalysis {
         return ring.map { $0.text.drop { $0 != "(" }.prefix { $0 != ")" }.contains(":") ? .corosync2 : .corosync3 }
     }
 
-    /// Everything that was found.
+    /// The complete report.
     public func report() -> AnalysisReport { report(Diagnosis(self)) }
 
     /// The report for programs, whose findings are followed by the symptoms that have a `kind` of their own.
@@ -366,7 +364,7 @@ extension CaptureAnalysis {
         )
     }
 
-    /// Members from a moment on, whatever the protocol.
+    /// The membership from a given time on, for any protocol.
     struct MembershipEntry {
         var moment: Moment
         var ring: String
@@ -374,16 +372,16 @@ extension CaptureAnalysis {
         var members: [UInt32]
         var joined: [UInt32]
         var left: [UInt32]
-        /// Those of the members who see it so, where not all do.
+        /// The members that have this view, if not all do.
         var holders: [UInt32]?
-        /// Since when those who left were missing, and how; nothing of those who were there all the time.
+        /// Since when and how each departed node was missing. Nodes that were present throughout have no entry.
         var absences: [UInt32: (since: Int64, how: MemberLanes.Absence)] = [:]
     }
 
     func memberships(_ diagnosis: Diagnosis) -> [MembershipEntry] {
         var result: [MembershipEntry] = []
         if let first = membership.first {
-            // knet's pings show the members that the token passes out of sight.
+            // knet's pings reveal the members whose token hops are not in the capture.
             let pinged = Set(diagnosis.roster.members.compactMap(\.node))
             let isComplete = membership.changes.all.isEmpty && rotations.ringSize == pinged.count
             let members = (isComplete ? pinged : first.members).sorted()
@@ -465,7 +463,8 @@ extension CaptureAnalysis {
         return (departure.lastPacket?.time ?? change.moment.time, .silent)
     }
 
-    /// Those of `nodes` that were gone. Who was only called dead goes on saying HELLO every five seconds.
+    /// The nodes among `nodes` that were really gone. A node that was only declared dead still sends HELLO every five
+    /// seconds.
     private func absences(of nodes: Set<UInt32>, before moment: Moment) -> [UInt32: (
         since: Int64, how: MemberLanes.Absence
     )] {
@@ -493,6 +492,6 @@ extension CaptureAnalysis {
 }
 
 private enum Threshold {
-    /// A cman member that sends within this time of being reported dead was never away: it says HELLO every 5 s.
+    /// A cman member that sends within this time of being reported dead was never away: it sends HELLO every 5 s.
     static let falseDeparture = 6 * Span.second
 }

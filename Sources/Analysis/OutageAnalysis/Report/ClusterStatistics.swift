@@ -1,21 +1,21 @@
 import Dissection
 
-/// Tables of what a cluster did, beside those that count packets (`-z ring`, `-z links`, `-z members`).
+/// Tables of cluster activity (`-z ring`, `-z links`, `-z members`), as opposed to those that count packets.
 public struct ClusterStatistics: PacketStatistics {
-    /// The tables that there are, by their names on the command line.
+    /// The available tables, by their names on the command line.
     public enum Kind: String, CaseIterable, Sendable {
         /// The token and the messages of each node.
         case ring
         /// Pings of knet and their answers.
         case links
-        /// Who was member when.
+        /// The membership over time.
         case members
 
-        /// Whether there is something to tell for every interval.
+        /// Whether the table can be broken down by interval.
         public var hasIntervals: Bool { self != .members }
     }
 
-    /// What happened up to a moment.
+    /// Cumulative counters.
     private struct Totals {
         var tokens = 0
         var rotations = 0
@@ -39,7 +39,7 @@ public struct ClusterStatistics: PacketStatistics {
     private var rows = 0
     private static let rowLimit = 100_000
 
-    /// Counters at zero. With an `interval` in nanoseconds the table has a line for each that has passed.
+    /// With an `interval` in nanoseconds, the table has one line for each elapsed interval.
     public init(_ kind: Kind, interval: Int64? = nil) {
         self.kind = kind
         self.interval = interval

@@ -1,7 +1,7 @@
 extension AnalysisReport {
     /// One step of the reasoning behind a finding.
     public struct Reason: Encodable, Sendable {
-        /// The name of a sign or a rule, as the sources have it.
+        /// The name of a sign or a rule, as in the source code.
         public var rule: String
         public var reason: String
     }
@@ -57,10 +57,10 @@ extension Consequence.Kind {
 }
 
 extension Incident {
-    /// So many resources are named in the outcome.
+    /// The maximum number of resources named in the outcome.
     private static let resourceLimit = 3
 
-    /// Who was fenced, and which services were down; nil if neither happened.
+    /// Which nodes were fenced, and which services were down; nil if neither happened.
     func outcome(_ wording: Wording) -> String? {
         func hosts(_ kind: Consequence.Kind) -> [Host] {
             Set(consequences.filter { $0.kind == kind }.flatMap(\.hosts)).sorted()

@@ -1,12 +1,12 @@
 import Dissection
 
 extension AnalysisReport {
-    /// Without `listsAllLines`, the text has at most so many log lines, from this many seconds around each incident.
+    /// Without `listsAllLines`, the text has at most `lineLimit` log lines, from `margin` seconds around each incident.
     private static let lineLimit = 200
     private static let margin = 30.0
 
-    /// The report for people: findings first, then the lines of the logs, then tables of members, nodes, links, groups
-    /// and places.
+    /// Appends the text report: findings, then log lines, then tables of members, nodes, links, groups and capture
+    /// points.
     public func append(to text: inout TextBuffer, listsAllLines: Bool = false) {
         for line in origin { text.append("\(line)\n") }
         if isCalm { text.append("\n\(calm).\n") }
@@ -61,7 +61,7 @@ extension AnalysisReport {
         (withDate ? "\(time.prefix(10)) " : "") + time.dropFirst(11).prefix(12)
     }
 
-    /// What was read, and where it was recorded.
+    /// Describes the input, and where it was captured.
     var origin: [String] {
         let span = "in \(Wording.decimal(duration, digits: 3)) s from \(localStart ?? start)"
         var lines = files.isEmpty ? [] : [(["\(packets) packets \(span)"] + dialects).joined(separator: ", ")]
@@ -83,7 +83,7 @@ extension AnalysisReport {
 
     var isCalm: Bool { findings.allSatisfy { $0.severity == "notice" } }
 
-    /// Says what was examined, and what could not be.
+    /// Describes what was examined, and what could not be.
     var calm: String {
         guard !findings.contains(where: { $0.kind == "no-cluster" }) else {
             return "The input shows nothing about the cluster"
@@ -105,7 +105,7 @@ extension AnalysisReport {
                 ? "" : ". Stopped without a failure, and still down: \(stopped.sorted().joined(separator: ", "))")
     }
 
-    /// A table with what stands above and below it.
+    /// A table with its title and the text below it.
     struct TitledTable {
         var title: String
         var table: TextTable
@@ -118,7 +118,7 @@ extension AnalysisReport {
         }
     }
 
-    /// What there is to tell in tables.
+    /// The tables of the report.
     var tables: [TitledTable?] {
         [membersTable(withLoggedIDs: true), nodesTable, linksTable, groupsTable, placesTable]
     }

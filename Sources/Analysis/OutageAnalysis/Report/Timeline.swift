@@ -28,7 +28,7 @@ extension AnalysisReport {
         public var source: String
     }
 
-    /// What was read, and how much of it was understood.
+    /// A summary of the input, and of how much of it was recognised.
     public struct Examined: Encodable, Sendable {
         public var hosts: [String]
         /// The members whose logs are missing.

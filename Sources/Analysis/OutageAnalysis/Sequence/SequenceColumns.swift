@@ -8,18 +8,17 @@ struct SequenceColumns {
         case address(IPAddress)
     }
 
-    /// How many there are at most. Nodes beyond that have none.
+    /// The maximum number of columns. Further nodes get none.
     var limit: Int
 
     private var titles: [Title] = []
     private var places: [IPAddress: Int] = [:]
 
-    /// No columns yet.
     init(limit: Int) { self.limit = limit }
 
     var count: Int { titles.count }
 
-    /// Adds columns for those ends of packets that have none. They come behind the ones that there are, nodes first.
+    /// Appends columns for the packet endpoints that have none yet, nodes first.
     mutating func add(_ ends: [(source: IPAddress?, destination: IPAddress?)], _ nodes: NodeDirectory) {
         var addresses = Set<IPAddress>()
         for end in ends {
@@ -46,7 +45,7 @@ struct SequenceColumns {
         address.isForMany || (address.ipv4Number.map { $0 & 0xFF == 0xFF } == true && nodes[address] == nil)
     }
 
-    /// The column of `address`; nil for one that stands for many, and for one that found no room.
+    /// The column of `address`; nil for a multicast or broadcast address, and for one beyond the limit.
     func place(of address: IPAddress?) -> Int? { address.flatMap { places[$0] } }
 
     func titles(_ wording: Wording) -> [String] {

@@ -2,17 +2,17 @@ import Captures
 import Dissection
 import WireFormat
 
-/// Packets as people draw protocols: a column for each node, and an arrow for each packet.
+/// Renders packets as a sequence diagram, with a column for each node and an arrow for each packet.
 ///
 ///       frame      seconds  node 1       node 2       node 3
 ///         311     1.199284    ├── join ─────┼────────────▶│     {1,2,3} failed {2}
 public struct SequenceRenderer: PacketRenderer {
-    /// What the lines are drawn with.
+    /// The character set for drawing lines.
     public enum Characters: Sendable {
         case unicode, ascii
     }
 
-    /// A packet that waits until the nodes are known.
+    /// A packet that is buffered until the nodes are known.
     private struct Row {
         var frame: Int
         var time: Int64
@@ -35,15 +35,15 @@ public struct SequenceRenderer: PacketRenderer {
     private var lastTime: Int64?
     private var isOf2005 = false
 
-    /// Packets by which the first columns are known.
+    /// The number of packets that are buffered to determine the first columns.
     private static let lookAhead = 256
-    /// Frame and time.
+    /// The width of the frame number and the time.
     private static let placeWidth = 22
     private static let narrowestColumn = 9
     private static let widestColumn = 20
-    /// After so many lines the headings come again.
+    /// The headings are repeated after this many lines.
     private static let linesBetweenHeadings = 50
-    /// A pause that is worth a line.
+    /// The shortest pause that gets a line of its own.
     private static let pause = 500 * Span.millisecond
 
     /// A diagram that is `width` characters wide.
@@ -57,7 +57,7 @@ public struct SequenceRenderer: PacketRenderer {
     public mutating func append(_ packet: Dissection, to text: inout TextBuffer) {
         _ = nodes.take(packet, PacketKind(packet))
         if packet.dialect == .totem2005 { isOf2005 = true }
-        // What belongs to no cluster would only fill the width with its hosts.
+        // Hosts from non-cluster traffic would only use up the width.
         guard packet.dialect != nil || packet.content.kind == .icmp || packet.message.isOne(of: "encrypted") else {
             return
         }
@@ -76,7 +76,7 @@ public struct SequenceRenderer: PacketRenderer {
         if waiting.count >= Self.lookAhead { pause(to: &text) }
     }
 
-    /// Draws what has waited for more packets.
+    /// Draws the buffered packets.
     public mutating func pause(to text: inout TextBuffer) {
         guard !hasBegun, !waiting.isEmpty else { return }
         hasBegun = true
@@ -90,7 +90,7 @@ public struct SequenceRenderer: PacketRenderer {
 
     // MARK: Columns
 
-    /// Whether there are new ones.
+    /// Returns whether any column was added.
     private mutating func extendColumns(for rows: [Row]) -> Bool {
         let before = columns.count
         columns.limit = (width - Self.placeWidth) / Self.narrowestColumn
@@ -136,7 +136,7 @@ public struct SequenceRenderer: PacketRenderer {
         let seconds = Wording.microseconds(row.relativeTime)
         let place = Self.flushRight("\(row.frame)", 7) + Self.flushRight(seconds, 13) + "  "
         let (arrow, isFull) = arrow(for: row)
-        // The message's name stands on the arrow where it finds room.
+        // The message's name goes on the arrow if it fits.
         var says = pen.text(isFull ? row.detail : "\(row.message) \(row.detail)")
         let rest = width - max(Self.placeWidth, place.count) - arrow.count - 1
         if says.count > rest {
@@ -146,14 +146,14 @@ public struct SequenceRenderer: PacketRenderer {
         text.append(Self.trimmed(place + arrow + " " + says) + "\n")
     }
 
-    /// The lines of all nodes with the arrow of a packet, and whether its name stands on it.
+    /// The lifelines of all nodes with the arrow of a packet, and whether the arrow is labelled with its name.
     private func arrow(for row: Row) -> (String, Bool) {
         var cells = [Character](repeating: " ", count: columns.count * columnWidth)
         func center(_ column: Int) -> Int { column * columnWidth + columnWidth / 2 }
         for column in 0..<columns.count { cells[center(column)] = pen.life }
         guard let from = columns.place(of: row.source) else { return (String(cells), false) }
         let to = columns.place(of: row.destination)
-        // Without a column of its own a destination stands for all, or found no room.
+        // A destination without a column is either multicast or broadcast, or beyond the column limit.
         let isForAll = row.destination.map { SequenceColumns.standsForAll($0, nodes) } ?? true
         guard to != nil || isForAll else { return (String(cells), false) }
         let left = center(isForAll ? 0 : min(from, to ?? from))
@@ -171,7 +171,7 @@ public struct SequenceRenderer: PacketRenderer {
         if isForAll || to.map({ $0 < from }) == true { cells[left] = pen.leftHead }
         if isForAll || to.map({ $0 > from }) == true { cells[right] = pen.rightHead }
         cells[center(from)] = pen.sender
-        // The name goes beside the sender, so that it hides no line of another node where that can be.
+        // The name goes next to the sender, so that it hides no other lifeline if possible.
         let name = " \(row.message) "
         let toRight = isForAll ? from < columns.count - 1 : (to ?? from) > from
         let room = columnWidth - 3

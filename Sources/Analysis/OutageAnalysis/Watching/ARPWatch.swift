@@ -11,7 +11,7 @@ struct ARPWatch {
 
     var omitted: Int { repeats.values.reduce(0) { $0 + $1.omitted } }
 
-    /// Takes the ARP packet (RFC 826) that begins at `start`.
+    /// Processes the ARP packet (RFC 826) that begins at `start`.
     mutating func take(_ bytes: UnsafeRawBufferPointer, at start: Int, _ now: Moment) {
         guard bytes.count - start >= 28, bytes[start + 4] == 6, bytes[start + 5] == 4,
             let sender = IPAddress(networkBytes: bytes[start + 14..<start + 18]),

@@ -2,9 +2,9 @@ import Dissection
 import TotemWire
 import WireFormat
 
-/// Follows what the daemons of Pacemaker, or cman for fenced, tell each other of fencing.
+/// Follows the fencing messages of Pacemaker's daemons, and those that cman sends for fenced.
 struct FencingWatch {
-    /// Somebody tried to fence a node.
+    /// An attempt to fence a node.
     struct Attempt {
         /// Names of nodes, as Pacemaker has them.
         var target: [UInt8]
@@ -15,11 +15,11 @@ struct FencingWatch {
         /// `reboot`, `off` or `on`.
         var action: [UInt8]
         var hasSucceeded: Bool
-        /// When it was over.
+        /// When the attempt ended.
         var moment: Moment
     }
 
-    /// What fenced let cman tell the others: it has fenced a node.
+    /// A notification, sent by cman for fenced, that a node has been fenced.
     struct Report {
         var target: UInt32
         var by: UInt32
@@ -28,7 +28,7 @@ struct FencingWatch {
         var moment: Moment
     }
 
-    /// A node asked the others who can fence `target`, which is the first step.
+    /// A query for the nodes that can fence `target`, which is the first step of fencing.
     struct Request {
         var target: [UInt8]
         var by: UInt32
@@ -42,11 +42,11 @@ struct FencingWatch {
     private(set) var nodes: [[UInt8]: UInt32] = [:]
     /// Nodes whose names are known.
     private var named: Set<UInt32> = []
-    /// Attempts that were told of, by Pacemaker's own names for them.
+    /// The attempts seen so far, by Pacemaker's ids for them.
     private var known: Set<[UInt8]> = []
 
     private static let limit = 10_000
-    /// What Pacemaker calls an attempt that has succeeded (enum op_state of its fencer).
+    /// Pacemaker's state for a successful attempt (enum op_state of its fencer).
     private static let done = Array("2".utf8)
 
     mutating func take(_ packet: Dissection) {
@@ -64,7 +64,7 @@ struct FencingWatch {
 
     private mutating func takeReport(_ carried: CarriedMessage, _ packet: Dissection) {
         let (tree, nodes) = (packet.tree, carried.contentNodes)
-        // Who has started again is told of its fencing once more, with a zero
+        // The fence status of a restarted node is announced again, with a zero
         // (docs/protocol/cman-on-totem.md#fencestatus).
         guard reports.count < Self.limit, tree.number("fenced", in: nodes) == 1,
             let target = tree.number("nodeid", in: nodes)

@@ -3,15 +3,12 @@ import CmanWire
 import Dissection
 import WireFormat
 
-/// Follows the members of legacy cman: transitions and why they happened, deaths, what was not acknowledged, and
-/// quorum.
+/// Follows the membership of legacy cman: transitions and their reasons, deaths, unacknowledged messages, and quorum.
 struct LegacyWatch {
-    /// Who the members are from a moment on: as the master of a transition ended it, or without those that are dead
-    /// since.
+    /// The membership from a given time on: the result of a transition, minus any nodes that have died since.
     struct View {
         var members: [UInt32]
-        /// Those who see them so. A node that hears of a death takes it over at once, long before there is a
-        /// transition.
+        /// The nodes that have this view. A node applies a reported death at once, long before there is a transition.
         var holders: Set<UInt32>
         /// The members that they saw before.
         var previous: [UInt32]
@@ -22,29 +19,29 @@ struct LegacyWatch {
         var moment: Moment
     }
 
-    /// A node was declared dead, or said that it leaves.
+    /// A node was declared dead, or announced that it is leaving.
     struct Departure {
         var node: UInt32
-        /// Who said so; the node itself when it leaves.
+        /// The node that reported the departure; the node itself if it leaves.
         var by: UInt32
         var reason: UInt8
         var moment: Moment
-        /// Its last packet before.
+        /// Its last packet before the departure.
         var lastPacket: Moment?
         /// Its first packet afterwards, if it is not the end of the leave itself.
         var comeback: Moment?
-        /// Who sent it a KILL shortly before.
+        /// The node that sent it a KILL shortly before.
         var killer: UInt32?
     }
 
-    /// Why a transition was begun, and by whom.
+    /// The reason for a transition, and the node that started it.
     struct Election {
         var master: UInt32
         var reason: UInt8
         var moment: Moment
     }
 
-    /// Two parts of a cluster that took each other for dead while both went on.
+    /// Two partitions that declared each other dead while both kept running.
     struct Split {
         var first: [UInt32]
         var second: [UInt32]
@@ -81,35 +78,35 @@ struct LegacyWatch {
     private(set) var applications: [IPAddress: Application] = [:]
     private(set) var refusals = Bounded<(address: IPAddress, application: Application)>()
     private(set) var transitions = Bounded<Transition>()
-    /// What found no room in the lists without a count of their own.
+    /// The number of entries dropped from the lists that do not count their own omissions.
     private(set) var omitted = 0
-    /// Who was removed on purpose, and when. That is no sign of a broken network.
+    /// The nodes that were removed on purpose, and when. Such a removal does not indicate a network fault.
     private var expelled: [UInt32: Moment] = [:]
     private var kills: [UInt32: (by: UInt32, moment: Moment)] = [:]
-    /// VIEWACKs that said no.
+    /// Negative VIEWACKs.
     private(set) var dissents: [(node: UInt32, moment: Moment)] = []
-    /// Reliable messages that were sent again, for want of an acknowledgement: by sender and receiver.
+    /// Reliable messages that were retransmitted because they were not acknowledged, by sender and receiver.
     private(set) var repetitions: [Pair: (count: Int, first: Moment, last: Moment)] = [:]
 
     struct Pair: Hashable {
         var sender: UInt32
-        /// 0 for everybody.
+        /// 0 for a broadcast.
         var receiver: UInt32
     }
 
     /// Which of `views` each node has.
     private var current: [UInt32: Int] = [:]
-    /// Who was said to be gone.
+    /// The node that each announcement declared dead.
     private var announcements: [Announcement: UInt32] = [:]
-    /// Who stopped counting whom among the members, in order.
+    /// Each removal of a member from a node's view, in order.
     private var drops: [(holder: UInt32, gone: UInt32, moment: Moment)] = []
     private var acknowledged: [UInt32: (generation: UInt32, nodes: Set<UInt32>)] = [:]
     private static let limit = 10_000
     private static let announcementLimit = 1024
     private static let dropLimit = 1024
-    /// In a break nodes notice one after the other who is missing: a member is dead after 21 s without a HELLO.
+    /// After a partition, nodes detect the missing members one by one: a member is dead after 21 s without a HELLO.
     private static let breakTime = 30 * Span.second
-    /// How far back a view is looked for that others have already.
+    /// The number of recent views that are searched for an identical one.
     private static let recentViews = 16
 
     mutating func take(
@@ -252,7 +249,7 @@ struct LegacyWatch {
         view.previous = view.members
         view.members.removeAll { $0 == node }
         (view.holders, view.moment) = ([holder], now)
-        // Others who have heard of it see the same.
+        // Other nodes that have learned of the death share the same view.
         let same = views.indices.suffix(Self.recentViews).last {
             views[$0].members == view.members && views[$0].generation == view.generation
         }
@@ -266,7 +263,7 @@ struct LegacyWatch {
         if drops.count < Self.dropLimit, !isExpelled { drops.append((holder, node, now)) }
     }
 
-    /// The first time that a cluster broke in two.
+    /// The first partition of the cluster.
     var split: Split? {
         for start in drops.indices
         where start == 0 || drops[start].moment.time - drops[start - 1].moment.time > Self.breakTime {
@@ -276,7 +273,7 @@ struct LegacyWatch {
         return nil
     }
 
-    /// The two parts that `drops` tell: whom a node misses is in the other one. Nil when only one part misses the
+    /// The two partitions that `drops` imply: a dropped node is on the other side. Nil if only one side dropped the
     /// other.
     private func split(_ drops: ArraySlice<(holder: UInt32, gone: UInt32, moment: Moment)>) -> Split? {
         guard let first = drops.first else { return nil }
@@ -298,7 +295,7 @@ struct LegacyWatch {
     }
 
     private mutating func depart(_ departure: Departure) {
-        // Every member tells every other one of a death: it counts once.
+        // Every member reports a death to every other member, so count it once.
         if let known = departures.last(where: { $0.node == departure.node }), known.comeback == nil { return }
         var departure = departure
         if let kill = kills.removeValue(forKey: departure.node),
@@ -309,7 +306,7 @@ struct LegacyWatch {
         if departures.count < Self.limit { departures.append(departure) } else { omitted += 1 }
     }
 
-    /// A node that had gone has sent something.
+    /// Records a packet from a node that had departed.
     private mutating func comeBack(_ node: UInt32, _ now: Moment) {
         guard let place = departures.lastIndex(where: { $0.node == node }), departures[place].comeback == nil,
             now.time - departures[place].moment.time > Threshold.lastAcknowledgement

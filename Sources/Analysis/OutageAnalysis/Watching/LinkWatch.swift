@@ -57,7 +57,7 @@ struct LinkWatch {
     @discardableResult
     mutating func takePong(on link: Link, clock: UInt64, at now: Moment) -> Int64? { links[link]?.takePong(clock, now) }
 
-    /// Takes an unreadable packet that has the size of a ping. Returns the round trips that it completes.
+    /// Processes an unreadable packet that has the size of a ping. Returns the round trips that it completes.
     mutating func takeProbe(_ route: TrafficWatch.Route, length: Int, at now: Moment) -> [(link: Link, delay: Int64)] {
         var trips: [(link: Link, delay: Int64)] = []
         for (viewer, peer) in [(route.source, route.destination), (route.destination, route.source)] {
@@ -66,7 +66,7 @@ struct LinkWatch {
             )
             guard guesses.count < Self.limit || guesses[own] != nil else { continue }
             var guess = guesses[own] ?? PingGuess()
-            // What came before the first real ping was something else.
+            // Packets before the first real ping were not pings after all.
             if length < guess.shortest { (guess, links[own], links[peers]) = (PingGuess(shortest: length), nil, nil) }
             guard length == guess.shortest else { continue }
             for event in viewer == route.source ? guess.takeOutgoing(now) : guess.takeIncoming(now) {

@@ -6,7 +6,7 @@ struct LockedTokenWatch {
     struct Wait {
         var from: Moment
         var to: Moment
-        /// The ways of the tokens before and after it.
+        /// The routes of the tokens before and after the wait.
         var before: TrafficWatch.Route
         var after: TrafficWatch.Route
 

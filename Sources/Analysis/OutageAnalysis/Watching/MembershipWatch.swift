@@ -1,14 +1,14 @@
 import Dissection
 import TotemWire
 
-/// Follows who is in which ring, and what the nodes said of each other when that changed.
+/// Follows the members of each ring, and what the nodes reported about each other when the membership changed.
 struct MembershipWatch {
     /// A ring that was used.
     struct Ring {
         var id: RingID
         var members: Set<UInt32>
-        /// Whether a commit token or joins name its members. Otherwise they are those who sent, and those who were
-        /// missed later.
+        /// Whether a commit token or joins list its members. Otherwise the members are the nodes that sent packets, and
+        /// those that were dropped later.
         var isFormedHere: Bool
         var predecessor: RingID?
         var packets: Spell
@@ -20,7 +20,7 @@ struct MembershipWatch {
         var leave: Moment?
         /// Its last packet before the ring was formed without it.
         var lastPacket: Moment?
-        /// Whether it went on sending while the others took it for dead.
+        /// Whether it kept sending while the other nodes considered it failed.
         var wasHeardMeanwhile = false
     }
 
@@ -42,18 +42,18 @@ struct MembershipWatch {
         var by: UInt32
         var moment: Moment
         var failed: [UInt32]
-        /// Whether those are all the others that it knows.
+        /// Whether the list has all other nodes that the sender knows.
         var isOfAll: Bool
-        /// Those of them that were sending joins then, and those that were sending only other packets.
+        /// The listed nodes that were sending joins at the time, and those that were sending only other packets.
         var gathering: [UInt32]
         var aloof: [UInt32]
         /// The nodes that it knows and does not accuse, but whose joins were not recorded.
         var unheard: [UInt32]
     }
 
-    /// A node kept the commit token when it came round again.
+    /// A node held the commit token on its second rotation.
     ///
-    /// That is where corosync writes the number of the new ring to its disk, and waits for it
+    /// At that point corosync writes the new ring's sequence number to disk, and waits for the write
     /// (`memb_state_commit_enter` in totemsrp.c).
     struct InterruptedCommit {
         var node: UInt32
@@ -61,7 +61,7 @@ struct MembershipWatch {
         var to: Moment
     }
 
-    /// What a node has been doing lately.
+    /// The recent activity of a node.
     struct Standing {
         var ring: RingID?
         var lastInRing: Moment?
@@ -79,7 +79,7 @@ struct MembershipWatch {
         var members: [UInt32]
         var sequence: UInt32
         var senders: Set<UInt32>
-        /// When it was passed on last, and the last time that this was repeated.
+        /// When the token was last passed on, and when it was last retransmitted.
         var first: Moment
         var last: Moment
     }
@@ -102,12 +102,12 @@ struct MembershipWatch {
     /// When a commit token was last sent.
     private var lastCommit: Int64 = 0
     private var gathering: Moment?
-    /// Who was called failed since the latest ring began, and when first.
+    /// The nodes listed as failed since the latest ring began, and when each was first listed.
     private var accused: [UInt32: Moment] = [:]
 
     private static let ringLimit = 4096
     private static let nodeLimit = 16_384
-    /// A node that keeps a commit token for so long waits for something.
+    /// A node that holds a commit token for this long is blocked.
     private static let longCommit = 500 * Span.millisecond
     /// A node that gathers, or looks for other rings, sends more often than this.
     private static let recently = 700 * Span.millisecond
@@ -116,7 +116,7 @@ struct MembershipWatch {
         changes.omitted + accusations.omitted + leaves.omitted + starts.omitted + interruptedCommits.omitted
     }
 
-    /// Takes a packet of Totem that `sender` sent.
+    /// Processes a Totem packet from `sender`.
     mutating func take(
         _ packet: Dissection,
         _ kind: PacketKind,
@@ -180,7 +180,7 @@ struct MembershipWatch {
         let failed = Set(facts.failed)
         if facts.processors == [sender], failed.isEmpty, !standing.isStarting {
             starts.append((sender, now))
-            // Its first ring has lost nobody.
+            // No member departs from a node's first ring.
             standings[sender]?.ring = nil
             standing.isStarting = true
         }
@@ -293,13 +293,13 @@ struct MembershipWatch {
             }
         }
         guard announced != nil else { return }
-        // Without an earlier ring, the recording began while the nodes were gathering: those who were called failed had
-        // been members.
+        // Without an earlier ring, the capture began during a gather phase, so the nodes listed as failed had been
+        // members.
         let isStart = members == [sender] && standings[sender]?.isStarting == true
         for node in members { standings[node]?.isStarting = false }
         let old =
             previous.flatMap { rings[$0]?.members } ?? (accused.isEmpty || isStart ? [] : members.union(accused.keys))
-        // A node that is in another part of a broken ring is gone from here too.
+        // A node in another partition of the previous ring counts as departed too.
         let gone = old.subtracting(members).filter { node in
             standings[node]?.ring.map { $0 == previous || rings[$0]?.predecessor == previous } ?? true
         }

@@ -3,13 +3,12 @@ import Dissection
 import TotemWire
 import WireFormat
 
-/// Follows the messages of the ring: how many and how large, which were sent again, and what programs say in their
-/// groups.
+/// Follows the messages of the ring: their number and size, retransmissions, and the traffic of each process group.
 struct MessageWatch {
     struct Sender {
         var messages = 0
         var bytes = 0
-        /// How often one of its messages was sent again, by whomever.
+        /// How often any node retransmitted one of this sender's messages.
         var retransmissions = 0
     }
 
@@ -32,7 +31,7 @@ struct MessageWatch {
     private(set) var repeats = Bounded<Spell>()
     /// The length of the shortest message that was sent again many times in a row.
     private(set) var shortestStuck: Int?
-    /// When each author's messages were last seen for the first time.
+    /// When each author last sent a new message, not counting retransmissions.
     private(set) var lastMessages: [UInt32: Int64] = [:]
     private var recentRepeats: [UInt32: Int] = [:]
 
@@ -113,6 +112,6 @@ extension FieldTree {
 }
 
 private enum Threshold {
-    /// Retransmissions that pause for longer than this are another spell.
+    /// Retransmissions that pause for longer than this start a new period.
     static let retransmissionPause = 10 * Span.second
 }

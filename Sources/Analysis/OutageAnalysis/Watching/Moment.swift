@@ -1,6 +1,6 @@
 import Dissection
 
-/// When something was recorded, and where in the recording it stands.
+/// The time of an event, and its position in the capture.
 public struct Moment: Sendable, Hashable {
     /// Number of the frame; 0 for a log line.
     public var frame: Int
@@ -51,7 +51,7 @@ struct Bounded<Element> {
 }
 
 extension Bounded<Spell> {
-    /// Extends the latest spell, or begins a new one after a longer `pause`.
+    /// Extends the latest period, or begins a new one after a gap longer than `pause`.
     mutating func note(_ moment: Moment, pause: Int64) {
         if let last = all.last, moment.time - last.last.time <= pause {
             changeLast { $0.extend(to: moment) }
@@ -72,7 +72,7 @@ extension Array {
         return self[low...]
     }
 
-    /// Splits the elements wherever `continues` denies that one belongs to the run before it.
+    /// Splits the elements into runs, starting a new run wherever `continues` returns false.
     func runs(_ continues: (_ run: [Element], _ next: Element) -> Bool) -> [[Element]] {
         var result: [[Element]] = []
         for element in self {
@@ -87,7 +87,7 @@ extension Array {
 }
 
 extension [Spell] {
-    /// The spells that overlap the time from `start` to `end`.
+    /// The periods that overlap the time from `start` to `end`.
     func overlapping(_ start: Int64, _ end: Int64) -> ArraySlice<Spell> {
         from(start, by: \.last.time).prefix { $0.first.time <= end }
     }

@@ -2,8 +2,8 @@ import Captures
 import Dissection
 import WireFormat
 
-/// Follows what the hosts' kernels say beside the cluster's own packets: link headers, ARP, ICMP errors, and TCP to a
-/// quorum server.
+/// Follows the traffic around the cluster's own packets: link-layer headers, ARP, ICMP errors, and TCP to a quorum
+/// server.
 struct NetworkWatch {
     struct Complaint: Hashable {
         var failure: ICMPMessage.Failure
@@ -21,7 +21,8 @@ struct NetworkWatch {
     }
 
     struct Station {
-        /// Its packets that the recording host sent, and those that it received. Only `tcpdump -i any` tells.
+        /// Its packets that the capturing host sent, and those that it received. Only `tcpdump -i any` records the
+        /// direction.
         var outgoing = 0
         var incoming = 0
         var lastClusterPacket: Moment?
@@ -51,7 +52,7 @@ struct NetworkWatch {
     private(set) var complaints: [Complaint: Bounded<Spell>] = [:]
     private(set) var pathMTUs: [Complaint: Int] = [:]
     private(set) var stations: [Place: Station] = [:]
-    /// Where the cluster packets went that the recording host took for its own, as long as it had sent none itself.
+    /// The destinations of cluster packets that the capturing host received as its own, before it sent any itself.
     private(set) var addressees: Set<Place> = []
     private var hasSent = false
     private(set) var arp = ARPWatch()
@@ -96,7 +97,7 @@ struct NetworkWatch {
         return (address, LinkHeader.hardware(bytes, at: start + 8))
     }
 
-    /// Takes an ICMP message, and returns the route of the cluster packet that it is about.
+    /// Processes an ICMP message, and returns the route of the cluster packet that it concerns.
     mutating func take(_ message: ICMPMessage, _ packet: Dissection, _ traffic: TrafficWatch) -> TrafficWatch.Route? {
         guard let failure = message.failure, let reporter = packet.content.source, let source = message.source,
             let destination = message.destination, let port = message.destinationPort,
@@ -156,7 +157,7 @@ extension NetworkWatch.Station {
     }
 }
 
-/// What an Ethernet header or the pseudo header of Linux' `any` device says of a frame's origin.
+/// The origin of a frame, from an Ethernet header or the pseudo header of Linux's `any` device.
 private struct LinkHeader {
     /// `sll_pkttype` of packet(7).
     private var type: UInt8?

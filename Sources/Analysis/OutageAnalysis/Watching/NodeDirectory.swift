@@ -2,19 +2,19 @@ import Captures
 import Dissection
 import WireFormat
 
-/// Which node sends from which address, and when each of them sent last.
+/// Maps addresses to nodes, and records when each node last sent.
 ///
-/// Packets say who sent them, but not all can be believed: openais 0.80 sends a token again under the id of the one who
-/// made it, and a message that is sent again names its author. A node's address and port are its own.
+/// The sender id in a packet is not always reliable: openais 0.80 retransmits a token under the id of the node that
+/// created it, and a retransmitted message names its author. The source address and port are always the sender's own.
 struct NodeDirectory {
     private struct Entry {
         var node: UInt32
-        /// Whether a JOIN, merge detect or packet of knet said so, which are always the sender's own.
+        /// Whether the id comes from a JOIN, a merge detect or a knet packet, which always carry the sender's own id.
         var isCertain: Bool
     }
 
-    /// When a node sent. Packets that follow each other closely are one burst: what it did before tells whether it
-    /// stood still.
+    /// When a node sent. Closely spaced packets form one burst, and the packet before a burst shows whether the node
+    /// had stalled.
     struct Activity {
         var first: Moment
         var last: Moment
@@ -39,7 +39,7 @@ struct NodeDirectory {
         Dictionary(grouping: entries.keys) { entries[$0]?.node ?? 0 }.mapValues { $0.sorted() }
     }
 
-    /// Takes what a packet says of its sender, and returns the sender.
+    /// Learns the sender's node id from a packet, and returns it.
     mutating func take(_ packet: Dissection, _ kind: PacketKind) -> UInt32? {
         guard let source = packet.content.source, packet.dialect != nil else { return nil }
         let (isOwn, isMcast) = (kind.namesSender, kind == .mcast)
@@ -74,7 +74,7 @@ struct NodeDirectory {
 }
 
 extension StaticString {
-    /// Whether it is one of `names`; constants of one program mostly are the same bytes.
+    /// Whether it is one of `names`. Equal literals in one program usually share their storage.
     func isOne(of names: StaticString...) -> Bool {
         names.contains { $0.isEqual(to: self) }
     }

@@ -2,7 +2,7 @@ import Captures
 import Dissection
 import TotemWire
 
-/// What a packet means to an analysis. Comparing names once for each packet is cheaper than in every watch.
+/// The type of a packet, as far as the analysis cares. Comparing names once per packet is cheaper than in every watch.
 enum PacketKind {
     case token, mcast, ping, pong, join, commitToken, mergeDetect, holdCancel
     /// Encrypted, and no key fits.
@@ -10,7 +10,7 @@ enum PacketKind {
     /// Any other packet of Totem or knet.
     case otherTotem
     case cman
-    /// No cluster traffic, or the relays' own.
+    /// Not cluster traffic, or traffic between relays.
     case foreign
 
     private static let names: [(StaticString, PacketKind)] = [

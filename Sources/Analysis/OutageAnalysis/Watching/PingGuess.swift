@@ -1,7 +1,7 @@
-/// Tells encrypted pings from pongs, which have the same size, as seen on the host at one end of a link.
+/// Distinguishes encrypted pings from pongs, which have the same size, as seen on the host at one end of a link.
 ///
-/// That host answers at once. So a packet that leaves right after one has come in is a pong, and every other one that
-/// leaves is a ping.
+/// That host answers at once. So an outgoing packet right after an incoming one is a pong, and every other outgoing
+/// packet is a ping.
 struct PingGuess {
     struct Event {
         /// Whether it belongs to a ping of this host.

@@ -2,9 +2,9 @@ import Captures
 import Dissection
 import WireFormat
 
-/// Compares what several places recorded of the same traffic: what one has and the other lacks was lost between them.
+/// Compares captures of the same traffic from several points. A packet that only one of them has was lost in between.
 struct PlaceWatch {
-    /// Packets from one address to another, as one place saw them.
+    /// Packets from one address to another, as seen at one capture point.
     struct Flow: Hashable {
         var place: Int
         var source: IPAddress
@@ -12,35 +12,35 @@ struct PlaceWatch {
     }
 
     struct Passage {
-        /// Packets that this place recorded, and how many of them another place had recorded before.
+        /// The packets captured at this point, and how many of them another point had captured earlier.
         var packets = 0
         var known = 0
-        /// How much later they came here than there, in nanoseconds.
+        /// The delay from the earlier capture point to this one, in nanoseconds.
         var shortest = Int64.max
         var longest = Int64.min
         var longestFrame = 0
         var total: Int64 = 0
-        /// Both counted since all places recorded something last: what one recorded after the end of another is no
-        /// loss.
+        /// The same two counts for the current round, which ends once every point has captured a packet. Packets after
+        /// the end of another capture are not losses.
         fileprivate var recent = 0
         fileprivate var recentKnown = 0
         fileprivate var round = 0
     }
 
-    /// What was lost between two places.
+    /// The packet loss between two capture points.
     struct Loss {
         var from: Int
         var to: Int
         var source: IPAddress
         var destination: IPAddress
-        /// What the sender's place recorded, and how many of it the receiver's place lacks.
+        /// The packets captured at the sender, and how many of them are missing at the receiver.
         var sent: Int
         var lost: Int
         var passage: Passage
-        /// Since when the two places are compared.
+        /// When the comparison of the two points began.
         var since: Moment?
 
-        /// A few packets may have been under way when one of the recordings began or ended.
+        /// A few packets may have been in flight when one of the captures began or ended.
         var isSignificant: Bool { lost >= 3 && lost * 200 >= sent }
     }
 
@@ -55,7 +55,6 @@ struct PlaceWatch {
     private let count: Int
     private static let limit = 65_536
 
-    /// A watch of as many places.
     init(places count: Int) { self.count = count }
 
     mutating func take(_ packet: Dissection) {
@@ -89,8 +88,8 @@ struct PlaceWatch {
         flows[flow] = passage
     }
 
-    /// The address that a place is at: that of the host which records, from or to which most goes; nil on a switch,
-    /// where none stands out.
+    /// The address of the capturing host, which is the one with the most traffic; nil on a switch, where no address
+    /// stands out.
     func host(of place: Int) -> IPAddress? {
         var counts: [IPAddress: Int] = [:]
         var all = 0
@@ -105,7 +104,7 @@ struct PlaceWatch {
         return first.key
     }
 
-    /// What went from the host of one place to another place.
+    /// Compares the packets sent by the host at each capture point with those seen at the other points.
     func losses() -> [Loss] {
         let hosts = (0..<count).map { host(of: $0) }
         var result: [Loss] = []
@@ -115,7 +114,7 @@ struct PlaceWatch {
                 for (to, receiver) in hosts.enumerated() where to != from && receiver != nil && receiver != host {
                     guard flow.destination.isForMany || flow.destination == receiver else { continue }
                     let there = flows[Flow(place: to, source: host, destination: flow.destination)] ?? Passage()
-                    // What came after all places were heard for the last time proves nothing.
+                    // Packets after the last complete round prove nothing.
                     let packets = sent.round == round ? sent.packets : sent.packets + sent.recent
                     let matched = there.round == round ? there.known : there.known + there.recentKnown
                     // If the clocks put each arrival before its departure, none is matched.

@@ -1,9 +1,9 @@
 import Dissection
 import TotemWire
 
-/// Follows what corosync's services say: votes and quorum, `config_version`, and who was told to exit.
+/// Follows the messages of corosync's services: votes and quorum, `config_version`, and kill requests.
 struct QuorumWatch {
-    /// What a node last said of itself.
+    /// The state that a node last announced.
     struct State: Equatable {
         /// After a membership change this is still the verdict for the ring before.
         var isQuorate: Bool

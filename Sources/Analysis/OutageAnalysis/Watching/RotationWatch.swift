@@ -2,8 +2,8 @@ import Captures
 import Dissection
 import TotemWire
 
-/// Follows the token as a whole, which works from any one node: when a rotation was late, when it stopped, and what it
-/// kept asking for.
+/// Follows the token's rotations, which are visible from any one node: delays, stalls, and persistent retransmit
+/// requests.
 struct RotationWatch {
     /// A rotation that was slow although the ring had work to do.
     struct Delay {
@@ -21,12 +21,12 @@ struct RotationWatch {
     struct StuckMessage {
         var sequence: UInt32
         var requests: Spell
-        /// Who lacks it, by the token's `aru_addr`.
+        /// The node that lacks it, from the token's `aru_addr`.
         var lacking: UInt32
     }
 
-    /// The token of an idle ring stopped until a node timed out, although the representative was running and nobody was
-    /// missing.
+    /// The token of an idle ring stopped until a node timed out, although the representative was running and no member
+    /// was missing.
     struct Timeout {
         var representative: UInt32
         var from: Moment
@@ -41,7 +41,7 @@ struct RotationWatch {
     private(set) var waits = Bounded<(end: Moment, resenders: Set<UInt32>)>()
     /// For each node, how many messages it had to wait for.
     private(set) var lackedMessages: [UInt32: Int] = [:]
-    /// The latest ring, and the ways that its token was seen to take.
+    /// The latest ring, and the routes on which its token was seen.
     private(set) var hops: (ring: RingID, routes: Set<TrafficWatch.Route>)?
     /// The number of members of the latest ring, from the hops between two visits of the token.
     private(set) var ringSize: Int?
@@ -157,7 +157,7 @@ struct RotationWatch {
 
     private mutating func takeHop(_ packet: Dissection, in ring: RingID) {
         if hops?.ring != ring { hops = (ring, []) }
-        // Two rotations show every way.
+        // Two rotations show every route.
         guard hopCount < 2 * Self.nodeLimit || hops?.routes.isEmpty == true, let source = packet.content.source,
             let destination = packet.content.destination
         else { return }
@@ -194,6 +194,7 @@ struct RotationWatch {
 }
 
 private enum Threshold {
-    /// A ring that lacks a message passes the token without a rest, so the requests for it are closer than this.
+    /// A ring that lacks a message passes the token without holding it, so the requests for the message are closer than
+    /// this.
     static let sameRequest = Span.second
 }

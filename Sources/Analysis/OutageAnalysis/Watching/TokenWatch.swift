@@ -3,15 +3,16 @@ import TotemWire
 
 /// Follows the token: how long each node keeps it, and how long a rotation takes.
 struct TokenWatch {
-    /// How long a node had the token, over all times.
+    /// The token hold times of a node.
     struct Holding {
         var count = 0
-        /// Nanoseconds together, and at most.
+        /// The total and the maximum, in nanoseconds.
         var total: Int64 = 0
         var longest: Int64 = 0
-        /// The frames between which it was longest.
+        /// The frames around the longest hold.
         var longestFrames = (from: 0, to: 0)
-        /// How often it passed the token on, also after it had waited in an idle ring, which is no holding.
+        /// How often it passed the token on. This includes passes after a wait in an idle ring, which do not count as
+        /// holds.
         var passes = 0
         /// How often it sent its last token again.
         var repetitions = 0
@@ -25,7 +26,7 @@ struct TokenWatch {
         }
     }
 
-    /// A node kept the token for long, and then passed it on by itself.
+    /// A node held the token for long, and then passed it on without being prompted by a retransmission.
     struct Pause {
         var node: UInt32
         var from: Moment
@@ -35,7 +36,7 @@ struct TokenWatch {
     /// The last token that was sent to a node.
     private struct Arrival {
         var ring: RingID
-        /// When it was sent first, and last.
+        /// When it was first and last sent.
         var first: Moment
         var last: Moment
         var tokenSequence: UInt32
@@ -46,11 +47,11 @@ struct TokenWatch {
     private(set) var pauses = Bounded<Pause>()
     /// Rotations: how often the token came back to the node that sends it first in a ring.
     private(set) var rotation = Holding()
-    /// Tokens, without those sent again.
+    /// The number of tokens, without retransmissions.
     private(set) var count = 0
-    /// What the last packet ended: how long a node had had the token, and how long the token had taken to come round.
+    /// The hold time and the rotation time that the latest packet completed.
     private(set) var newest: (holding: Int64?, rotation: Int64?)
-    /// The longest holding since somebody asked last.
+    /// The longest hold since the last call of `removeLongest`.
     private var longestOfInterval: (duration: Int64, node: UInt32, frame: Int)?
 
     private var arrivals: [UInt32: Arrival] = [:]
@@ -58,10 +59,10 @@ struct TokenWatch {
     private var rotationStart: (ring: RingID, node: UInt32, moment: Moment)?
 
     private static let nodeLimit = 4096
-    /// A node that keeps the token longer than that without a reason is remarkable: half of what corosync waits before
-    /// it sends a token again.
+    /// An unexplained hold longer than this is remarkable. It is half of the time that corosync waits before it
+    /// retransmits a token.
     static let longHolding = 100 * Span.millisecond
-    /// Who passes the token on so soon after it came again, did so because it came.
+    /// A node that passes the token on this soon after a retransmission is responding to that retransmission.
     static let answerLimit = 20 * Span.millisecond
 
     /// Whether a repeated token comes too late to be a copy for another ring.
@@ -71,7 +72,7 @@ struct TokenWatch {
         return Moment(packet).time - arrival.last.time >= Self.longHolding
     }
 
-    /// Takes a token that `sender` sent to `receiver`.
+    /// Processes a token that `sender` sent to `receiver`.
     mutating func take(_ packet: Dissection, from sender: UInt32, to receiver: UInt32?) {
         guard let ring = packet.ring, holdings.count < Self.nodeLimit || holdings[sender] != nil else { return }
         let now = Moment(packet)
@@ -89,7 +90,7 @@ struct TokenWatch {
             arrival.tokenSequence &+ 1 == packet.facts.tokenSequence
         {
             let duration = now.time - arrival.first.time
-            // The representative keeps the token of an idle ring for a while, so that it does not go round for nothing.
+            // The representative holds the token of an idle ring for a while, so that it does not circulate needlessly.
             let isIdle =
                 sender == ring.representative && arrival.sequence == packet.facts.sequence
                 && packet.facts.requested.isEmpty
@@ -116,7 +117,7 @@ struct TokenWatch {
         )
     }
 
-    /// Who adds numbers to the token's list lacks those messages.
+    /// A node that adds sequence numbers to the token's retransmit list lacks those messages.
     private mutating func takeRequests(_ packet: Dissection, of sender: UInt32) {
         guard !packet.facts.requested.isEmpty || !requested.isEmpty else { return }
         let added = packet.facts.requested.count { !requested.contains($0) }
@@ -133,7 +134,7 @@ struct TokenWatch {
         rotationStart = (ring, sender, now)
     }
 
-    /// The longest holding since the last call.
+    /// Returns and resets the longest hold since the last call.
     mutating func takeLongest() -> (duration: Int64, node: UInt32, frame: Int)? {
         defer { longestOfInterval = nil }
         return longestOfInterval

@@ -16,7 +16,7 @@ struct TrafficWatch {
         case locked
     }
 
-    /// What packets show of their sender's configuration.
+    /// The sender's configuration, as far as its packets show it.
     struct Profile {
         var protection: Protection
         var dialect: Dialect?
@@ -72,8 +72,8 @@ struct TrafficWatch {
         var bursts = Bounded<Spell>()
         /// The length of its first unreadable joins.
         var joinLength: Int?
-        /// Its latest unreadable packets for all nodes, as long as they have one length. A ring's representative sends
-        /// merge detects so.
+        /// Its latest run of unreadable packets of one length to all nodes. A ring's representative sends merge detects
+        /// in this pattern.
         var beacon: (length: Int, packets: Spell)?
         /// The same for each short length, also between packets of other lengths, as in a busy ring; or its readable
         /// merge detects.
@@ -200,7 +200,7 @@ struct TrafficWatch {
         return flows.count - 1
     }
 
-    /// Takes a packet, and returns whether it is unreadable but has the size of a ping or pong.
+    /// Processes a packet, and returns whether it is unreadable but has the size of a ping or pong.
     mutating func take(_ packet: Dissection, _ kind: PacketKind, _ route: Route) -> Bool {
         let now = Moment(packet)
         guard let flow = flow(route, at: now) else { return false }
@@ -236,7 +236,7 @@ struct TrafficWatch {
         } else if kind == .locked {
             if route.source != route.destination { noteSize(length, of: index, at: now) }
             if flows[flow].receiver == nil, length > 1000 { lastLargeMulticast = now.time }
-            // Only over knet do tokens and joins take the same way.
+            // Only over knet do tokens and joins share a route.
             let isToken = flows[flow].receiver != nil && !Self.isFromOwnSocket(packet.content)
             let isKnet = senders[index].profile?.transport == .knet
             if isToken, !isKnet || length > Self.longestPing { flows[flow].lastData = now.time }
@@ -450,9 +450,8 @@ struct TrafficWatch {
         senders[index].hasSettled = true
     }
 
-    /// A node that gathers sends nothing but joins, which all have one size, every 50 or 60 ms. Tokens keep no such
-    /// beat.
-    /// Redundant rings may take turns, so that each carries every other join.
+    /// A node that gathers sends only joins, all of one size, every 50 or 60 ms. Tokens are not that regular. Redundant
+    /// rings may alternate, so that each carries every other join.
     private mutating func noteRun(_ length: Int, of index: Int, at now: Moment, mayAlternate: Bool) {
         guard var run = senders[index].run, run.length == length,
             now.time - run.spell.last.time <= Threshold.joinGap

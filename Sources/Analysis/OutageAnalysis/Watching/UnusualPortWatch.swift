@@ -1,8 +1,8 @@
 import Captures
 import WireFormat
 
-/// Tells knet on a port that the decoder does not know from other encrypted traffic between equal ports, such as
-/// WireGuard's.
+/// Distinguishes knet on a port that the decoder does not know from other encrypted traffic between equal ports, such
+/// as WireGuard's.
 ///
 /// A node that gets no answers sends nothing but pings, which are short and all of one length.
 struct UnusualPortWatch {
@@ -18,7 +18,7 @@ struct UnusualPortWatch {
     private static let enough = 4
     private static let limit = 4096
 
-    /// Takes a datagram of an unknown protocol, and returns whether its socket has turned out to be knet's.
+    /// Processes a datagram of an unknown protocol, and returns whether its socket has been identified as knet's.
     mutating func accepts(_ datagram: Decapsulation) -> Bool {
         let socket = Socket(address: datagram.source, port: datagram.sourcePort)
         let run = runs[socket] ?? (0, 0)

@@ -290,8 +290,8 @@ struct CourseReader {
         for peer in gone where !failed.contains(peer) && peer != host {
             evidence.observations.append(quotes.observation(.saidGoodbye, event, about: [peer], after: DaemonTime.stop))
         }
-        // A node that fails costs another one its token. Over multicast, the joins of strangers can exclude it without
-        // that.
+        // When a node fails, another node loses the token. Over multicast, joins from non-members can exclude a node
+        // without a token loss.
         let isOusted =
             hasAllLogs && course.settings[.transport] == "udp" && course.tokenLost == nil
             && tokenLosses.from(previous + 1, by: \.time).isEmpty
@@ -303,7 +303,7 @@ struct CourseReader {
                     }
             )
         }
-        // With knet, the link messages say who cannot reach whom.
+        // With knet, the link messages show which node cannot reach which.
         for peer in failed where !course.usesKnet && peer != host && !joined.contains(peer) && !isOusted {
             let since = course.tokenLost ?? Moment(time: min(lossElsewhere, now.time))
             course.open[peer] = Break(
@@ -364,7 +364,7 @@ struct CourseReader {
         }
     }
 
-    /// Syslog often ends before corosync does. Then the last word on an orderly reboot is that of Pacemaker or systemd.
+    /// Syslog often ends before corosync does. The last line of a clean reboot then comes from Pacemaker or systemd.
     private func endShutdown(at now: Moment, _ course: inout NodeCourse, _ evidence: inout Evidence) {
         defer { course.shutdown = nil }
         guard let event = course.shutdown, course.isRunning != false, now.time - event.time <= Self.longestReboot else {
@@ -400,7 +400,7 @@ struct CourseReader {
         if !isAtStart { evidence.observations.append(quotes.observation(.quorumServerSilent, event, after: length)) }
     }
 
-    /// Ends whatever was going on when corosync stopped, or the log ended.
+    /// Closes everything that was in progress when corosync stopped or the log ended.
     private func stop(_ course: inout NodeCourse, at now: Moment, isEnd: Bool = false, _ evidence: inout Evidence) {
         for var open in Array(course.open.values) + course.openLinks.values.flatMap(\.values)
         where open.isFault(at: now, timeouts) {
@@ -493,7 +493,7 @@ private enum Threshold {
     static let deviceTimeout = 10 * Span.second
     /// corosync logs a stuck message or a faulty ring only after failures that began about this long before.
     static let complaintLead = 5 * Span.second
-    /// Gatherings that fail go on for about this long around the line that tells of them.
+    /// Failing gather phases last about this long around the line that reports them.
     static let unrest = 10 * Span.second
     /// knet logs that a host has no link left within this time of the loss of that link.
     static let lastLink = 3 * Span.second

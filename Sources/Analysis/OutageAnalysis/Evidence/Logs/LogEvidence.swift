@@ -1,13 +1,13 @@
 import ClusterLogs
 import Reporting
 
-/// What logs show, as the same observations and breaks that packets give. Each log is one more vantage point.
+/// Turns logs into the same observations and breaks that packets give. Each log is one more vantage point.
 struct LogEvidence {
     private let log: ClusterLog
     private let roster: Roster
     private let wording: Wording
     private let timeouts: Timeouts
-    /// What each host's corosync.conf sets, by the name of its `LogHost`.
+    /// The settings in each host's corosync.conf, by the name of its `LogHost`.
     private let configured: [String: [String: String]]
     private var courses: [Host: NodeCourse] = [:]
     private var eventsOfHost: [Host: [LogEvent]] = [:]
@@ -54,7 +54,7 @@ struct LogEvidence {
         }
     }
 
-    /// Adds what the logs know to an observation about a break.
+    /// Refines an observation about a break with evidence from the logs.
     func refined(_ observation: Observation) -> Observation {
         if observation.suggests.count > 1, !observation.settings.isEmpty, agreed.isSuperset(of: observation.settings) {
             return observation.applying(.settingsAgree)
@@ -103,7 +103,7 @@ struct LogEvidence {
         }
     }
 
-    /// What a node's own log says about the time in which others missed it.
+    /// Adds evidence from a node's own log about the time in which its peers had lost it.
     private func addFates(to evidence: inout Evidence) {
         let writers = Dictionary(log.hosts.map { (roster[$0], $0) }) { $0.last > $1.last ? $0 : $1 }
         // Logs are compared with each other where possible, because a capture may have another clock.
@@ -125,20 +125,21 @@ struct LogEvidence {
                 evidence.observations.append(Observation(sign, [gap.target], from: gap.onset, until: gap.until, text))
             }
             let activity = course.activity.from(gap.onset.time - ClockTime.resolution, by: \.time).first
-            // A log can go on long after a capture has ended, and says nothing then about a silence in it.
+            // A log can continue long after a capture has ended. Those later lines are no evidence about a silence in
+            // the capture.
             if let activity, activity.time < gap.until.time + (gap.isOpen ? timeouts.pause : -ClockTime.resolution) {
                 let line = eventsOfHost[gap.target]?.from(activity.time, by: \.time).first.map {
                     " (\(Citation($0).text))"
                 }
                 note(.ranOn, "corosync on \(name) kept logging meanwhile\(line ?? "")")
             } else if gap.isOpen, gap.manner == .logged, course.isRunning != false, writer.first <= gap.onset.time {
-                // A node that has given the other one up has nothing more to log about it.
+                // A node that has already dropped its peer has nothing more to log about it.
                 if givenUp[Pair(gap.asker, gap.target)]?.contains(gap.target) == true {
                     note(.ranOn, "\(name) had logged the loss of \(wording.host(gap.asker)) too")
                     continue
                 }
                 let goesOn = writer.last > gap.onset.time + timeouts.together
-                // Without any line of corosync, a log that goes on may be one that corosync does not write to.
+                // A log that continues without any corosync line may be one that corosync does not write to.
                 guard course.last != nil || !goesOn else { continue }
                 // A healthy corosync logs nothing either, so this counts only if another node has logged the loss.
                 let since = course.last.map { " after \(Citation($0).text)" } ?? ""

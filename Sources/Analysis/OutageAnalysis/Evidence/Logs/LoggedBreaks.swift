@@ -1,7 +1,7 @@
 import ClusterLogs
 
-/// Narrows down why others missed a node whose own log went on, from who still heard whom. Packets, if there are any,
-/// show that better.
+/// Narrows down why a node was lost although its own log continued, from which nodes still heard which. Packets, if
+/// available, show that better.
 struct LoggedBreaks {
     let roster: Roster
     let courses: [Host: NodeCourse]

@@ -48,7 +48,7 @@ struct LoggedOutsiders {
         for course in rejecting {
             let (first, last) = (course.rejections[0], course.rejections[course.rejections.count - 1])
             let senders: [Host] = sender.flatMap { IPAddress($0) }.map { [roster[$0]] } ?? []
-            // A node that has met nobody, and rejects several hosts, is the one that differs.
+            // A node that has met no peer, and rejects several hosts, is the one that differs.
             let isOddOne =
                 course.started != nil && course.met.count == 1 && Self.senders(of: course.rejections).count > 1
                 && course.settings[.transport] != "udp"

@@ -5,7 +5,7 @@ import Reporting
 struct LoggedSettings {
     let wording: Wording
     let courses: [NodeCourse]
-    /// What each host's corosync.conf sets, by the name of its `LogHost`.
+    /// The settings in each host's corosync.conf, by the name of its `LogHost`.
     let configured: [String: [String: String]]
 
     /// Returns the settings that are the same on all nodes, and whether a difference keeps a node out.
@@ -65,8 +65,8 @@ struct LoggedSettings {
         return (agreed, differs)
     }
 
-    /// The other logs may begin after their starts, and show no settings. But a node that was restarted with another
-    /// value, and has met none of its peers since, had theirs before.
+    /// The other nodes' logs may begin after corosync started, and show no settings. But if a node was restarted with a
+    /// new value and has met none of its peers since, its previous value was theirs.
     private func change(of course: NodeCourse, agreed: Set<Setting>, until end: Moment) -> Observation? {
         guard let former = course.former, let started = course.started, course.members != nil,
             course.met.isDisjoint(with: former.peers),
@@ -85,7 +85,7 @@ struct LoggedSettings {
         return nil
     }
 
-    /// What a node runs with, by its log.
+    /// A node's effective setting, according to its log.
     private func logged(_ setting: Setting, _ course: NodeCourse) -> String? {
         guard setting == .nodelist else { return course.settings[setting] }
         guard course.started != nil, !course.listed.isEmpty else { return nil }

@@ -1,6 +1,6 @@
 import ClusterLogs
 
-/// What one node's log has said so far.
+/// The state derived from one node's log so far.
 struct NodeCourse {
     let host: Host
     let usesKnet: Bool
@@ -8,14 +8,14 @@ struct NodeCourse {
     var started: LogEvent?
     var last: LogEvent?
     var members: Set<Host>?
-    /// Everyone that it has shared a ring with since it started.
+    /// All hosts that it has shared a ring with since it started.
     var met: Set<Host> = []
     var isQuorate = false
     var hasLostQuorum = false
     var tokenLost: Moment?
-    /// The line that first told of `tokenLost`.
+    /// The line that first reported `tokenLost`.
     var tokenLine: Citation?
-    /// The line by which an orderly shutdown is under way.
+    /// The line that began a clean shutdown which is still in progress.
     var shutdown: LogEvent?
     var views: [View] = []
     var open: [Host: Break] = [:]
