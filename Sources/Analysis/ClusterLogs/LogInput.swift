@@ -76,7 +76,7 @@ public struct LogInput: Sendable, Hashable {
             var reader = LogFileReader(place: FilePlace("", label: nil), modified: 0)
             var streams: [LogStream] = []
             while !reader.hasLines, text.count < searchedBytes, let line = try text.nextLine() {
-                _ = reader.take(ByteStream.withoutMark(line), into: &streams)
+                _ = reader.process(ByteStream.withoutMark(line), into: &streams)
             }
             return reader.hasLines || !reader.remarks.isEmpty
         }

@@ -85,7 +85,7 @@ public struct CaptureAnalysis {
     }
 
     /// Returns and resets the longest token hold time since the last call.
-    mutating func takeLongestHolding() -> (duration: Int64, node: UInt32, frame: Int)? { tokens.takeLongest() }
+    mutating func removeLongestHolding() -> (duration: Int64, node: UInt32, frame: Int)? { tokens.removeLongest() }
 
     /// When each ring was first used. These times align the logs with the packets.
     public var ringTimes: [(representative: UInt32, sequence: UInt64, time: Int64)] {
@@ -103,7 +103,7 @@ public struct CaptureAnalysis {
     }
 
     /// Processes the next packet. Given its `frame`, link-layer headers, ARP and ICMP are analysed too.
-    public mutating func take(_ packet: Dissection, frame: CapturedPacket? = nil) {
+    public mutating func process(_ packet: Dissection, frame: CapturedPacket? = nil) {
         var kind = PacketKind(packet)
         let content = packet.content
         // A node with an unusual port, which the decoder cannot know.
@@ -113,40 +113,40 @@ public struct CaptureAnalysis {
             traffic[content.source]?.profile.map({ $0.port == content.destinationPort }) ?? true,
             traffic[content.destination]?.profile?.port == content.destinationPort || unusualPorts.accepts(content)
         {
-            kind = .locked
+            kind = .unreadable
         }
-        recording.take(packet, kind)
-        if let frame { takeNetwork(packet, frame, isCluster: kind != .foreign) }
+        recording.process(packet, kind)
+        if let frame { processNetwork(packet, frame, isCluster: kind != .foreign) }
         guard kind != .foreign, let source = content.source, let destination = content.destination else { return }
-        places.take(packet)
+        places.process(packet)
         // A packet that was captured twice counts once.
         guard packet.earlierRecording == nil else { return }
         let route = TrafficWatch.Route(source: source, destination: destination)
-        if kind != .cman, !source.isLoopback, !isOfRelay(packet, kind), traffic.take(packet, kind, route) {
-            for trip in links.takeProbe(route, length: content.length, at: Moment(packet)) {
-                history?.take(packet, trip.link, trip.delay)
+        if kind != .cman, !source.isLoopback, !isOfRelay(packet, kind), traffic.process(packet, kind, route) {
+            for trip in links.processProbe(route, length: content.length, at: Moment(packet)) {
+                history?.process(packet, trip.link, trip.delay)
             }
         }
-        if kind == .cman { legacy.takeJoin(packet) }
-        guard kind != .locked, let node = nodes.take(packet, kind) else { return }
+        if kind == .cman { legacy.processJoin(packet) }
+        guard kind != .unreadable, let node = nodes.process(packet, kind) else { return }
         switch kind {
         case .cman:
-            history?.take(packet, from: node)
+            history?.process(packet, from: node)
             keep(
                 packet,
                 kind,
                 isRemarkable: !packet.message.isOne(of: "hello", "ack") || packet.facts.repetition != nil
             )
-            legacy.take(packet, from: node, to: nodes[destination], nodes.activities, &quorum)
+            legacy.process(packet, from: node, to: nodes[destination], nodes.activities, &quorum)
         case .ping:
-            identities.take(packet, node)
+            identities.process(packet, node)
             let link = LinkWatch.Link(from: source, to: destination)
-            links.takePing(on: link, number: packet.facts.link, clock: packet.facts.pingTime, at: Moment(packet))
+            links.processPing(on: link, number: packet.facts.link, clock: packet.facts.pingTime, at: Moment(packet))
             keep(packet, kind, isRemarkable: false)
         case .pong:
             let link = LinkWatch.Link(from: destination, to: source)
-            if let delay = links.takePong(on: link, clock: packet.facts.pingTime, at: Moment(packet)) {
-                history?.take(packet, link, delay)
+            if let delay = links.processPong(on: link, clock: packet.facts.pingTime, at: Moment(packet)) {
+                history?.process(packet, link, delay)
             }
             keep(packet, kind, isRemarkable: false)
         default:
@@ -154,7 +154,7 @@ public struct CaptureAnalysis {
             if packet.facts.repetition?.kind != .copy
                 || kind == .token && tokens.isResent(packet, to: nodes[destination])
             {
-                takeTotem(packet, kind, from: node)
+                processTotem(packet, kind, from: node)
             }
         }
     }
@@ -162,45 +162,45 @@ public struct CaptureAnalysis {
     /// Without the key, relay keepalives appear as unreadable packets from hosts whose ring is readable on another
     /// port.
     private func isOfRelay(_ packet: Dissection, _ kind: PacketKind) -> Bool {
-        guard kind == .locked, recording.clusterPackets > 0, let profile = traffic[packet.content.source]?.profile
+        guard kind == .unreadable, recording.clusterPackets > 0, let profile = traffic[packet.content.source]?.profile
         else { return false }
-        return profile.protection != .locked && profile.port != packet.content.destinationPort
+        return profile.protection != .unreadable && profile.port != packet.content.destinationPort
     }
 
-    private mutating func takeNetwork(_ packet: Dissection, _ frame: CapturedPacket, isCluster: Bool) {
-        network.takeFrame(packet, frame, isCluster: isCluster)
-        if packet.content.kind == .segment { network.takeSegment(packet) }
+    private mutating func processNetwork(_ packet: Dissection, _ frame: CapturedPacket, isCluster: Bool) {
+        network.processFrame(packet, frame, isCluster: isCluster)
+        if packet.content.kind == .segment { network.processSegment(packet) }
         guard packet.content.kind == .icmp, let message = ICMPMessage(packet.content, in: frame),
-            let route = network.take(message, packet, traffic)
+            let route = network.process(message, packet, traffic)
         else { return }
         // A packet whose receiver does not answer ARP never leaves, so only the error shows that it was sent.
         if message.destinationPort != ClusterPorts.cman { traffic.flow(route, at: Moment(packet)) }
         keep(packet, .foreign, isRemarkable: true)
     }
 
-    private mutating func takeTotem(_ packet: Dissection, _ kind: PacketKind, from node: UInt32) {
-        membership.take(packet, kind, from: node, nodes.activities)
+    private mutating func processTotem(_ packet: Dissection, _ kind: PacketKind, from node: UInt32) {
+        membership.process(packet, kind, from: node, nodes.activities)
         var isRemarkable = packet.facts.repetition != nil || kind == .join || kind == .commitToken
         switch kind {
         case .token:
-            tokens.take(packet, from: node, to: nodes[packet.content.destination])
-            rotations.takeToken(packet, from: node)
-            history?.take(packet, from: node, holding: tokens.newest.holding, rotation: tokens.newest.rotation)
+            tokens.process(packet, from: node, to: nodes[packet.content.destination])
+            rotations.processToken(packet, from: node)
+            history?.process(packet, from: node, holding: tokens.newest.holding, rotation: tokens.newest.rotation)
             isRemarkable = isRemarkable || tokens.newest.holding ?? 0 >= TokenWatch.longHolding
         case .mcast:
-            messages.take(packet, from: packet.node ?? node)
-            history?.take(packet, from: packet.node ?? node)
+            messages.process(packet, from: packet.node ?? node)
+            history?.process(packet, from: packet.node ?? node)
             if !packet.carries.isEmpty {
-                quorum.take(packet)
-                fencing.take(packet)
+                quorum.process(packet)
+                fencing.process(packet)
             }
         case .join:
-            if packet.facts.isLeave { rotations.takeLeave() } else { rotations.takeJoin(at: Moment(packet)) }
-            identities.take(packet, node)
+            if packet.facts.isLeave { rotations.processLeave() } else { rotations.processJoin(at: Moment(packet)) }
+            identities.process(packet, node)
         case .mergeDetect:
-            identities.take(packet, node)
-            rotations.takeMergeDetect(packet)
-        case .holdCancel: rotations.takeHoldCancel(at: Moment(packet))
+            identities.process(packet, node)
+            rotations.processMergeDetect(packet)
+        case .holdCancel: rotations.processHoldCancel(at: Moment(packet))
         default: break
         }
         keep(packet, kind, isRemarkable: isRemarkable)
@@ -208,7 +208,7 @@ public struct CaptureAnalysis {
 
     private mutating func keep(_ packet: Dissection, _ kind: PacketKind, isRemarkable: Bool) {
         let showsDetail = !hidesContent || (kind != .mcast && kind != .cman)
-        excerpt?.take(packet, isRemarkable: isRemarkable, showsDetail: showsDetail)
+        excerpt?.process(packet, isRemarkable: isRemarkable, showsDetail: showsDetail)
     }
 }
 
@@ -235,7 +235,7 @@ struct IdentityWatch {
     private(set) var conflicts: [UInt32: Conflict] = [:]
     private static let limit = 16_384
 
-    mutating func take(_ packet: Dissection, _ node: UInt32) {
+    mutating func process(_ packet: Dissection, _ node: UInt32) {
         guard let source = packet.content.source, packet.dialect != .totem2005, packet.node == node else { return }
         let place = Place(node: node, destination: packet.content.destination, port: packet.content.destinationPort)
         guard let known = addresses[place] else {
@@ -267,12 +267,12 @@ struct RecordingWatch {
 
     private static let dlmPort: UInt16 = 21064
 
-    mutating func take(_ packet: Dissection, _ kind: PacketKind) {
+    mutating func process(_ packet: Dissection, _ kind: PacketKind) {
         packets += 1
         let now = Moment(packet)
         if first == nil { first = now }
         if now.time >= last?.time ?? 0 { last = now }
-        if kind == .locked {
+        if kind == .unreadable {
             encrypted += 1
             if firstEncrypted == nil { firstEncrypted = packet.frame }
         } else if let dialect = packet.dialect {

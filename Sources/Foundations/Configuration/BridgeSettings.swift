@@ -74,7 +74,7 @@ public struct BridgeSettings: Sendable {
     public var manageAddresses: Bool
     /// A program that manages the addresses instead. It is called with `acquire|release ADDRESS INTERFACE`.
     public var addressHook: String?
-    /// File of promise 2.
+    /// The path of the bridge's state file.
     public var stateFile: String
     /// The Unix socket that `ringbridge status` connects to.
     public var adminSocket: String
@@ -93,7 +93,7 @@ public struct BridgeSettings: Sendable {
     public init(contentsOf path: String) throws(ConfigurationError) {
         var reader = try BridgeSettingsReader(
             root: YAMLSection(text: try ConfigurationFile.text(of: path), file: path),
-            folder: FilePaths.folder(of: path)
+            directory: FilePaths.folder(of: path)
         )
         self = try reader.read()
     }

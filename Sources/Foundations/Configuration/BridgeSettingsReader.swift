@@ -7,12 +7,12 @@ import WireFormat
 /// Interprets bridge.yaml, and combines the two files that it names.
 struct BridgeSettingsReader {
     let root: YAMLSection
-    let folder: String
+    let directory: String
     private var warnings: [ConfigurationWarning] = []
 
-    init(root: YAMLSection, folder: String) {
+    init(root: YAMLSection, directory: String) {
         self.root = root
-        self.folder = folder
+        self.directory = directory
     }
 
     mutating func read() throws(ConfigurationError) -> BridgeSettings {
@@ -28,10 +28,10 @@ struct BridgeSettingsReader {
         let totem = try root.requiredSection("totem")
         try totem.allowOnly(["corosyncConf", "clusterConf", "interface", "dialect", "addresses", "secondInterface", "secondAddresses"])
 
-        let clusterPath = FilePaths.resolve(try legacy.requiredText("clusterConf"), from: folder)
+        let clusterPath = FilePaths.resolve(try legacy.requiredText("clusterConf"), from: directory)
         let files = try Self.both(
             { () throws(ConfigurationError) in try ClusterConf(contentsOf: clusterPath) },
-            { () throws(ConfigurationError) in try BridgedRingReader(section: totem, folder: folder).read() }
+            { () throws(ConfigurationError) in try BridgedRingReader(section: totem, directory: directory).read() }
         )
         var clusterConf = files.0
         let ring = files.1
@@ -84,14 +84,14 @@ struct BridgeSettingsReader {
         result.secondInterface = try totem.text("secondInterface")
         result.secondAddresses = try readSecondAddresses(corosyncConf, besides: nodes)
         result.legacyGroup = try readGroup(legacy, clusterConf)
-        result.addressHook = try root.text("addressHook").map { FilePaths.resolve($0, from: folder) }
-        result.stateFile = try root.text("state").map { FilePaths.resolve($0, from: folder) } ?? result.stateFile
+        result.addressHook = try root.text("addressHook").map { FilePaths.resolve($0, from: directory) }
+        result.stateFile = try root.text("state").map { FilePaths.resolve($0, from: directory) } ?? result.stateFile
         result.recordings = "\(FilePaths.folder(of: result.stateFile))/recordings"
         if let path = try root.text("recordings") {
-            result.recordings = path == "none" ? nil : FilePaths.resolve(path, from: folder)
+            result.recordings = path == "none" ? nil : FilePaths.resolve(path, from: directory)
         }
-        result.adminSocket = try root.text("admin").map { FilePaths.resolve($0, from: folder) } ?? result.adminSocket
-        result.capture = try root.text("capture").map { FilePaths.resolve($0, from: folder) }
+        result.adminSocket = try root.text("admin").map { FilePaths.resolve($0, from: directory) } ?? result.adminSocket
+        result.capture = try root.text("capture").map { FilePaths.resolve($0, from: directory) }
         if let direction = try root.captureDirection() { result.captureDirection = direction }
         result.warnings += warnings
         return result

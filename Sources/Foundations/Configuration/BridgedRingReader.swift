@@ -13,7 +13,7 @@ struct BridgedRingReader {
     }
 
     let section: YAMLSection
-    let folder: String
+    let directory: String
 
     func read() throws(ConfigurationError) -> Ring {
         let hasCman = section.has("clusterConf")
@@ -25,7 +25,7 @@ struct BridgedRingReader {
             )
         }
         let dialect = try readDialect(hasCman: hasCman)
-        let path = FilePaths.resolve(try section.requiredText(hasCman ? "clusterConf" : "corosyncConf"), from: folder)
+        let path = FilePaths.resolve(try section.requiredText(hasCman ? "clusterConf" : "corosyncConf"), from: directory)
         var ring: Ring
         if hasCman {
             let clusterConf = try ClusterConf(text: ConfigurationFile.text(of: path), file: path, isOnTotem: true)

@@ -7,7 +7,7 @@ public struct ConfigurationError: Error, Sendable, Hashable, CustomStringConvert
     public var problem: String
     public var remedy: String
     /// Whether trying again later may succeed without any change to a file.
-    package var canPass = false
+    package var isTransient = false
     /// Further errors that were found at the same time.
     public private(set) var others: [ConfigurationError] = []
 

@@ -25,7 +25,7 @@ package enum AddressOrder: String, Sendable, Hashable {
     }
 
     /// Whether an address of `family` is allowed.
-    func takes(_ family: IPAddress.Family) -> Bool {
+    func allows(_ family: IPAddress.Family) -> Bool {
         switch self {
         case .ipv4: family == .ipv4
         case .ipv6: family == .ipv6
@@ -53,7 +53,7 @@ enum NameResolver {
         }
         guard let order else { return addresses.first }
         let preferred: IPAddress.Family = order == .ipv4 || order == .ipv4First ? .ipv4 : .ipv6
-        return addresses.first { $0.family == preferred } ?? addresses.first { order.takes($0.family) }
+        return addresses.first { $0.family == preferred } ?? addresses.first { order.allows($0.family) }
     }
 
     private static func address(in entry: addrinfo) -> IPAddress? {
@@ -75,7 +75,7 @@ extension CorosyncConf {
                     "ring\(ring)_addr \(text) is unknown to the resolver\(wanted)",
                     remedy: "add the name to /etc/hosts, or replace it with the IP address"
                 )
-                error.canPass = true
+                error.isTransient = true
                 throw error
             }
             result.append(resolved)

@@ -111,7 +111,7 @@ public struct NodeConfiguration: Sendable {
     public var local: Endpoint
     /// The directory for the state that a ring member keeps across restarts; nil for the service's directory, if it
     /// runs as a service.
-    public var stateFolder: String?
+    public var stateDirectory: String?
     /// The path of the capture file.
     public var capture: String?
     /// Which packets are captured.
@@ -150,7 +150,7 @@ public struct NodeConfiguration: Sendable {
         } else {
             self = try NodeConfigurationReader(
                 root: try YAMLSection(text: text, file: path),
-                folder: FilePaths.folder(of: path)
+                directory: FilePaths.folder(of: path)
             ).read()
         }
         source = Source(path: path, name: name, dialect: dialect)

@@ -7,7 +7,7 @@ import WireFormat
 /// Interprets the YAML configuration of one member.
 struct NodeConfigurationReader {
     let root: YAMLSection
-    let folder: String
+    let directory: String
 
     func read() throws(ConfigurationError) -> NodeConfiguration {
         let common: Set<String> = [
@@ -22,11 +22,11 @@ struct NodeConfigurationReader {
             result = try readLegacyMember()
         case "corosync":
             try root.allowOnly(common.union(TotemMemberReader.keys))
-            result = try TotemMemberReader(root: root, folder: folder).read()
+            result = try TotemMemberReader(root: root, directory: directory).read()
         default:
             throw ConfigurationError(root.place(of: "protocol"), "protocol: \(name) is unknown", remedy: "write cman or corosync")
         }
-        result.capture = try root.text("capture").map { FilePaths.resolve($0, from: folder) }
+        result.capture = try root.text("capture").map { FilePaths.resolve($0, from: directory) }
         if let direction = try root.captureDirection() { result.captureDirection = direction }
         return result
     }

@@ -59,7 +59,7 @@ public struct RelaySettings: Sendable, Hashable {
     /// Whether corosync gives itself real-time priority on upgraded nodes (`system.sched_rr`).
     public var usesRealTimePriority: Bool
     /// The name of the node that the relay serves; nil if the host's addresses identify it.
-    public var nodeBeside: String?
+    public var localNodeName: String?
     /// A difference in token timeout or `config_version`. It prevents a relay from starting, but a running relay should
     /// still apply the other settings.
     package var difference: ConfigurationError?

@@ -10,7 +10,7 @@ import WireFormat
 /// Interprets the YAML configuration of one Totem processor.
 struct TotemMemberReader {
     let root: YAMLSection
-    let folder: String
+    let directory: String
 
     /// Keys that only a Totem processor has.
     static let keys = quorumKeys.union([
@@ -57,7 +57,7 @@ struct TotemMemberReader {
             conf: conf
         )
         result.votes = try root.number("votes", 0...65_535) ?? result.votes
-        result.stateFolder = try root.text("state").map { FilePaths.resolve($0, from: folder) }
+        result.stateDirectory = try root.text("state").map { FilePaths.resolve($0, from: directory) }
         return result
     }
 
@@ -74,7 +74,7 @@ struct TotemMemberReader {
         for key in keys where key != name && root.has(key) {
             throw ConfigurationError(root.place(of: key), "\(key) is already set in \(file)", remedy: "remove it here")
         }
-        return FilePaths.resolve(file, from: folder)
+        return FilePaths.resolve(file, from: directory)
     }
 
     private func readPeers(_ generation: TotemGeneration) throws(ConfigurationError) -> [NodeConfiguration.Peer] {
@@ -252,7 +252,7 @@ struct TotemMemberReader {
     private func readSecurity(_ section: YAMLSection) throws(ConfigurationError) -> SecuritySettings {
         try section.allowOnly(["keyFile", "cipher", "hash", "nss"])
         var settings = SecuritySettings(isOn: true)
-        settings.keyFile = try section.text("keyFile").map { FilePaths.resolve($0, from: folder) }
+        settings.keyFile = try section.text("keyFile").map { FilePaths.resolve($0, from: directory) }
         settings.usesNSS = try section.flag("nss") ?? false
         if let name = try section.text("cipher") {
             guard let cipher = SecurityCipher.allCases.first(where: { $0.name.description == name && $0 != .sober128 }) else {

@@ -72,7 +72,7 @@ final class LogCollector {
             // Links may lead out of the report, and devices and FIFOs may never end.
             let type = fstatat(descriptor, name, &status, AT_SYMLINK_NOFOLLOW) == 0 ? status.st_mode & S_IFMT : S_IFREG
             guard type == S_IFREG || type == S_IFDIR else {
-                takeLink(at: member, to: try? FileManager.default.destinationOfSymbolicLink(atPath: member.name))
+                processLink(at: member, to: try? FileManager.default.destinationOfSymbolicLink(atPath: member.name))
                 continue
             }
             let child = openat(descriptor, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
@@ -113,7 +113,7 @@ final class LogCollector {
                     "\(place.name) is a binary journal and was not read; export it with journalctl --file FILE -o json"
                 )
             }
-            return try take(try stream.asUTF8(), at: place, modified: modified, isNamed: isNamed)
+            return try process(try stream.asUTF8(), at: place, modified: modified, isNamed: isNamed)
         }
         guard layers < limits.layers else {
             throw LogError("it has more than \(limits.layers) layers of archives and compression")
@@ -131,7 +131,7 @@ final class LogCollector {
                 // A failure has been reported already, and recurs when the next header is read.
                 if layer == .zip { try? Unpacker.skip(contents) }
             } else if let target = member.linkTarget {
-                takeLink(at: inner, to: target)
+                processLink(at: inner, to: target)
             }
             try countUnpacked(0)
         }
@@ -147,7 +147,7 @@ final class LogCollector {
         }
     }
 
-    private func takeLink(at place: FilePlace, to target: String?) {
+    private func processLink(at place: FilePlace, to target: String?) {
         guard place.relativePath == "etc/localtime", let parts = target?.suffix(256).split(separator: "/"),
             let index = parts.lastIndex(of: "zoneinfo")
         else { return otherFileCount += 1 }
@@ -161,7 +161,7 @@ final class LogCollector {
         change(&homes[place.home, default: Home()])
     }
 
-    private func take(_ stream: ByteStream, at place: FilePlace, modified: Int, isNamed: Bool) throws(LogError) {
+    private func process(_ stream: ByteStream, at place: FilePlace, modified: Int, isNamed: Bool) throws(LogError) {
         func start() throws(LogError) -> String {
             String(decoding: try stream.peek(ByteStream.capacity), as: UTF8.self)
         }
@@ -190,11 +190,11 @@ final class LogCollector {
             }
             describeHome(of: place, size: stream.count) { $0.configuration = text }
         default:
-            try takeLines(of: stream, at: place, modified: modified, isNamed: isNamed)
+            try processLines(of: stream, at: place, modified: modified, isNamed: isNamed)
         }
     }
 
-    private func takeLines(of input: ByteStream, at place: FilePlace, modified: Int, isNamed: Bool) throws(LogError) {
+    private func processLines(of input: ByteStream, at place: FilePlace, modified: Int, isNamed: Bool) throws(LogError) {
         var reader = LogFileReader(place: place, modified: modified)
         var sections = SupportconfigSections()
         var isLog = false
@@ -224,11 +224,11 @@ final class LogCollector {
         if !isExpected, try input.peek(1) == [0] { return }
         while var line = try input.nextLine() {
             if reader.lineNumber == 0 { line = ByteStream.withoutMark(line) }
-            if sections.take(Cursor(line)) {
+            if sections.process(Cursor(line)) {
                 finish()
                 reader = LogFileReader(place: place, modified: modified, section: reader.lineNumber)
             }
-            let cost = reader.take(line, into: &streams)
+            let cost = reader.process(line, into: &streams)
             if cost > 0, !reserve(cost) { throw LogError(memoryAdvice) }
             if !isExpected, !isLog, !reader.hasLines, reader.lineNumber >= limits.probedLines { return }
         }

@@ -17,7 +17,7 @@ struct SupportconfigSections {
     }
 
     /// Returns whether the line begins a section.
-    mutating func take(_ line: Cursor) -> Bool {
+    mutating func process(_ line: Cursor) -> Bool {
         if line.starts(with: "#==[ ") {
             position = .title
             return true

@@ -68,10 +68,10 @@ struct LogFileReader {
     }
 
     /// Reads the next line.
-    mutating func take(_ bytes: UnsafeRawBufferPointer, into streams: inout [LogStream]) -> Int {
+    mutating func process(_ bytes: UnsafeRawBufferPointer, into streams: inout [LogStream]) -> Int {
         lineNumber += 1
-        guard let plain = PastedText.plain(Cursor(bytes)) else { return take(text: Cursor(bytes), into: &streams) }
-        return plain.withUnsafeBytes { take(text: Cursor($0), into: &streams) }
+        guard let plain = PastedText.plain(Cursor(bytes)) else { return process(text: Cursor(bytes), into: &streams) }
+        return plain.withUnsafeBytes { process(text: Cursor($0), into: &streams) }
     }
 
     /// Must be called after the last line.
@@ -81,7 +81,7 @@ struct LogFileReader {
         return cost
     }
 
-    private mutating func take(text: Cursor, into streams: inout [LogStream]) -> Int {
+    private mutating func process(text: Cursor, into streams: inout [LogStream]) -> Int {
         var text = text
         text.trimEnd()
         // The fields of a JSON entry may hold dates.
@@ -90,7 +90,7 @@ struct LogFileReader {
             openRecord = nil
             let cost = release(into: &streams)
             guard text.count <= PastedText.wrapColumns.upperBound, line.program.isOfCluster else {
-                return cost + take(line, number: lineNumber, boot: nil, into: &streams)
+                return cost + process(line, number: lineNumber, boot: nil, into: &streams)
             }
             held.append(contentsOf: text.bytes)
             heldLine = lineNumber
@@ -105,7 +105,7 @@ struct LogFileReader {
         }
         let cost = release(into: &streams)
         if text.starts(with: "{") { openRecord = Data() }
-        return cost + (openRecord == nil ? takeUndated(text, into: &streams) : takeJSON(text, into: &streams))
+        return cost + (openRecord == nil ? processUndated(text, into: &streams) : processJSON(text, into: &streams))
     }
 
     private mutating func release(into streams: inout [LogStream]) -> Int {
@@ -113,14 +113,14 @@ struct LogFileReader {
         var bytes: [UInt8] = []
         swap(&bytes, &held)
         let cost = bytes.withUnsafeBytes {
-            LogLine(Cursor($0)).map { take($0, number: heldLine, boot: nil, into: &streams) }
+            LogLine(Cursor($0)).map { process($0, number: heldLine, boot: nil, into: &streams) }
         }
         bytes.removeAll(keepingCapacity: true)
         swap(&bytes, &held)
         return cost ?? 0
     }
 
-    private mutating func takeJSON(_ text: Cursor, into streams: inout [LogStream]) -> Int {
+    private mutating func processJSON(_ text: Cursor, into streams: inout [LogStream]) -> Int {
         let count = openRecord?.count ?? 0
         openRecord?.append(contentsOf: text.bytes)
         let isComplete = count == 0 ? !text.equals("{") : text.starts(with: "}") || count > ByteStream.capacity
@@ -130,18 +130,18 @@ struct LogFileReader {
             damagedRecords += 1
             return 0
         }
-        return record.withLine { take($0, number: lineNumber, boot: record.boot, into: &streams) }
+        return record.withLine { process($0, number: lineNumber, boot: record.boot, into: &streams) }
     }
 
     private static let bootMarkers = ["-- Boot ", "-- Reboot "].map { Array($0.utf8) }
 
-    private mutating func takeUndated(_ text: Cursor, into streams: inout [LogStream]) -> Int {
+    private mutating func processUndated(_ text: Cursor, into streams: inout [LogStream]) -> Int {
         if Self.bootMarkers.contains(where: { text.offset(of: $0) != nil }) {
             followsBootMarker = true
         } else if text.starts(with: "corosync: "), let time = previousTime, current?.host.isEmpty == true {
             // A failed assertion goes to standard error, without a time.
             let line = LogLine(time: time, host: text.prefix(0), program: .corosync, message: text)
-            return take(line, number: lineNumber, boot: nil, into: &streams)
+            return process(line, number: lineNumber, boot: nil, into: &streams)
         } else if !text.isEmpty {
             counts.unreadable += 1
             if LogLine.subsystem(in: text) != nil, MessageRule.read(text, of: .corosync).isKnown { undatedLines += 1 }
@@ -149,7 +149,7 @@ struct LogFileReader {
         return 0
     }
 
-    private mutating func take(_ line: LogLine, number: Int, boot: String?, into streams: inout [LogStream]) -> Int {
+    private mutating func process(_ line: LogLine, number: Int, boot: String?, into streams: inout [LogStream]) -> Int {
         counts[line.program.source] += 1
         let time = line.time.countingYears(after: previousTime)
         previousTime = time
@@ -190,7 +190,7 @@ struct LogFileReader {
         }
         for kind in reading.kinds {
             switch writers[writer].repeats.judge(kind, at: time) {
-            case .news:
+            case .keep:
                 let text = reading.text.prefix(Self.textLimit).text
                 cost += streams[stream].add(LogStream.Entry(time: time, line: number, text: text, kind: kind))
             case .flood: floodLines += 1

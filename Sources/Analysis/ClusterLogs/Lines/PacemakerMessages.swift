@@ -155,9 +155,9 @@ extension MessageRule {
     /// meant for a node log errors in every probe.
     private static func resource(inOutput prefix: String) -> String? {
         let key = prefix.prefix { !":[@ ".contains($0) }
-        guard !key.hasSuffix("_monitor_0"), case .pacemaker(let news)? = result(key: String(key), on: nil, "error")
+        guard !key.hasSuffix("_monitor_0"), case .pacemaker(let pacemakerEvent)? = result(key: String(key), on: nil, "error")
         else { return nil }
-        return news.resource
+        return pacemakerEvent.resource
     }
 
     /// `key` is `RESOURCE_ACTION_INTERVAL`. A monitor with the interval 0 is a probe.

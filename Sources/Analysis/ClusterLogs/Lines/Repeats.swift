@@ -1,7 +1,7 @@
 /// Limits the messages that one host logs repeatedly, so that they do not crowd out the events that matter.
 struct Repeats {
     enum Verdict {
-        case news
+        case keep
         /// The line adds nothing to an earlier line.
         case redundant
         /// The line was dropped at a limit, which must be reported to the user.
@@ -46,8 +46,8 @@ struct Repeats {
             return compare(kind, about: .kind(kind), at: time, within: .max)
         case .unrecognised:
             unrecognised += 1
-            return unrecognised <= Self.unrecognisedLimit ? .news : .redundant
-        default: return .news
+            return unrecognised <= Self.unrecognisedLimit ? .keep : .redundant
+        default: return .keep
         }
     }
 
@@ -60,7 +60,7 @@ struct Repeats {
         }
         if latest.count >= Self.tableLimit { latest.removeAll() }
         latest[subject] = (kind, time)
-        return .news
+        return .keep
     }
 
     private mutating func count(_ kind: LogEvent.Kind, at time: Int64) -> Verdict {
@@ -69,6 +69,6 @@ struct Repeats {
             floodCounts = [:]
         }
         if floodCounts.count < Self.tableLimit { floodCounts[kind, default: 0] += 1 }
-        return floodCounts[kind, default: .max] > Self.floodLimit ? .flood : .news
+        return floodCounts[kind, default: .max] > Self.floodLimit ? .flood : .keep
     }
 }

@@ -170,7 +170,7 @@ struct TimelineBuilder {
             let stream = streams[index]
             let stamps = [stream.first] + stream.entries.map(\.time) + [stream.last]
             let times = self.times(of: stamps, firstYear: firstYear(of: stream), in: zone ?? .utc)
-            let match = zones.take(
+            let match = zones.process(
                 zip(stream.entries, times.dropFirst()).map { ($0.text, $1) },
                 isFixed: stream.last.offset != nil
             )

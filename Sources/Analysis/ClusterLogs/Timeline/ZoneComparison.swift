@@ -12,7 +12,7 @@ struct ZoneComparison {
 
     /// Adds the messages of a file, and compares them with the earlier files. `isFixed` means that the file has UTC
     /// offsets.
-    mutating func take(_ messages: [(text: String, time: Int64)], isFixed: Bool) -> Match? {
+    mutating func process(_ messages: [(text: String, time: Int64)], isFixed: Bool) -> Match? {
         let once = Dictionary(grouping: messages, by: \.text).compactMapValues { $0.count == 1 ? $0[0].time : nil }
         var votes: [Int64: (count: Int, isFixed: Bool)] = [:]
         var shared = 0

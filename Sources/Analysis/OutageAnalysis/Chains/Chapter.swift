@@ -87,12 +87,12 @@ public struct ChapterPackets {
     var isIncomplete: Bool { cuts.count >= Self.limit }
 
     /// Processes the next packet, as `CaptureAnalysis.process` does.
-    public mutating func take(_ packet: Dissection, frame: CapturedPacket? = nil) {
+    public mutating func process(_ packet: Dissection, frame: CapturedPacket? = nil) {
         while parts.count <= cuts.count, packet.time > cuts[parts.count - 1] {
             guard parts.count < Self.limit else { return }
             parts.append(parts[0].withoutEvidence)
         }
-        parts[parts.count - 1].take(packet, frame: frame)
+        parts[parts.count - 1].process(packet, frame: frame)
     }
 }
 
@@ -103,9 +103,9 @@ struct ChapterSplitter {
     private var packets: ArraySlice<CaptureAnalysis>
     private var events: ArraySlice<LogEvent>
     /// The latest lines by which each host's transport, members and quorum device are known.
-    private var standing: [Standing: LogEvent] = [:]
+    private var latestStateLines: [StateKey: LogEvent] = [:]
 
-    private struct Standing: Hashable {
+    private struct StateKey: Hashable {
         enum Subject {
             case transport, members, quorumDevice
         }
@@ -132,8 +132,8 @@ struct ChapterSplitter {
         events = events.dropFirst(own.count)
 
         let absent = Set(chapter.absences.map(\.host))
-        standing = standing.filter { !absent.contains($0.key.host) }
-        var carried = standing.values.sorted { ($0.file, $0.line) < ($1.file, $1.line) }
+        latestStateLines = latestStateLines.filter { !absent.contains($0.key.host) }
+        var carried = latestStateLines.values.sorted { ($0.file, $0.line) < ($1.file, $1.line) }
         for index in carried.indices { carried[index].time = from }
         part.log = ClusterLog(events: carried + own)
         // Only a line within the chapter shows that a host was still logging in it.
@@ -145,10 +145,10 @@ struct ChapterSplitter {
         }
         for event in own {
             switch event.kind {
-            case .transport: standing[Standing(host: roster[event], subject: .transport)] = event
-            case .members: standing[Standing(host: roster[event], subject: .members)] = event
-            case .quorumDeviceAwaited: standing[Standing(host: roster[event], subject: .quorumDevice)] = event
-            case .stopping, .crashed, .exited, .booted: standing[Standing(host: roster[event], subject: .members)] = nil
+            case .transport: latestStateLines[StateKey(host: roster[event], subject: .transport)] = event
+            case .members: latestStateLines[StateKey(host: roster[event], subject: .members)] = event
+            case .quorumDeviceAwaited: latestStateLines[StateKey(host: roster[event], subject: .quorumDevice)] = event
+            case .stopping, .crashed, .exited, .booted: latestStateLines[StateKey(host: roster[event], subject: .members)] = nil
             default: break
             }
         }

@@ -47,7 +47,7 @@ struct FenceHistory {
                 reports += view.members.map { ($0, Sighting(view.moment), .joined) }
             }
         }
-        for report in reports.sorted(by: { $0.sighting.time < $1.sighting.time }) { take(report) }
+        for report in reports.sorted(by: { $0.sighting.time < $1.sighting.time }) { process(report) }
         findRaces()
         for index in fences.indices { fences[index].reset = reset(by: fences[index]) }
         if analysis.log.events.isEmpty {
@@ -118,7 +118,7 @@ struct FenceHistory {
         return reports
     }
 
-    private mutating func take(_ report: Report) {
+    private mutating func process(_ report: Report) {
         let (target, sighting, step) = report
         switch step {
         case .lost: lost.insert(target)

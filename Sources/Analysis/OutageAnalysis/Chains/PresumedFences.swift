@@ -65,7 +65,7 @@ struct PresumedFences {
     }
 
     private func closedPort(of address: IPAddress, after time: Int64) -> Int64? {
-        analysis.network.complaints.filter { $0.key.failure == .portUnreachable && $0.key.destination == address }
+        analysis.network.icmpErrors.filter { $0.key.failure == .portUnreachable && $0.key.destination == address }
             .compactMap { $0.value.all.from(time, by: \.first.time).first?.first.time }.min()
     }
 }

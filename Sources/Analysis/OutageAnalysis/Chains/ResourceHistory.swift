@@ -89,34 +89,34 @@ struct ResourceHistory {
         var resets = fences.filter { $0.reset != nil }.sorted { $0.reset ?? 0 < $1.reset ?? 0 }[...]
         for event in log.events {
             while let fence = resets.first, fence.reset ?? 0 < event.time {
-                takeReset(resets.removeFirst(), before: event)
+                processReset(resets.removeFirst(), before: event)
             }
-            if case .pacemaker(let news) = event.kind { take(news, event) }
+            if case .pacemaker(let pacemakerEvent) = event.kind { process(pacemakerEvent, event) }
         }
     }
 
     func isFenceDevice(_ resource: String) -> Bool { devices.contains(resource) }
 
-    private mutating func take(_ news: PacemakerEvent, _ event: LogEvent) {
-        switch news {
+    private mutating func process(_ pacemakerEvent: PacemakerEvent, _ event: LogEvent) {
+        switch pacemakerEvent {
         case .result(let operation):
             let host = operation.node.map { roster[name: $0] } ?? roster[event]
             if operation.outcome == .succeeded {
-                takeSuccess(operation, on: host, event)
+                processSuccess(operation, on: host, event)
             } else {
-                takeFailure(Failure(operation: operation, host: host, event: event), isRecalled: false)
+                processFailure(Failure(operation: operation, host: host, event: event), isRecalled: false)
             }
         case .recordedFailure(let operation, let isOld):
             let host = operation.node.map { roster[name: $0] } ?? roster[event]
-            takeFailure(
+            processFailure(
                 Failure(operation: operation, host: host, event: event, isOld: isOld ?? false),
                 isRecalled: true
             )
-        case .planned(let plan): takePlan(plan, event)
+        case .planned(let plan): processPlan(plan, event)
         case .thresholdReached(let resource, _), .cannotRunAnywhere(let resource):
             guard let index = openOutages[Instance(resource: resource, host: nil)] else { return }
             outages[index].plans.append(event)
-            if case .cannotRunAnywhere = news { outages[index].isGivenUp = true }
+            if case .cannotRunAnywhere = pacemakerEvent { outages[index].isGivenUp = true }
         case .peer(let name, let isMember):
             if isMember {
                 lost.remove([roster[event], roster[name: name]])
@@ -127,7 +127,7 @@ struct ResourceHistory {
         }
     }
 
-    private mutating func takeSuccess(_ operation: PacemakerEvent.Operation, on host: Host, _ event: LogEvent) {
+    private mutating func processSuccess(_ operation: PacemakerEvent.Operation, on host: Host, _ event: LogEvent) {
         let resource = operation.resource
         let whole = Instance(resource: resource, host: nil)
         let instance = Instance(resource: resource, host: host)
@@ -164,7 +164,7 @@ struct ResourceHistory {
 
     private var migrating: Set<Instance> = []
 
-    private mutating func takeFailure(_ failure: Failure, isRecalled: Bool) {
+    private mutating func processFailure(_ failure: Failure, isRecalled: Bool) {
         let operation = failure.operation
         let instance = Instance(resource: operation.resource, host: failure.host)
         if let index = latestFailures[instance]?[operation.action] {
@@ -193,7 +193,7 @@ struct ResourceHistory {
         open(operation.resource, on: failure.host, .failed, failure.event, isPromoted: isPromoted)
     }
 
-    private mutating func takePlan(_ plan: PacemakerEvent.Plan, _ event: LogEvent) {
+    private mutating func processPlan(_ plan: PacemakerEvent.Plan, _ event: LogEvent) {
         let host = roster[name: plan.node]
         // The loser of a split makes plans too, which are never carried out.
         guard !plan.isBlocked, host == roster[event] || !isBeingFenced(roster[event], at: event.time) else { return }
@@ -216,7 +216,7 @@ struct ResourceHistory {
         return next > 0 && time <= min(fences[next - 1].last + Self.sameFailure, fences[next - 1].rejoin ?? .max)
     }
 
-    private mutating func takeReset(_ fence: Fence, before event: LogEvent) {
+    private mutating func processReset(_ fence: Fence, before event: LogEvent) {
         var reset = fence.decision?.event ?? event
         reset.time = fence.reset ?? event.time
         for instance in openRuns.keys.filter({ $0.host == fence.target }).sorted(by: { $0.resource < $1.resource }) {

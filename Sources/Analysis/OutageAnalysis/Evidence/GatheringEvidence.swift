@@ -7,7 +7,7 @@ struct GatheringEvidence {
     private let timeouts: Timeouts
     private let end: Moment
     /// Each host's long gatherings, on whichever link.
-    private var gatherings: [Host: [Spell]] = [:]
+    private var gatherings: [Host: [Period]] = [:]
 
     /// A gathering has to overlap a silence by this much to be missed.
     private static let overlap = TrafficWatch.longGathering + 400 * Span.millisecond
@@ -20,14 +20,14 @@ struct GatheringEvidence {
         end = analysis.recording.last ?? Moment(time: 0)
         for (host, senders) in Dictionary(grouping: analysis.traffic.senders, by: { roster[$0.address] }) {
             let long = senders.flatMap(\.gatherings.all).filter { $0.duration >= TrafficWatch.longGathering }
-            for spell in long.sorted(by: { $0.first.frame < $1.first.frame }) {
-                guard let last = gatherings[host]?.last, spell.first.time < last.last.time - Threshold.sameGathering
+            for period in long.sorted(by: { $0.first.frame < $1.first.frame }) {
+                guard let last = gatherings[host]?.last, period.first.time < last.last.time - Threshold.sameGathering
                 else {
-                    gatherings[host, default: []].append(spell)
+                    gatherings[host, default: []].append(period)
                     continue
                 }
-                if spell.last.time > last.last.time, let count = gatherings[host]?.count {
-                    gatherings[host]?[count - 1].last = spell.last
+                if period.last.time > last.last.time, let count = gatherings[host]?.count {
+                    gatherings[host]?[count - 1].last = period.last
                 }
             }
         }
@@ -35,21 +35,21 @@ struct GatheringEvidence {
 
     private var recorder: Host? { roster.recorders.min() }
 
-    private func gatherings(of host: Host, _ from: Int64, _ until: Int64) -> [Spell] {
+    private func gatherings(of host: Host, _ from: Int64, _ until: Int64) -> [Period] {
         (gatherings[host] ?? []).overlapping(from, until).filter {
             min($0.last.time, until) - max($0.first.time, from) >= Self.overlap
         }
     }
 
     /// The other hosts that sent joins at that time too.
-    private func company(of host: Host, in spell: Spell) -> Set<Host> {
-        let (from, until) = (spell.first.time + Threshold.edge, spell.last.time - Threshold.edge)
+    private func gatheringPeers(of host: Host, in period: Period) -> Set<Host> {
+        let (from, until) = (period.first.time + Threshold.edge, period.last.time - Threshold.edge)
         return Set(gatherings.filter { $0.key != host && !$0.value.overlapping(from, until).isEmpty }.keys)
     }
 
     /// The long gather phases in which `host` would have been seen. A capture on one node is complete only for that
     /// node's view of its peers.
-    func missed(by host: Host, _ from: Int64, _ until: Int64) -> [Spell] {
+    func missed(by host: Host, _ from: Int64, _ until: Int64) -> [Period] {
         gatherings.keys.filter {
             $0 != host && (roster.recorders.isEmpty || !roster.recorders.isDisjoint(with: [host, $0]))
         }
@@ -61,9 +61,9 @@ struct GatheringEvidence {
         gatherings.keys.contains { !gatherings(of: $0, moment.time, moment.time + Threshold.stillGathering).isEmpty }
     }
 
-    /// Whether `host` gathered for long during `spell`.
-    func hasGathered(_ host: Host, during spell: Spell) -> Bool {
-        !gatherings(of: host, spell.first.time, spell.last.time).isEmpty
+    /// Whether `host` gathered for long during `period`.
+    func hasGathered(_ host: Host, during period: Period) -> Bool {
+        !gatherings(of: host, period.first.time, period.last.time).isEmpty
     }
 
     func add(to evidence: inout Evidence) {
@@ -77,7 +77,7 @@ struct GatheringEvidence {
         where run.count > 1 || run[0].duration >= timeouts.overlongRound {
             let extent = run.count > 1 ? "\(run.count) times" : "for \(Wording.duration(run[0].duration))"
             let text = "the ring gathered \(extent), although \(wording.host(recorder)) heard all other nodes"
-            guard others.isSubset(of: run.flatMap { company(of: recorder, in: $0) }) else { continue }
+            guard others.isSubset(of: run.flatMap { gatheringPeers(of: recorder, in: $0) }) else { continue }
             let unrest = Observation(
                 .reformed,
                 others.count == 2 ? others.sorted() : [],
@@ -118,7 +118,7 @@ struct GatheringEvidence {
 
     /// The hosts that announce a ring of their own while the recorder gathers, and since when. They do not hear the
     /// recorder.
-    private func aloofHosts(of recorder: Host) -> [(host: Host, since: Moment)] {
+    private func hostsInOtherRings(of recorder: Host) -> [(host: Host, since: Moment)] {
         // A host that cannot read the recorder's packets is no evidence about the network.
         let own = protection(of: recorder)
         return roster.members.subtracting([recorder]).sorted().compactMap { host in
@@ -140,7 +140,7 @@ struct GatheringEvidence {
 
     /// If no other node answers the recorder either, it is the recorder that is not heard.
     private func addUnansweredJoins(of recorder: Host, to evidence: inout Evidence) {
-        var unanswering = aloofHosts(of: recorder)
+        var unanswering = hostsInOtherRings(of: recorder)
         let others = roster.members.subtracting([recorder]).sorted()
         if let since = unanswering.map(\.since).min(by: { $0.time < $1.time }), others.count > 1 {
             let later = since.time + Threshold.joinsUnderWay
@@ -169,7 +169,7 @@ struct GatheringEvidence {
 
     /// Whether other nodes still hear a host that stays silent here: one observation if they do or may, and none if
     /// they do not.
-    func reach(of host: Host, silentSince before: Moment?, onset: Moment, pings: Spell?) -> [Observation] {
+    func reach(of host: Host, silentSince before: Moment?, onset: Moment, pings: Period?) -> [Observation] {
         guard roster.members.count > 2, let recorder, recorder != host else { return [] }
         // The representative of another ring may send only every few seconds.
         guard analysis.usesKnet || end.time - (before?.time ?? 0) >= timeouts.idleRotation else { return [] }
@@ -190,7 +190,7 @@ struct GatheringEvidence {
                 && roster[analysis.traffic.senders[$0.sender].address] == recorder
         }
         guard let last = rounds.last, isGathering || !hasToken else { return [] }
-        let isDeserted = company(of: recorder, in: last).isEmpty && !analysis.usesKnet
+        let isDeserted = gatheringPeers(of: recorder, in: last).isEmpty && !analysis.usesKnet
         guard !isDeserted || analysis.tokens.count == 0 else { return [] }
         let text =
             "the ring had not come to rest when the recording ended, "
@@ -209,14 +209,14 @@ struct GatheringEvidence {
     }
 
     /// Once a node has been dropped, only its own packets make the ring gather again.
-    private func unrest(_ rounds: [Spell], without host: Host, since before: Moment?) -> String? {
+    private func unrest(_ rounds: [Period], without host: Host, since before: Moment?) -> String? {
         guard let recorder, let first = rounds.first else { return nil }
         let conclusion = "so other nodes still hear \(wording.host(host))"
         let others = roster.members.subtracting([recorder, host])
         // A gathering that a further node misses has a reason of its own.
-        let partners = company(of: recorder, in: first).subtracting([host])
+        let partners = gatheringPeers(of: recorder, in: first).subtracting([host])
         let repeats = rounds.dropFirst().count { round in
-            let present = company(of: recorder, in: round).subtracting([host])
+            let present = gatheringPeers(of: recorder, in: round).subtracting([host])
             return !present.isEmpty && present.isSuperset(of: partners)
                 || analysis.usesKnet && arePinging(others, at: round.last)
         }
@@ -248,10 +248,10 @@ struct GatheringEvidence {
     }
 
     /// Describes the membership, in readable rings, of a host that is silent here.
-    private func membership(of host: Host, _ rounds: [Spell], since before: Moment?, pings: Spell?) -> String? {
+    private func membership(of host: Host, _ rounds: [Period], since before: Moment?, pings: Period?) -> String? {
         let name = wording.host(host)
         if let node = host.node, let change = analysis.membership.changes.all.last, !change.members.contains(node),
-            analysis.membership.standings.values.contains(where: {
+            analysis.membership.nodeStates.values.contains(where: {
                 $0.joins?.first.time ?? 0 > change.moment.time && $0.proposal.contains(node)
             })
         {
@@ -295,11 +295,11 @@ struct GatheringEvidence {
 }
 
 private enum Threshold {
-    /// Spells of one host that overlap by more than this are one gathering, seen on two links.
+    /// Periods of one host that overlap by more than this are one gathering, seen on two links.
     static let sameGathering = 500 * Span.millisecond
     /// Nodes begin and end one gathering within this time of each other.
     static let edge = 250 * Span.millisecond
-    /// A gathering that goes on shows a long spell of joins within this time.
+    /// A gathering that goes on shows a long run of joins within this time.
     static let stillGathering = 3 * Span.second
     /// Joins and tokens within this time of a break were sent before it.
     static let joinsUnderWay = 500 * Span.millisecond

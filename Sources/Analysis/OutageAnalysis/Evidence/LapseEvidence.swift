@@ -22,22 +22,22 @@ struct LapseEvidence {
         let slow = evidence.observations.filter { $0.sign == .rotationsSlow }
         for (host, own) in Dictionary(grouping: lapses, by: { roster[$0.address] }).sorted(by: { $0.key < $1.key }) {
             let (name, isRecorder) = (wording.host(host), roster.recorders.contains(host))
-            for spell in own.runs({ $1.tokens.first.time - $0[$0.count - 1].end.time < Threshold.sameSpell }) {
-                let (from, until) = (spell[0].tokens.first, spell[spell.count - 1].end)
+            for period in own.runs({ $1.tokens.first.time - $0[$0.count - 1].end.time < Threshold.samePeriod }) {
+                let (from, until) = (period[0].tokens.first, period[period.count - 1].end)
                 // Another node's resends can get lost too.
                 guard isRecorder || losses.from(from.time, by: \.until).first?.from ?? .max > until.time else {
                     continue
                 }
                 // Over a slow link, a token that the representative holds is resent every time.
                 guard slow.from(from.time, by: \.until).first?.from ?? .max > until.time else { continue }
-                if spell.count >= 3 {
-                    let text = "\(name) sent nothing while the token was being resent, \(spell.count) times"
+                if period.count >= 3 {
+                    let text = "\(name) sent nothing while the token was being resent, \(period.count) times"
                     evidence.observations.append(
                         Observation(isRecorder ? .heldToken : .rotationsErratic, [host], from: from, until: until, text)
                     )
                     continue
                 }
-                for lapse in spell where lapse.tokens.count >= 3 && lapse.tokens.duration >= DaemonTime.longStall {
+                for lapse in period where lapse.tokens.count >= 3 && lapse.tokens.duration >= DaemonTime.longStall {
                     let duration = Wording.duration(lapse.end.time - lapse.tokens.first.time)
                     let text = "\(name) sent nothing for \(duration), while the token was being resent"
                     let pause = Observation(
@@ -56,5 +56,5 @@ struct LapseEvidence {
 
 private enum Threshold {
     /// Lapses with less than this between them belong to one overload.
-    static let sameSpell = 10 * Span.second
+    static let samePeriod = 10 * Span.second
 }

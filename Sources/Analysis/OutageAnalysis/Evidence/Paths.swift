@@ -7,12 +7,12 @@ extension CaptureAnalysis {
 
     var usesKnet: Bool {
         traffic.senders.contains {
-            $0.profile?.transport == .knet && ($0.profile?.protection != .locked || traffic.lockedIsKnet)
+            $0.profile?.transport == .knet && ($0.profile?.protection != .unreadable || traffic.unreadableIsKnet)
         }
     }
 
     /// When each host repeated ARP requests that a member had answered.
-    func unheardReplies(_ roster: Roster) -> [Host: [Spell]] {
+    func unheardReplies(_ roster: Roster) -> [Host: [Period]] {
         let repeats = network.arp.repeats.filter { traffic.knows($0.key.source) && traffic.knows($0.key.destination) }
         return Dictionary(grouping: repeats) { roster[$0.key.source] }.mapValues {
             $0.flatMap(\.value.all).filter { $0.count >= 2 }.sorted { $0.last.time < $1.last.time }
@@ -21,7 +21,7 @@ extension CaptureAnalysis {
 
     /// The pings that are readable, and otherwise those guessed from the end of the link at which they were recorded.
     func usableLinks(_ roster: Roster) -> [TrafficWatch.Route: LinkWatch.Counts] {
-        let allowsGuesses = traffic.lockedIsKnet
+        let allowsGuesses = traffic.unreadableIsKnet
         func trust(_ link: LinkWatch.Link) -> Int {
             guard let viewer = link.viewer else { return 3 }
             return !allowsGuesses

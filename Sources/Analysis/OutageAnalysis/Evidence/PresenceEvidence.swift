@@ -14,13 +14,13 @@ struct PresenceEvidence {
     private let timeouts: Timeouts
     private let end: Moment
     private let gaps: [IPAddress: [TrafficWatch.Gap]]
-    private let complaints: [IPAddress: [(key: NetworkWatch.Complaint, value: Bounded<Spell>)]]
+    private let icmpErrors: [IPAddress: [(key: NetworkWatch.ICMPError, value: Bounded<Period>)]]
     private let gatherings: GatheringEvidence
     private let redundancy: RedundantRingEvidence
     private let stalls: [(from: Moment, to: Moment)]
     /// Whether the hosts of the first link disagree about the port.
     private let hasSeveralPorts: Bool
-    private let unheardReplies: [Host: [Spell]]
+    private let unheardReplies: [Host: [Period]]
     /// The hosts that each host exchanges packets with.
     private var partners: [Host: Set<Host>] = [:]
 
@@ -28,7 +28,7 @@ struct PresenceEvidence {
     static let silentPings = 3
     private static let silence = 1400 * Span.millisecond
 
-    private static func isBreak(_ pings: Spell) -> Bool { pings.count >= silentPings && pings.duration >= silence }
+    private static func isBreak(_ pings: Period) -> Bool { pings.count >= silentPings && pings.duration >= silence }
 
     init(_ analysis: CaptureAnalysis, _ roster: Roster, _ wording: Wording, _ timeouts: Timeouts) {
         self.analysis = analysis
@@ -37,7 +37,7 @@ struct PresenceEvidence {
         self.timeouts = timeouts
         end = analysis.recording.last ?? Moment(time: 0)
         gaps = Dictionary(uniqueKeysWithValues: analysis.traffic.senders.map { ($0.address, $0.gaps) })
-        complaints = Dictionary(grouping: analysis.network.complaints, by: \.key.destination)
+        icmpErrors = Dictionary(grouping: analysis.network.icmpErrors, by: \.key.destination)
         gatherings = GatheringEvidence(analysis, roster, wording, timeouts)
         redundancy = RedundantRingEvidence(analysis: analysis, roster: roster, wording: wording, gaps: gaps)
         stalls = analysis.rotations.stalls
@@ -62,7 +62,7 @@ struct PresenceEvidence {
 
     func add(to evidence: inout Evidence) {
         for (host, others) in partners { evidence.visiblePairs.formUnion(others.map { Pair(host, $0) }) }
-        let hasPings = analysis.traffic.lockedIsKnet || analysis.recording.encrypted == 0
+        let hasPings = analysis.traffic.unreadableIsKnet || analysis.recording.encrypted == 0
         for sender in analysis.traffic.senders {
             for gap in gaps[sender.address] ?? [] { add(gap, of: sender, hasPings: hasPings, to: &evidence) }
         }
@@ -78,7 +78,7 @@ struct PresenceEvidence {
     // MARK: Silence
 
     private func errors(_ failure: ICMPMessage.Failure, about address: IPAddress, _ from: Int64, _ until: Int64)
-        -> [Spell]
+        -> [Period]
     {
         // An error for a port that the host is not configured to use is no evidence about its daemon.
         let profile = analysis.traffic[address]?.profile
@@ -88,7 +88,7 @@ struct PresenceEvidence {
             return profile.port == port
                 || from <= start && start > (analysis.recording.first?.time ?? 0) + Threshold.lateStart
         }
-        return (complaints[address] ?? []).filter {
+        return (icmpErrors[address] ?? []).filter {
             $0.key.failure == failure && (!hasSeveralPorts || failure != .portUnreachable || isItsPort($0.key.port))
         }.flatMap { $0.value.all.overlapping(from, until) }
             .sorted { $0.first.frame < $1.first.frame }
@@ -112,7 +112,7 @@ struct PresenceEvidence {
         let hasQueue =
             hasPings && until.time - from.time >= DaemonTime.longStall
             && gap.queuedAnswers >= max(2, (gap.pings?.count ?? 0) / 2)
-            && (sender.profile?.protection != .locked || gap.pings?.duration ?? 0 >= Threshold.queuedPings)
+            && (sender.profile?.protection != .unreadable || gap.pings?.duration ?? 0 >= Threshold.queuedPings)
         let ignored = gap.before == nil && gap.after == nil ? firstIgnoredPacket(to: sender.address) : nil
         let signs: [Moment?] = [
             pings?.first, refusals.first?.first, unreachable.first?.first, missed.first?.first,
@@ -214,7 +214,7 @@ struct PresenceEvidence {
             } else {
                 note(.portClosed, refusal, "\(text), so the host was up")
             }
-        } else if (complaints[sender.address] ?? []).allSatisfy({ $0.key.failure != .prohibited }),
+        } else if (icmpErrors[sender.address] ?? []).allSatisfy({ $0.key.failure != .prohibited }),
             isAskedByUnicast(pings, missed) || ignored != nil || isSentTo(sender.address, in: gap)
                 || (gap.before != nil && !missed.isEmpty && getsEveryToken(host))
         {
@@ -226,7 +226,7 @@ struct PresenceEvidence {
             )
         }
         if refusals.isEmpty,
-            let sign = signOfLife(
+            let sign = nonClusterPacket(
                 of: sender.address,
                 onset.time + Threshold.lastPackets,
                 until.time - Threshold.bootTraffic * (gap.after == nil ? 0 : 1)
@@ -244,7 +244,7 @@ struct PresenceEvidence {
         // A burst can be chance. It needs the closed port to confirm it, or the absence of a gathering that would have
         // been seen.
         let mayHaveLeft = missed.isEmpty && (hasClosedAtOnce || (refusals.isEmpty && wouldSeeGathering(for: host)))
-        if sender.profile?.protection == .locked, let before = gap.before, mayHaveLeft,
+        if sender.profile?.protection == .unreadable, let before = gap.before, mayHaveLeft,
             let burst = reconfiguration(around: before)
         {
             note(
@@ -252,7 +252,7 @@ struct PresenceEvidence {
                 burst,
                 "packet sizes show a new ring right after the last packet of \(name), without a timeout"
             )
-        } else if sender.profile?.protection == .locked, gap.before != nil, hasClosedAtOnce, missed.isEmpty {
+        } else if sender.profile?.protection == .unreadable, gap.before != nil, hasClosedAtOnce, missed.isEmpty {
             if wouldSeeGathering(for: host) {
                 note(.unmissed, nil, "the ring did not gather for long, as it does to wait for a node that has crashed")
             } else if gap.after != nil || mayHaveSentLeave(host, at: from) {
@@ -277,7 +277,7 @@ struct PresenceEvidence {
     /// stay distinguishes this from a clean stop.
     private func addBriefVisits(to evidence: inout Evidence) {
         for sender in analysis.traffic.senders
-        where sender.profile?.protection == .locked && roster.link(of: sender.address) == 0 {
+        where sender.profile?.protection == .unreadable && roster.link(of: sender.address) == 0 {
             let host = roster[sender.address]
             guard let last = sender.last, end.time - last.time >= TrafficWatch.longGap,
                 roster.recorders.contains(host)
@@ -314,11 +314,11 @@ struct PresenceEvidence {
     private func mayHaveSentLeave(_ host: Host, at last: Moment) -> Bool {
         guard analysis.usesKnet else { return true }
         let routes = analysis.traffic.routes.filter { roster[$0.key.source] == host && roster.isVisible($0.key) }
-        let told = routes.filter {
+        let notified = routes.filter {
             let flow = analysis.traffic.flows[$0.value]
             return max(flow.lastMessage, roster.members.count > 4 ? flow.lastData : 0) > last.time - DaemonTime.reaction
         }
-        return Set(told.keys.map { roster[$0.destination] }).count >= (roster.members.count > 4 ? 2 : 1)
+        return Set(notified.keys.map { roster[$0.destination] }).count >= (roster.members.count > 4 ? 2 : 1)
     }
 
     /// Whether a recorder still gets the token from another host when the recording ends.
@@ -364,7 +364,7 @@ struct PresenceEvidence {
 
     /// Only a packet to the host's own address draws an ICMP error. With multicast that is the token, which one
     /// neighbour sends.
-    private func isAskedByUnicast(_ pings: Spell?, _ gatherings: [Spell]) -> Bool {
+    private func isAskedByUnicast(_ pings: Period?, _ gatherings: [Period]) -> Bool {
         pings != nil || (!gatherings.isEmpty && !analysis.usesMulticast)
     }
 
@@ -396,10 +396,10 @@ struct PresenceEvidence {
         gap(of: address, from: time, until: time)?.pings.map(Self.isBreak) ?? false
     }
 
-    private func signOfLife(of address: IPAddress, _ from: Int64, _ until: Int64) -> Moment? {
+    private func nonClusterPacket(of address: IPAddress, _ from: Int64, _ until: Int64) -> Moment? {
         guard from < until else { return nil }
         return analysis.inputs.indices.lazy.compactMap {
-            analysis.network.stations[NetworkWatch.Place(input: $0, address: address)]?.signsOfLife.all.overlapping(
+            analysis.network.stations[NetworkWatch.Place(input: $0, address: address)]?.otherTraffic.all.overlapping(
                 from,
                 until
             ).first?.last
@@ -439,7 +439,7 @@ struct PresenceEvidence {
         let newcomers = next.map { $0.departures.isEmpty ? $0.joined.map(Host.node) : [] } ?? []
         return starts.contains { Host.node($0.node) != roster[address] }
             || !newcomers.isEmpty && !newcomers.contains(roster[address])
-            || complaints.keys.contains {
+            || icmpErrors.keys.contains {
                 roster[$0] != roster[address] && !errors(.portUnreachable, about: $0, from, until).isEmpty
             }
     }
@@ -531,28 +531,28 @@ struct PresenceEvidence {
     }
 
     private func addRejections(to evidence: inout Evidence) {
-        for (complaint, spells) in complaints.values.joined() {
-            let path = "from \(complaint.source) to \(complaint.destination):\(complaint.port)"
-            let hosts = [roster[complaint.destination]]
-            let route = TrafficWatch.Route(source: complaint.source, destination: complaint.destination)
+        for (icmpError, periods) in icmpErrors.values.joined() {
+            let path = "from \(icmpError.source) to \(icmpError.destination):\(icmpError.port)"
+            let hosts = [roster[icmpError.destination]]
+            let route = TrafficWatch.Route(source: icmpError.source, destination: icmpError.destination)
             let lastSent =
                 analysis.traffic.routes[route].map { analysis.traffic.flows[$0].packets.last.time } ?? end.time
-            for spell in spells.all {
-                if complaint.failure == .prohibited {
-                    let text = "\(complaint.reporter) rejected packets \(path) as administratively prohibited"
+            for period in periods.all {
+                if icmpError.failure == .prohibited {
+                    let text = "\(icmpError.reporter) rejected packets \(path) as administratively prohibited"
                     // The firewall rule is assumed to persist until a packet passes. A sender that has dropped the host
                     // triggers no more errors.
-                    let until = lastSent - spell.last.time < Threshold.lastRejection ? end : spell.last
+                    let until = lastSent - period.last.time < Threshold.lastRejection ? end : period.last
                     evidence.observations.append(
-                        Observation(.rejectedByFirewall, hosts, from: spell.first, until: until, text)
+                        Observation(.rejectedByFirewall, hosts, from: period.first, until: until, text)
                     )
-                } else if complaint.failure == .tooBig, !analysis.usesKnet {
+                } else if icmpError.failure == .tooBig, !analysis.usesKnet {
                     // knet discovers the path MTU automatically, and triggers such errors on purpose.
                     let text =
                         "packets \(path) are too big"
-                        + (analysis.network.pathMTUs[complaint].map { " for an MTU of \($0)" } ?? "")
+                        + (analysis.network.pathMTUs[icmpError].map { " for an MTU of \($0)" } ?? "")
                     evidence.observations.append(
-                        Observation(.tooBig, hosts, from: spell.first, until: spell.last, text)
+                        Observation(.tooBig, hosts, from: period.first, until: period.last, text)
                     )
                 }
             }

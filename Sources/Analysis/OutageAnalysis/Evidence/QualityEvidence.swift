@@ -19,7 +19,7 @@ struct QualityEvidence {
         addRotations(to: &evidence)
         addMessages(to: &evidence)
         addLongTokens(to: &evidence)
-        addLockedTokens(to: &evidence)
+        addUnreadableTokens(to: &evidence)
         LapseEvidence(analysis: analysis, roster: roster, wording: wording, timeouts: timeouts).add(to: &evidence)
         addPlaces(to: &evidence)
         for (address, client) in analysis.network.quorumClients {
@@ -53,7 +53,7 @@ struct QualityEvidence {
         let breaks = Dictionary(grouping: lasting) { Pair($0.asker, $0.target) }.mapValues {
             $0.sorted { $0.until.time < $1.until.time }
         }
-        let closedPorts: [[Spell]] = analysis.network.complaints.filter { $0.key.failure == .portUnreachable }.map {
+        let closedPorts: [[Period]] = analysis.network.icmpErrors.filter { $0.key.failure == .portUnreachable }.map {
             $0.value.all
         }
         func pair(_ route: TrafficWatch.Route) -> Pair { Pair(roster[route.source], roster[route.destination]) }
@@ -82,7 +82,7 @@ struct QualityEvidence {
             // The heuristic occasionally mistakes a ping for a pong.
             if counts.number != nil || (!missing.isEmpty && counts.pings - counts.pongs >= 2) { lost += missing }
         }
-        func spells(_ samples: [Sample]) -> [[Sample]] {
+        func periods(_ samples: [Sample]) -> [[Sample]] {
             samples.sorted { $0.moment.frame < $1.moment.frame }.runs {
                 $1.moment.time - $0[$0.count - 1].moment.time < timeouts.pause
             }
@@ -99,13 +99,13 @@ struct QualityEvidence {
                 observation.with { $0.links = Set(samples.map { roster.link(of: $0.route.source) }).sorted() }
             )
         }
-        for spell in spells(slow) {
+        for period in periods(slow) {
             // Most pongs of a route have to be slow, or it is chance.
-            let routes: [TrafficWatch.Route: [Sample]] = Dictionary(grouping: spell) { $0.route }.filter { _, samples in
+            let routes: [TrafficWatch.Route: [Sample]] = Dictionary(grouping: period) { $0.route }.filter { _, samples in
                 let pongs: Int = samples[samples.count - 1].place - samples[0].place
                 return samples.count >= 4 && samples.count * 2 > pongs
             }
-            let samples = spell.filter { routes[$0.route] != nil }
+            let samples = period.filter { routes[$0.route] != nil }
             guard !samples.isEmpty else { continue }
             let delays = samples.map { $0.delay }
             let steady: Int = routes.values.count { list in Self.areSteady(list.map { $0.delay }) }
@@ -127,13 +127,13 @@ struct QualityEvidence {
             }
         }
         // One silence costs the pings of several routes at once.
-        for spell in spells(lost)
-        where spell.runs({ $1.moment.time - $0[0].moment.time < Threshold.sameSilence }).count >= 3 {
+        for period in periods(lost)
+        where period.runs({ $1.moment.time - $0[0].moment.time < Threshold.sameSilence }).count >= 3 {
             note(
                 .pingsLost,
-                spell,
-                roster.common(to: spell.map { pair($0.route) }),
-                "pings went unanswered now and then, \(spell.count) times in all"
+                period,
+                roster.common(to: period.map { pair($0.route) }),
+                "pings went unanswered now and then, \(period.count) times in all"
             )
         }
     }
@@ -148,8 +148,8 @@ struct QualityEvidence {
             roster.recorders.isEmpty || roster.recorders.contains(.node($0.node))
         }
         for (node, pauses) in Dictionary(grouping: trusted, by: \.node) {
-            for spell in pauses.runs({ $1.from.time - $0[$0.count - 1].to.time < timeouts.pause }) {
-                let times = spell.map { $0.to.time - $0.from.time }
+            for period in pauses.runs({ $1.from.time - $0[$0.count - 1].to.time < timeouts.pause }) {
+                let times = period.map { $0.to.time - $0.from.time }
                 let longest = times.max() ?? 0
                 let name = wording.node(node)
                 if times.count(where: { $0 >= Self.longDelay }) >= 4,
@@ -160,15 +160,15 @@ struct QualityEvidence {
                         Observation(
                             .heldToken,
                             [.node(node)],
-                            from: spell[0].from,
-                            until: spell[spell.count - 1].to,
+                            from: period[0].from,
+                            until: period[period.count - 1].to,
                             text
                         )
                     )
                     continue
                 }
                 // knet sends nothing to a peer whose links are down.
-                for pause in spell
+                for pause in period
                 where pause.to.time - pause.from.time >= DaemonTime.longStall
                     && !lacksPongs(.node(node), pause.from, pause.to)
                 {
@@ -213,20 +213,20 @@ struct QualityEvidence {
     }
 
     /// Without the key, corosync 2 still shows when its token was late, and who asked for messages.
-    private func addLockedTokens(to evidence: inout Evidence) {
-        let watch = analysis.traffic.lockedTokens
+    private func addUnreadableTokens(to evidence: inout Evidence) {
+        let watch = analysis.traffic.unreadableTokens
         let gatherings = GatheringEvidence(analysis, roster, wording, timeouts)
         let waits = watch.waits.all.filter { !gatherings.goOn(after: $0.from) }
-        for spell in waits.runs({ $1.from.time - $0[$0.count - 1].to.time < timeouts.pause }) where spell.count >= 3 {
-            let (from, until) = (spell[0].from, spell[spell.count - 1].to)
+        for period in waits.runs({ $1.from.time - $0[$0.count - 1].to.time < timeouts.pause }) where period.count >= 3 {
+            let (from, until) = (period[0].from, period[period.count - 1].to)
             let requests = watch.requests.all.from(from.time - Threshold.margin, by: \.moment.time).prefix {
                 $0.moment.time <= until.time + Threshold.margin
             }
-            let held = spell.filter {
+            let held = period.filter {
                 roster.recorders.contains(roster[$0.before.destination])
                     && roster[$0.after.source] == roster[$0.before.destination]
             }
-            let longest = Wording.duration(spell.map(\.duration).max() ?? 0)
+            let longest = Wording.duration(period.map(\.duration).max() ?? 0)
             func note(_ sign: Sign, _ hosts: [Host], _ text: String) {
                 evidence.observations.append(Observation(sign, hosts, from: from, until: until, text))
             }
@@ -237,27 +237,27 @@ struct QualityEvidence {
                     askers == roster.recorders ? Array(askers) : [],
                     "by its size, the token asked for lost messages \(requests.count) times"
                 )
-            } else if held.count >= 4, held.count * 2 > spell.count {
+            } else if held.count >= 4, held.count * 2 > period.count {
                 let host = roster[held[0].after.source]
                 note(
                     .heldToken,
                     [host],
                     "\(wording.host(host)) kept the token \(held.count) times, for up to \(longest)"
                 )
-            } else if spell.count >= 5 {
+            } else if period.count >= 5 {
                 note(
                     .rotationsErratic,
                     roster.onlyPeer,
-                    "the token came up to \(longest) after it was called for, \(spell.count) times"
+                    "the token came up to \(longest) after it was called for, \(period.count) times"
                 )
             }
         }
     }
 
     private func addRotations(to evidence: inout Evidence) {
-        for spell in analysis.rotations.delays.all.runs({ $1.from.time - $0[$0.count - 1].to.time < timeouts.pause }) {
-            let (first, last, times) = (spell[0], spell[spell.count - 1], spell.map(\.duration))
-            let long = spell.filter { $0.duration >= Self.longDelay }
+        for period in analysis.rotations.delays.all.runs({ $1.from.time - $0[$0.count - 1].to.time < timeouts.pause }) {
+            let (first, last, times) = (period[0], period[period.count - 1], period.map(\.duration))
+            let long = period.filter { $0.duration >= Self.longDelay }
             let holder = analysis.tokenHolder(from: first.from, until: last.to, roster)
             let resent = long.count(where: \.endedByResend)
             func note(_ sign: Sign, _ text: String) {
@@ -274,13 +274,13 @@ struct QualityEvidence {
             // An idle token is held for most of the retransmit timeout, so that a short delay has it sent again by
             // chance.
             let isLossy = resent >= (analysis.messages.retransmissions > 0 ? 2 : 3) && resent * 3 >= long.count
-            if !isLossy, analysis.messages.retransmissions < 5, spell.count >= 6,
-                spell.count * 10 >= (last.place - first.place) * 7,
+            if !isLossy, analysis.messages.retransmissions < 5, period.count >= 6,
+                period.count * 10 >= (last.place - first.place) * 7,
                 Self.areSteady(times)
             {
                 note(
                     .rotationsSlow,
-                    "\(spell.count) rotations of the token in a row took a steady \(Self.median(times))"
+                    "\(period.count) rotations of the token in a row took a steady \(Self.median(times))"
                 )
             } else if isLossy {
                 note(.tokensLost, "\(resent) times the token went on only after it had been sent again")
@@ -306,13 +306,13 @@ struct QualityEvidence {
 
     private func addMessages(to evidence: inout Evidence) {
         let messages = analysis.messages
-        for spell in analysis.rotations.stuck.all.runs({
+        for period in analysis.rotations.stuck.all.runs({
             $1.requests.first.time - $0[$0.count - 1].requests.last.time < timeouts.pause
         }) {
-            let (first, last) = (spell[0].requests.first, spell[spell.count - 1].requests.last)
-            let lacking = Set(spell.map(\.lacking)).subtracting([0]).map(Host.node)
+            let (first, last) = (period[0].requests.first, period[period.count - 1].requests.last)
+            let lacking = Set(period.map(\.lacking)).subtracting([0]).map(Host.node)
             var text =
-                "message \(spell[0].sequence) was still missing after \(spell[0].requests.count) passes of the token"
+                "message \(period[0].sequence) was still missing after \(period[0].requests.count) passes of the token"
             // Whether short messages pass distinguishes an MTU problem from blocked multicast.
             let othersArrive = hasMulticast(after: first)
             var sign = Sign.messagesStuck
@@ -329,10 +329,10 @@ struct QualityEvidence {
                 }
             )
         }
-        for spell in messages.repeats.all where spell.count >= 5 && spell.duration >= Threshold.lastingRepeats {
-            let text = "messages were retransmitted \(spell.count) times"
+        for period in messages.repeats.all where period.count >= 5 && period.duration >= Threshold.lastingRepeats {
+            let text = "messages were retransmitted \(period.count) times"
             evidence.observations.append(
-                Observation(.retransmissions, analysis.receiverOfLosses, from: spell.first, until: spell.last, text)
+                Observation(.retransmissions, analysis.receiverOfLosses, from: period.first, until: period.last, text)
             )
         }
     }

@@ -42,16 +42,16 @@ struct RedundantRingEvidence {
         else { return }
         let deadRing = evidence.breaks.first { $0.link != nil && $0.isOpen }
         let delays = analysis.rotations.delays.all
-        let spells = delays.runs {
-            $1.place - $0[$0.count - 1].place <= 2 && $1.from.time - $0[$0.count - 1].to.time < Threshold.sameSpell
+        let periods = delays.runs {
+            $1.place - $0[$0.count - 1].place <= 2 && $1.from.time - $0[$0.count - 1].to.time < Threshold.samePeriod
         }
-        for spell in spells
-        where spell.count >= 4
-            && spell.count(where: { $0.duration >= Threshold.retransmitTimeout }) * 10 >= spell.count * 8
+        for period in periods
+        where period.count >= 4
+            && period.count(where: { $0.duration >= Threshold.retransmitTimeout }) * 10 >= period.count * 8
         {
-            let (from, until) = (spell[0].from, spell[spell.count - 1].to)
+            let (from, until) = (period[0].from, period[period.count - 1].to)
             // Chance and overload give times of any length. A timer gives a few.
-            guard Set(spell.map { $0.duration / (Threshold.timerJitter) }).count <= max(2, min(4, spell.count / 3))
+            guard Set(period.map { $0.duration / (Threshold.timerJitter) }).count <= max(2, min(4, period.count / 3))
             else { continue }
             let suspects = suspects(beside: recorder, after: from.time + Threshold.packetsUnderWay)
             if var other = deadRing {
@@ -65,7 +65,7 @@ struct RedundantRingEvidence {
             }
             let text =
                 "over redundant rings, "
-                + "\(spell.count) rotations of the token in a row each waited for a retransmit timeout"
+                + "\(period.count) rotations of the token in a row each waited for a retransmit timeout"
             evidence.observations.append(Observation(.linkSilent, suspects, from: from, until: until, text).inferred)
         }
     }
@@ -127,7 +127,7 @@ struct RedundantRingEvidence {
 
 private enum Threshold {
     /// Slow rotations with less than this between them are in a row.
-    static let sameSpell = 3 * Span.second
+    static let samePeriod = 3 * Span.second
     /// A rotation that has waited for the retransmit timeout takes at least this long.
     static let retransmitTimeout = 300 * Span.millisecond
     /// Waits for one timer differ by less than this.

@@ -12,7 +12,7 @@ struct RingEvidence {
         addChanges(to: &evidence)
         addAccusations(to: &evidence)
         addOutsiders(to: &evidence)
-        addMergedStrangers(to: &evidence)
+        addMergedNonMembers(to: &evidence)
         addStalls(to: &evidence)
         for (node, moment) in analysis.membership.leaves.all {
             let leave = Observation(
@@ -75,7 +75,7 @@ struct RingEvidence {
         let accusations = analysis.membership.accusations.all
         for round in accusations.runs({ $1.moment.time - $0[0].moment.time < DaemonTime.reaction }) {
             // The recorder accuses a node that it does not hear, and is accused in return by one that still does.
-            let retort = round.first { next in
+            let counterAccusation = round.first { next in
                 next.unheard.count == 1 && round[0].failed == next.unheard && next.failed == [round[0].by]
                     && next.gathering == next.failed
             }
@@ -86,9 +86,9 @@ struct RingEvidence {
                     && round[0].failed == [$0.by]
             }
             let isAnswered =
-                (round[0].gathering + round[0].aloof).isEmpty && roster.recorders.contains(.node(round[0].by))
-            let first = (roster.recorders.isEmpty ? nil : deaf) ?? (isAnswered ? retort : nil) ?? round[0]
-            let heard = (first.gathering + first.aloof).map(Host.node)
+                (round[0].gathering + round[0].notGathering).isEmpty && roster.recorders.contains(.node(round[0].by))
+            let first = (roster.recorders.isEmpty ? nil : deaf) ?? (isAnswered ? counterAccusation : nil) ?? round[0]
+            let heard = (first.gathering + first.notGathering).map(Host.node)
             guard !heard.isEmpty,
                 !([first.by] + first.failed).contains(where: { hasJustResumed($0, at: first.moment.time) })
             else {
@@ -107,12 +107,12 @@ struct RingEvidence {
                 evidence.observations.append(observation)
             }
             // On a switch, packets are seen before they are dropped. Then both sides time out at once.
-            let loner = round.first { $0.isOfAll && !$0.gathering.isEmpty }
-            if roster.recorders.isEmpty, roster.members.count > 2, first.aloof.isEmpty, !isRetaliation(round) {
-                let side = loner.map { [Host.node($0.by)] } ?? heard
+            let isolatedAccuser = round.first { $0.isOfAll && !$0.gathering.isEmpty }
+            if roster.recorders.isEmpty, roster.members.count > 2, first.notGathering.isEmpty, !isRetaliation(round) {
+                let side = isolatedAccuser.map { [Host.node($0.by)] } ?? heard
                 note(side.count > 1 ? .groupSilent : .hearsNobody, side) { $0.apply(.accusationSeenOnSwitch) }
-            } else if !first.aloof.isEmpty, !first.isOfAll || first.failed.count == 1 {
-                note(.halfConnected, first.aloof.map(Host.node))
+            } else if !first.notGathering.isEmpty, !first.isOfAll || first.failed.count == 1 {
+                note(.halfConnected, first.notGathering.map(Host.node))
             } else if first.isOfAll {
                 note(.halfConnected, [accuser])
             } else if heard.count == 1, roster.recorders.contains(heard[0]), first.unheard.count == 1 {
@@ -145,8 +145,8 @@ struct RingEvidence {
 
     /// Whether a node has sent joins since `time`, or ends up in one ring with `host`.
     private func isInTouch(_ node: UInt32, with host: Host, after time: Int64) -> Bool {
-        let standings = analysis.membership.standings
-        return standings[node]?.ring == host.node.flatMap { standings[$0]?.ring }
+        let nodeStates = analysis.membership.nodeStates
+        return nodeStates[node]?.ring == host.node.flatMap { nodeStates[$0]?.ring }
             || (roster.addresses[.node(node)] ?? []).contains {
                 analysis.traffic[$0]?.gatherings.all.last?.last.time ?? 0 > time
             }
@@ -177,11 +177,11 @@ struct RingEvidence {
 
     /// Nodes that send to the end of the recording, but are not in the recorder's ring or the largest one.
     private func addOutsiders(to evidence: inout Evidence) {
-        let (standings, rings, end) = (analysis.membership.standings, analysis.membership.rings, evidence.end)
-        let current = Set(standings.values.compactMap(\.ring)).compactMap { rings[$0] }.filter {
+        let (nodeStates, rings, end) = (analysis.membership.nodeStates, analysis.membership.rings, evidence.end)
+        let current = Set(nodeStates.values.compactMap(\.ring)).compactMap { rings[$0] }.filter {
             end.time - $0.packets.last.time < timeouts.nextRound
         }
-        let own = roster.recorders.compactMap { $0.node.flatMap { standings[$0]?.ring } }
+        let own = roster.recorders.compactMap { $0.node.flatMap { nodeStates[$0]?.ring } }
         func weight(_ ring: MembershipWatch.Ring) -> (Int, Int, UInt32) {
             (ring.members.count, own.contains(ring.id) ? 1 : 0, ~ring.id.representative)
         }
@@ -191,32 +191,32 @@ struct RingEvidence {
         for change in analysis.membership.changes.all where !main.members.isDisjoint(with: change.members) {
             everMembers.formUnion(change.members)
         }
-        var outsiders: [(node: UInt32, packets: Spell)] = []
-        for (node, standing) in standings.sorted(by: { $0.key < $1.key }) where !main.members.contains(node) {
-            guard let packets = standing.joins ?? standing.ring.flatMap({ rings[$0]?.packets }),
+        var outsiders: [(node: UInt32, packets: Period)] = []
+        for (node, nodeState) in nodeStates.sorted(by: { $0.key < $1.key }) where !main.members.contains(node) {
+            guard let packets = nodeState.joins ?? nodeState.ring.flatMap({ rings[$0]?.packets }),
                 packets.duration >= Threshold.lastingOutsider,
                 packets.count >= 5, end.time - (analysis.nodes.activities[node]?.last.time ?? 0) < DaemonTime.beaconGap,
-                standing.joins == nil || main.packets.last.time > packets.first.time + DaemonTime.steadyTraffic
+                nodeState.joins == nil || main.packets.last.time > packets.first.time + DaemonTime.steadyTraffic
                     || !everMembers.contains(node)
             else { continue }
             outsiders.append((node, packets))
         }
         // Nodes that gather together are no outsiders of one that is alone.
-        if main.members.count == 1, outsiders.count(where: { standings[$0.node]?.joins != nil }) > 1 { return }
+        if main.members.count == 1, outsiders.count(where: { nodeStates[$0.node]?.joins != nil }) > 1 { return }
         let listed = analysis.cluster.map { Set($0.nodes.map(\.id)) }
-        let strangers = outsiders.filter { !everMembers.contains($0.node) && listed?.contains($0.node) != true }
-        if analysis.usesMulticast, strangers.count > 1 || (listed?.isEmpty == false && !strangers.isEmpty) {
-            let hosts = strangers.map { Host.node($0.node) }
+        let nonMembers = outsiders.filter { !everMembers.contains($0.node) && listed?.contains($0.node) != true }
+        if analysis.usesMulticast, nonMembers.count > 1 || (listed?.isEmpty == false && !nonMembers.isEmpty) {
+            let hosts = nonMembers.map { Host.node($0.node) }
             let text =
                 "\(wording.hosts(hosts)) sent to the cluster's multicast address, "
                 + "and never became part of ring \(wording.ring(main.id))"
             let first =
-                strangers.compactMap { analysis.nodes.activities[$0.node]?.first }.min { $0.frame < $1.frame } ?? end
+                nonMembers.compactMap { analysis.nodes.activities[$0.node]?.first }.min { $0.frame < $1.frame } ?? end
             return evidence.observations.append(Observation(.foreignRing, hosts, from: first, until: end, text))
         }
         let stopped = Set(analysis.membership.leaves.all.map { $0.node })
         let hasLead = evidence.observations.contains { $0.sign == .pairApart || $0.sign == .halfConnected }
-        let accused = Set(analysis.membership.accusations.all.flatMap(\.aloof))
+        let accused = Set(analysis.membership.accusations.all.flatMap(\.notGathering))
         let lastJoin =
             analysis.traffic.senders.filter { roster.recorders.contains(roster[$0.address]) }.compactMap(
                 \.gatherings.all.last?.last.time
@@ -233,8 +233,8 @@ struct RingEvidence {
                     if everMembers.contains(node), !stopped.contains(node) { $0.apply(.outsiderWasMember) }
                     // A node that receives nothing settles in a ring of its own. A node that keeps proposing peers may
                     // hear all but one of them.
-                    if roster.members.count > 2, standings[node]?.joins != nil,
-                        standings[node]?.proposal.count ?? 0 > 1,
+                    if roster.members.count > 2, nodeStates[node]?.joins != nil,
+                        nodeStates[node]?.proposal.count ?? 0 > 1,
                         !analysis.usesMulticast, !hasLead
                     {
                         $0.apply(.outsiderProposesOthers)
@@ -255,18 +255,18 @@ struct RingEvidence {
 
     /// Over multicast, corosync admits any host that has its key. Newcomers that expect fewer votes than the ring has
     /// belong to another cluster.
-    private func addMergedStrangers(to evidence: inout Evidence) {
+    private func addMergedNonMembers(to evidence: inout Evidence) {
         guard analysis.usesMulticast, let first = analysis.membership.first,
             let last = analysis.membership.changes.all.last
         else { return }
         let states = Dictionary(analysis.quorum.changes.all.map { ($0.node, $0) }) { earlier, _ in earlier }
-        let strangers = last.members.filter { !first.members.contains($0) }.compactMap { states[$0] }.filter {
+        let nonMembers = last.members.filter { !first.members.contains($0) }.compactMap { states[$0] }.filter {
             $0.state.votes > 0 && $0.state.expected > 0 && $0.state.expected < last.members.count
         }
-        guard strangers.count > 1, let since = strangers.map(\.moment).min(by: { $0.frame < $1.frame }) else { return }
-        let hosts = strangers.map { Host.node($0.node) }
+        guard nonMembers.count > 1, let since = nonMembers.map(\.moment).min(by: { $0.frame < $1.frame }) else { return }
+        let hosts = nonMembers.map { Host.node($0.node) }
         let text =
-            "\(wording.hosts(hosts)) expected \(strangers[0].state.expected) votes, "
+            "\(wording.hosts(hosts)) expected \(nonMembers[0].state.expected) votes, "
             + "but joined a ring of \(last.members.count) nodes"
         evidence.observations.append(
             Observation(.foreignRing, hosts, from: since, until: evidence.end, text).inferred.with {

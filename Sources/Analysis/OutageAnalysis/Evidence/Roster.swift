@@ -49,7 +49,7 @@ struct Roster {
         for (node, known) in analysis.nodes.addresses {
             for address in known where hosts[address] == nil && !address.isLoopback { hosts[address] = .node(node) }
         }
-        takeNames(analysis)
+        collectNames(analysis)
         for (link, counts) in analysis.links.links {
             if let number = counts.number { (links[link.from], links[link.to]) = (Int(number), Int(number)) }
         }
@@ -111,7 +111,7 @@ struct Roster {
         return hostOfName[Self.key(word)] ?? UInt32(word).map(Host.node)
     }
 
-    private mutating func takeNames(_ analysis: CaptureAnalysis) {
+    private mutating func collectNames(_ analysis: CaptureAnalysis) {
         func add(_ name: String, _ node: UInt32) {
             names[.node(node)] = names[.node(node)] ?? name
             hostOfName[Self.key(name)] = hostOfName[Self.key(name)] ?? .node(node)
@@ -246,8 +246,8 @@ struct Roster {
         if local.isEmpty, addressees.count == 1 { return addressees.first }
         guard analysis.inputs.count == 1 else { return analysis.places.host(of: input).map { self[$0] } }
         // The error for a neighbour that does not answer ARP comes from the sender's own kernel.
-        let told = Set(analysis.network.complaints.keys.filter { $0.reporter == $0.source }.map { self[$0.source] })
-        if told.count == 1 { return told.first }
+        let reporters = Set(analysis.network.icmpErrors.keys.filter { $0.reporter == $0.source }.map { self[$0.source] })
+        if reporters.count == 1 { return reporters.first }
         // Otherwise it is the one host that takes part in every conversation. Of two hosts, both do.
         let routes = analysis.traffic.routes.keys.filter { !$0.destination.isForMany && $0.source != $0.destination }
         guard let route = routes.first else { return nil }

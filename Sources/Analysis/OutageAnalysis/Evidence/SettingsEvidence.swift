@@ -53,17 +53,17 @@ struct SettingsEvidence {
             }
             if one.hash != other.hash { return ([.hash], "uses hash \(one.hash.name), not \(other.hash.name)") }
             return key == otherKey ? nil : ([.key], "uses another of the given keys")
-        case (.opened(let scheme, _), .locked) where scheme.cipher == .none:
+        case (.opened(let scheme, _), .unreadable) where scheme.cipher == .none:
             return ([.cipher], "does not encrypt its packets, unlike the others")
-        case (.locked, .opened(let scheme, _)) where scheme.cipher == .none:
+        case (.unreadable, .opened(let scheme, _)) where scheme.cipher == .none:
             return ([.cipher], "encrypts its packets, unlike the others")
-        case (.locked, .opened): return ([.key], "sends packets that cannot be decrypted with the other nodes' key")
-        case (.opened, .locked): return ([.key], "uses the given key, which does not decrypt the other nodes' packets")
+        case (.unreadable, .opened): return ([.key], "sends packets that cannot be decrypted with the other nodes' key")
+        case (.opened, .unreadable): return ([.key], "uses the given key, which does not decrypt the other nodes' packets")
         case (.none, .none): return nil
         case (.none, _): return ([.crypto], "sends unprotected packets, unlike the others")
         case (_, .none): return ([.crypto], "encrypts or signs its packets, unlike the others")
-        case (.locked, .locked):
-            guard odd.transport == .knet, odd.shortest != usual.shortest, analysis.traffic.lockedIsKnet,
+        case (.unreadable, .unreadable):
+            guard odd.transport == .knet, odd.shortest != usual.shortest, analysis.traffic.unreadableIsKnet,
                 let one = Self.isEncrypted(ping: odd.shortest), let other = Self.isEncrypted(ping: usual.shortest)
             else { return nil }
             return (one == other ? [.hash] : [.cipher], "sends pings of \(odd.shortest) bytes, not \(usual.shortest)")
@@ -125,7 +125,7 @@ struct SettingsEvidence {
                     && analysis.traffic[sender.address]?.lastOwnToken ?? 0 > evidence.end.time - timeouts.idleRotation
                 return (
                     isAtHome ? 1 : 0, 2 * allies - (hasChanged ? 1 : 0),
-                    sender.profile.protection == .locked || isAlone ? 0 : 1, -seconds,
+                    sender.profile.protection == .unreadable || isAlone ? 0 : 1, -seconds,
                     isAlone ? 0 : 1, isRecorder ? 1 : 0
                 )
             }
@@ -144,7 +144,7 @@ struct SettingsEvidence {
                     // Nodes can differ and still work together: behind relays, or while the key is being changed.
                     answered[address] ?? 0 < profile.packets.last.time - Threshold.lastAnswer
                         || answered[address] ?? 0 < profile.packets.first.time,
-                    profile.protection == .locked || !(ring(of: address).map(usualRings.contains) ?? false)
+                    profile.protection == .unreadable || !(ring(of: address).map(usualRings.contains) ?? false)
                         || hasRestarted(address)
                 else { continue }
                 let host = roster[address]
@@ -160,7 +160,7 @@ struct SettingsEvidence {
                 odd.append(
                     observation.with {
                         ($0.settings, $0.isOpen) = (settings, true)
-                        $0.isInferred = profile.protection == .locked && usual.profile.protection == .locked
+                        $0.isInferred = profile.protection == .unreadable && usual.profile.protection == .unreadable
                         if mayBeForeign { $0.apply(.multicastIsOpenToAll) }
                     }
                 )
@@ -193,9 +193,9 @@ struct SettingsEvidence {
         let lengths = Set(
             analysis.traffic.senders.compactMap(\.beacon).filter { $0.packets.isBeacon(until: end) }.map(\.length)
         )
-        var beacons: [(host: Host, length: Int, packets: Spell, isAlone: Bool)] = []
+        var beacons: [(host: Host, length: Int, packets: Period, isAlone: Bool)] = []
         for sender in analysis.traffic.senders
-        where roster.link(of: sender.address) == 0 && sender.profile?.protection == .locked {
+        where roster.link(of: sender.address) == 0 && sender.profile?.protection == .unreadable {
             // The representative of a busy ring sends other packets in between. Digests differ by less than any two
             // kinds of message do.
             let own = sender.announcements(until: end).filter { rhythm in
@@ -220,8 +220,8 @@ struct SettingsEvidence {
         if all.count == 2, passing.contains(where: { Set([roster[$0.source], roster[$0.destination]]) == Set(all) }) {
             return
         }
-        let strangers = all.filter { !roster.members.contains($0) }
-        var odd = strangers.isEmpty ? beacons.filter { $0.isAlone }.map { $0.host } : strangers
+        let nonMembers = all.filter { !roster.members.contains($0) }
+        var odd = nonMembers.isEmpty ? beacons.filter { $0.isAlone }.map { $0.host } : nonMembers
         if odd.isEmpty, all.contains(where: roster.recorders.contains) {
             odd = all.filter { !roster.recorders.contains($0) }
         }
@@ -251,13 +251,13 @@ struct SettingsEvidence {
         apart.settings = sizes.count == 1 ? [.key, .cipher, .nodelist] : areEncrypted ? [.hash] : [.cipher, .hash]
         apart.apply(.unreadableRingsStayApart)
         if hasGathered || roster.recorders.isEmpty { apart.apply(.ringsTriedToMerge) }
-        if analysis.usesMulticast, analysis.cluster == nil || !strangers.isEmpty { apart.apply(.multicastIsOpenToAll) }
+        if analysis.usesMulticast, analysis.cluster == nil || !nonMembers.isEmpty { apart.apply(.multicastIsOpenToAll) }
         evidence.observations.append(apart)
     }
 
     /// Other nodes answer the recorder's merge detects with joins, so they can read them. The joins arrive, and
     /// corosync does not react.
-    private func addIgnoredJoins(at recorder: Host, during beacon: Spell, to evidence: inout Evidence) -> Bool {
+    private func addIgnoredJoins(at recorder: Host, during beacon: Period, to evidence: inout Evidence) -> Bool {
         let callers = analysis.traffic.senders.filter { sender in
             sender.gatherings.all.overlapping(beacon.first.time, beacon.last.time).contains {
                 $0.last.time - max($0.first.time, beacon.first.time) >= Threshold.ignoredJoins
@@ -279,14 +279,14 @@ struct SettingsEvidence {
     }
 
     private func ring(of address: IPAddress) -> [UInt64]? {
-        roster[address].node.flatMap { analysis.membership.standings[$0]?.ring }.map {
+        roster[address].node.flatMap { analysis.membership.nodeStates[$0]?.ring }.map {
             [UInt64($0.representative), $0.sequence]
         }
     }
 
     /// Whether a node has sent nothing in a ring since its profile changed.
     private func hasRestarted(_ address: IPAddress) -> Bool {
-        let last = roster[address].node.flatMap { analysis.membership.standings[$0]?.lastInRing }
+        let last = roster[address].node.flatMap { analysis.membership.nodeStates[$0]?.lastInRing }
         return last?.time ?? 0 < analysis.traffic[address]?.profile?.packets.first.time ?? 0
     }
 
@@ -298,9 +298,9 @@ struct SettingsEvidence {
         let gatherings = GatheringEvidence(analysis, roster, wording, timeouts)
         let traffic = analysis.traffic
         let listed = Set(analysis.cluster?.nodes.flatMap { $0.addresses.compactMap { $0 } } ?? [])
-        let refusals = analysis.network.complaints.filter { $0.key.failure == .portUnreachable }
+        let refusals = analysis.network.icmpErrors.filter { $0.key.failure == .portUnreachable }
         let closedPorts = Dictionary(
-            refusals.compactMap { key, spells in spells.all.last.map { (key.destination, $0.last) } }
+            refusals.compactMap { key, periods in periods.all.last.map { (key.destination, $0.last) } }
         ) {
             $0.time > $1.time ? $0 : $1
         }
@@ -367,7 +367,7 @@ struct SettingsEvidence {
     /// Whether a third node works with `host`. Then the fault is in the nodelist that lacks it.
     private func isAccepted(_ host: Host, apartFrom other: Host) -> Bool {
         guard let node = host.node else { return false }
-        return analysis.membership.standings.contains {
+        return analysis.membership.nodeStates.contains {
             $0.key != node && Host.node($0.key) != other && $0.value.proposal.contains(node)
         }
     }

@@ -354,7 +354,7 @@ struct ChainWriter {
 
 extension LogEvent {
     /// The resource that the line is about.
-    var resource: String? { if case .pacemaker(let news) = kind { news.resource } else { nil } }
+    var resource: String? { if case .pacemaker(let pacemakerEvent) = kind { pacemakerEvent.resource } else { nil } }
 }
 
 private enum Threshold {

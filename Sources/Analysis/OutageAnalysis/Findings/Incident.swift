@@ -136,11 +136,11 @@ public struct Incident: Sendable {
             (one.candidates.count, one.finding.severity, one.confidence, -one.magnitude, one.time)
         }
         for incident in incidents.sorted(by: { order($0) < order($1) }) {
-            let standsAlone = incident.has(.nodeFenced, .fencingFailed, .fenceRace)
-            guard !standsAlone,
+            let staysSeparate = incident.has(.nodeFenced, .fencingFailed, .fenceRace)
+            guard !staysSeparate,
                 let same = byHosts[incident.hosts]?.suffix(chainLimit).first(where: { result[$0].includes(incident) })
             else {
-                if !standsAlone { byHosts[incident.hosts, default: []].append(result.count) }
+                if !staysSeparate { byHosts[incident.hosts, default: []].append(result.count) }
                 result.append(incident)
                 continue
             }

@@ -104,7 +104,7 @@ struct IncidentWriter {
         }
         // A pause that corosync logged has a margin after it.
         let pauses = own.filter { $0.sign == .resumed && $0.frames.isEmpty }.map {
-            $0.until - $0.from - CourseReader.pauseMargin
+            $0.until - $0.from - NodeLogReader.pauseMargin
         }
         return pauses.max() ?? own.map { $0.until - $0.from }.max() ?? episode.until - episode.from
     }

@@ -34,7 +34,7 @@ struct RecordingFindings {
                 )
             )
         }
-        if recording.encrypted > 0, analysis.traffic.senders.contains(where: { $0.profile?.protection == .locked }) {
+        if recording.encrypted > 0, analysis.traffic.senders.contains(where: { $0.profile?.protection == .unreadable }) {
             let summary =
                 "no key fits \(recording.encrypted) encrypted packets, so only their addresses, "
                 + "sizes and times were used"
@@ -151,7 +151,7 @@ extension CaptureAnalysis {
         let lists = [
             traffic.omitted, links.omitted, network.omitted, membership.omitted, rotations.delays.omitted,
             rotations.closedStalls.omitted,
-            rotations.stuck.omitted, rotations.waits.omitted, traffic.lockedTokens.omitted,
+            rotations.stuck.omitted, rotations.waits.omitted, traffic.unreadableTokens.omitted,
             traffic.resends.lapses.omitted,
             rotations.idleTimeouts.omitted,
             tokens.pauses.omitted, messages.repeats.omitted, quorum.kills.omitted,

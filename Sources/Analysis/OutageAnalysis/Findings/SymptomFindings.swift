@@ -28,7 +28,7 @@ struct SymptomFindings {
                 [[], incident.hosts].map { Key(kind: incident.finding.subject, hosts: $0) }
             }
         )
-        let symptoms = (complaints + silentLinks + changes + delays).sorted {
+        let symptoms = (icmpErrors + silentLinks + changes + delays).sorted {
             ($0.moment.time, $0.text) < ($1.moment.time, $1.text)
         }
         return Dictionary(grouping: symptoms) { Key(kind: $0.kind, hosts: $0.hosts) }.filter { !known.contains($0.key) }
@@ -49,10 +49,10 @@ struct SymptomFindings {
             }.sorted { ($0.time, $0.finding.summary) < ($1.time, $1.finding.summary) }
     }
 
-    private var complaints: [Symptom] {
-        analysis.network.complaints.compactMap { complaint, spells in
+    private var icmpErrors: [Symptom] {
+        analysis.network.icmpErrors.compactMap { icmpError, periods in
             let (kind, what) =
-                switch complaint.failure {
+                switch icmpError.failure {
                 case .prohibited: ("firewall-closed", "were rejected")
                 case .portUnreachable: ("nobody-listens", "met a closed port")
                 case .tooBig: ("packets-too-big", "were too big")
@@ -60,9 +60,9 @@ struct SymptomFindings {
                 case .timeExceeded, .parameterProblem: ("packets-refused", "were discarded on the way")
                 }
             let text =
-                "packets to \(complaint.destination):\(complaint.port) \(what), as \(complaint.reporter) reported"
-            return spells.all.first.map {
-                Symptom(kind: kind, hosts: [roster[complaint.destination]], moment: $0.first, text: text)
+                "packets to \(icmpError.destination):\(icmpError.port) \(what), as \(icmpError.reporter) reported"
+            return periods.all.first.map {
+                Symptom(kind: kind, hosts: [roster[icmpError.destination]], moment: $0.first, text: text)
             }
         }
     }
@@ -112,7 +112,7 @@ struct SymptomFindings {
             let text = "the ring was formed \(changes.count) times within \(Wording.duration(last.time - first.time))"
             result.append(Symptom(kind: "unstable-ring", hosts: [], moment: first, text: text))
         }
-        let current = Set(analysis.membership.standings.values.compactMap(\.ring)).compactMap {
+        let current = Set(analysis.membership.nodeStates.values.compactMap(\.ring)).compactMap {
             analysis.membership.rings[$0]?.packets
         }
         .filter {

@@ -41,7 +41,7 @@ struct ActivityHistory {
 
     /// Records a message or a token that `node` sent. `holding` is the token hold time, and `rotation` the time until
     /// the token returned to the node that counts rotations.
-    mutating func take(_ packet: Dissection, from node: UInt32, holding: Int64? = nil, rotation: Int64? = nil) {
+    mutating func process(_ packet: Dissection, from node: UInt32, holding: Int64? = nil, rotation: Int64? = nil) {
         let step = step(of: packet)
         if let rotation { ring[step].add(Cell(longestHolding: rotation, frame: packet.frame)) }
         guard nodes[node] != nil || nodes.count < Self.nodeLimit else {
@@ -61,7 +61,7 @@ struct ActivityHistory {
     }
 
     /// Records the pong that ended a round trip of `delay` nanoseconds.
-    mutating func take(_ packet: Dissection, _ link: LinkWatch.Link, _ delay: Int64) {
+    mutating func process(_ packet: Dissection, _ link: LinkWatch.Link, _ delay: Int64) {
         let step = step(of: packet)
         guard links[link] != nil || links.count < 2 * Self.nodeLimit else { return }
         links[link, default: Self.empty][step].add(Cell(longestHolding: max(1, delay), frame: packet.frame))

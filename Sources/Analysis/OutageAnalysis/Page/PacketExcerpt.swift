@@ -30,7 +30,7 @@ struct PacketExcerpt {
     /// How many packets before and after a remarkable one are kept.
     private static let surroundings = 24
 
-    mutating func take(_ packet: Dissection, isRemarkable: Bool, showsDetail: Bool) {
+    mutating func process(_ packet: Dissection, isRemarkable: Bool, showsDetail: Bool) {
         count += 1
         if entries.count >= Self.memoryLimit { thin() }
         let begin = text.count

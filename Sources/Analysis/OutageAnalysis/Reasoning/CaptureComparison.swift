@@ -69,7 +69,7 @@ struct CaptureComparison {
     /// When a host last sent to another one, or had a packet returned by its own kernel. Without `target`, only the
     /// latter counts.
     private func lastAttempt(from host: Host, to target: Host?) -> Int64 {
-        let returned = analysis.network.complaints.filter {
+        let returned = analysis.network.icmpErrors.filter {
             $0.key.failure == .unreachable && roster[$0.key.source] == host
                 && (target == nil || roster[$0.key.destination] == target)
         }.compactMap { $0.value.all.last?.last.time }
@@ -105,7 +105,7 @@ struct CaptureComparison {
         if working.there || working.back {
             let (sender, receiver) = working.there ? (other, one) : (one, other)
             guard isSent(sender, receiver) else { return nil }
-            let isDeaf = company(of: receiver, since: since).count == 1
+            let isDeaf = reachedHosts(of: receiver, since: since).count == 1
             let text =
                 "packets of \(wording.host(sender.host)) stopped arriving at \(wording.host(receiver.host)), "
                 + "but not the reverse"
@@ -114,7 +114,7 @@ struct CaptureComparison {
             )
         }
         guard isSent(one, other) || isSent(other, one) else { return nil }
-        let (ours, theirs) = (company(of: one, since: since), company(of: other, since: since))
+        let (ours, theirs) = (reachedHosts(of: one, since: since), reachedHosts(of: other, since: since))
         let text =
             "\(wording.hosts([one.host, other.host].sorted())) both ran, "
             + "and neither capture has later packets of the other"
@@ -130,7 +130,7 @@ struct CaptureComparison {
     }
 
     /// The recorder, and the hosts that it went on hearing.
-    private func company(of side: Side, since: Moment) -> Set<Host> {
+    private func reachedHosts(of side: Side, since: Moment) -> Set<Host> {
         Set(side.heard.filter { $0.value.time > since.time + Self.silence / 2 }.keys).union([side.host])
     }
 

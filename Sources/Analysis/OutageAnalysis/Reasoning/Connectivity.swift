@@ -12,7 +12,7 @@ struct Connectivity {
     /// How many breaks left a pair without any link.
     private let totalBreaks: Int
     /// For each host, the times at which its own state explains its breaks.
-    private var excuses: [Host: [Spell]] = [:]
+    private var excuses: [Host: [Period]] = [:]
 
     private let timeouts: Timeouts
 
@@ -32,9 +32,9 @@ struct Connectivity {
         for observation in evidence.observations.sorted(by: { $0.from < $1.from })
         where observation.sign.explainsAbsence && observation.sign != .appeared {
             for host in observation.hosts {
-                var spell = Spell(Moment(time: observation.from))
-                spell.last = Moment(time: max(observation.until, excuses[host]?.last?.last.time ?? 0))
-                excuses[host, default: []].append(spell)
+                var period = Period(Moment(time: observation.from))
+                period.last = Moment(time: max(observation.until, excuses[host]?.last?.last.time ?? 0))
+                excuses[host, default: []].append(period)
             }
         }
     }
@@ -91,22 +91,22 @@ struct Connectivity {
         var earlier = own.values.joined().filter { $0.link == nil }.sorted { $0.onset.time > $1.onset.time }
         var lasting: [Break] = []
         var rest: [Break] = []
-        for spell in unexplained.filter({ $0.link == nil }).runs({
+        for period in unexplained.filter({ $0.link == nil }).runs({
             $1.onset.time - $0[$0.count - 1].onset.time <= 3 * timeouts.together
         }) {
             // If links go down alternately, always to the same host, that host is at fault.
-            let pairs = Set(spell.map { Pair($0.asker, $0.target) })
+            let pairs = Set(period.map { Pair($0.asker, $0.target) })
             let hub = roster.common(to: Array(pairs))
             // A mute recorder loses its peers one by one, as their ARP entries expire.
             let isMute =
-                pairs.count == roster.members.count - 1 && spell.allSatisfy(\.isOpen)
-                && spell.contains { $0.manner == .oneWay }
-            if pairs.count > 1, hub.count == 1, isMute || spell.allSatisfy({ $0.manner == .logged }),
-                rounds(spell).count > 1
+                pairs.count == roster.members.count - 1 && period.allSatisfy(\.isOpen)
+                && period.contains { $0.manner == .oneWay }
+            if pairs.count > 1, hub.count == 1, isMute || period.allSatisfy({ $0.manner == .logged }),
+                rounds(period).count > 1
             {
-                result.append(observation(of: hub, spell, isExplained: false))
+                result.append(observation(of: hub, period, isExplained: false))
             } else {
-                rest += spell
+                rest += period
             }
         }
         // A node that is fenced, or excluded by its settings, reaches no peer, although no node logs a break.
@@ -127,10 +127,10 @@ struct Connectivity {
     }
 
     private func isExcused(_ host: Host, _ gap: Break) -> Bool {
-        guard let spells = excuses[host] else { return false }
+        guard let periods = excuses[host] else { return false }
         // A node that is back for the end of a break was away during it. One that fails much later has another fault.
         let end = gap.isOpen ? gap.onset.time + timeouts.together : gap.until.time
-        return !spells.overlapping(gap.onset.time - ClockTime.resolution, end).isEmpty
+        return !periods.overlapping(gap.onset.time - ClockTime.resolution, end).isEmpty
     }
 
     private func areTogether(_ first: Break, _ next: Break) -> Bool {

@@ -14,7 +14,7 @@ struct CrossCheck {
         }.map(\.until).sorted()
         clearNodelists(starts, &evidence)
         doubtStuckMessages(starts, &evidence)
-        weighLosses(&evidence)
+        allowForLosses(&evidence)
         blameRestartedRecorder(&evidence)
         allowForUnseenMembers(&evidence)
         preferOneWay(&evidence)
@@ -86,7 +86,7 @@ struct CrossCheck {
         }
         .map { (time: $0.until.time, pair: Pair($0.asker, $0.target)) }
         // A restart costs some pings too.
-        let enough = analysis.network.complaints.keys.contains { $0.failure == .portUnreachable } ? 2 : 1
+        let enough = analysis.network.icmpErrors.keys.contains { $0.failure == .portUnreachable } ? 2 : 1
         for (route, counts) in analysis.usableLinks(roster)
         where counts.number != nil && counts.closedSilences.all.count >= enough {
             losses += counts.closedSilences.all.map {
@@ -199,7 +199,7 @@ struct CrossCheck {
     /// stuck messages show an MTU only in a ring whose messages had passed before.
     private func doubtStuckMessages(_ starts: [Int64], _ evidence: inout Evidence) {
         guard roster.members.count > 2, !analysis.usesMulticast, !roster.vantages.isEmpty else { return }
-        let closed = analysis.network.complaints.filter { $0.key.failure == .portUnreachable }.flatMap {
+        let closed = analysis.network.icmpErrors.filter { $0.key.failure == .portUnreachable }.flatMap {
             $0.value.all.map(\.last.time)
         }
         let times = (starts + closed).sorted()
@@ -218,7 +218,7 @@ struct CrossCheck {
     }
 
     /// Heavy loss imitates every break. A lasting break does not let packets through now and then.
-    private func weighLosses(_ evidence: inout Evidence) {
+    private func allowForLosses(_ evidence: inout Evidence) {
         let losses = evidence.observations.filter { $0.sign == .pingsLost || $0.sign == .tokensLost }.sorted {
             $0.until < $1.until
         }

@@ -25,9 +25,9 @@ struct RingDiagnosis {
         let start = min(evidence.start.time, analysis.log.hosts.map(\.first).min() ?? .max)
         let assessor = Assessor(episodes, roster, timeouts, since: start)
         // A fault that is in progress when a chapter begins was diagnosed in the previous chapter.
-        let news = chapter.from.map { $0 + timeouts.together } ?? .min
+        let earliestNewFault = chapter.from.map { $0 + timeouts.together } ?? .min
         while let episode = episodes.popLast() {
-            guard !episode.isAftermath, episode.lead.from > news else {
+            guard !episode.isAftermath, episode.lead.from > earliestNewFault else {
                 aftermath += episode.consequences
                 continue
             }
@@ -41,7 +41,7 @@ struct RingDiagnosis {
             incidents.append(writer.incident)
         }
         for orphan in orphans {
-            if orphan.moment.time > news, let incident = Incident(orphan) { incidents.append(incident) }
+            if orphan.moment.time > earliestNewFault, let incident = Incident(orphan) { incidents.append(incident) }
         }
         incidents.sort { $0.time < $1.time }
     }
@@ -155,7 +155,7 @@ struct RingDiagnosis {
     /// Assigns each consequence to the episode that was in progress at its time, and returns the unassigned ones.
     private mutating func attachConsequences(to episodes: inout [Episode], _ analysis: CaptureAnalysis) -> [Consequence]
     {
-        var reckoning = QuorumReckoning(analysis, roster, wording, timeouts, episodes, evidence)
+        var evaluator = QuorumEvaluator(analysis, roster, wording, timeouts, episodes, evidence)
         var finder = EpisodeFinder(episodes, timeouts)
         var consequences = evidence.consequences
         for (index, view) in evidence.views.enumerated() {
@@ -184,9 +184,9 @@ struct RingDiagnosis {
                     )
                 )
             }
-            consequences += reckoning.take(viewAt: index, in: episode)
+            consequences += evaluator.process(viewAt: index, in: episode)
         }
-        quorumVerdicts = reckoning.verdicts
+        quorumVerdicts = evaluator.verdicts
         finder = EpisodeFinder(episodes, timeouts)
         var orphans: [Consequence] = []
         for consequence in consequences.sorted(by: { ($0.moment.time, $0.text) < ($1.moment.time, $1.text) }) {

@@ -65,7 +65,7 @@ public struct ClusterStatistics: PacketStatistics {
             }
             while packet.time >= end, rows < Self.rowLimit { endInterval(interval) }
         }
-        analysis.take(packet)
+        analysis.process(packet)
     }
 
     private mutating func endInterval(_ interval: Int64) {
@@ -80,7 +80,7 @@ public struct ClusterStatistics: PacketStatistics {
                 from, "\(now.pings - before.pings)", "\(pongs)", mean(now.roundTripTime - before.roundTripTime, pongs),
             ])
         } else {
-            let longest = analysis.takeLongestHolding()
+            let longest = analysis.removeLongestHolding()
             table.add([
                 from, "\(now.tokens - before.tokens)",
                 mean(now.rotationTime - before.rotationTime, now.rotations - before.rotations),

@@ -23,7 +23,7 @@ struct SequenceColumns {
         var addresses = Set<IPAddress>()
         for end in ends {
             if let source = end.source, places[source] == nil { addresses.insert(source) }
-            if let destination = end.destination, places[destination] == nil, !Self.standsForAll(destination, nodes) {
+            if let destination = end.destination, places[destination] == nil, !Self.isGroupAddress(destination, nodes) {
                 addresses.insert(destination)
             }
         }
@@ -41,7 +41,7 @@ struct SequenceColumns {
 
     /// Whether packets for `address` go to every node: legacy cman sends to the broadcast address of its network, whose
     /// length is not known.
-    static func standsForAll(_ address: IPAddress, _ nodes: NodeDirectory) -> Bool {
+    static func isGroupAddress(_ address: IPAddress, _ nodes: NodeDirectory) -> Bool {
         address.isForMany || (address.ipv4Number.map { $0 & 0xFF == 0xFF } == true && nodes[address] == nil)
     }
 

@@ -55,7 +55,7 @@ public struct SequenceRenderer: PacketRenderer {
     public var interest: Interest { CaptureAnalysis.interest }
 
     public mutating func append(_ packet: Dissection, to text: inout TextBuffer) {
-        _ = nodes.take(packet, PacketKind(packet))
+        _ = nodes.process(packet, PacketKind(packet))
         if packet.dialect == .totem2005 { isOf2005 = true }
         // Hosts from non-cluster traffic would only use up the width.
         guard packet.dialect != nil || packet.content.kind == .icmp || packet.message.isOne(of: "encrypted") else {
@@ -137,13 +137,13 @@ public struct SequenceRenderer: PacketRenderer {
         let place = Self.flushRight("\(row.frame)", 7) + Self.flushRight(seconds, 13) + "  "
         let (arrow, isFull) = arrow(for: row)
         // The message's name goes on the arrow if it fits.
-        var says = pen.text(isFull ? row.detail : "\(row.message) \(row.detail)")
+        var caption = pen.text(isFull ? row.detail : "\(row.message) \(row.detail)")
         let rest = width - max(Self.placeWidth, place.count) - arrow.count - 1
-        if says.count > rest {
+        if caption.count > rest {
             let ellipsis = pen.text("…")
-            says = rest < ellipsis.count ? "" : says.prefix(rest - ellipsis.count) + ellipsis
+            caption = rest < ellipsis.count ? "" : caption.prefix(rest - ellipsis.count) + ellipsis
         }
-        text.append(Self.trimmed(place + arrow + " " + says) + "\n")
+        text.append(Self.trimmed(place + arrow + " " + caption) + "\n")
     }
 
     /// The lifelines of all nodes with the arrow of a packet, and whether the arrow is labelled with its name.
@@ -154,7 +154,7 @@ public struct SequenceRenderer: PacketRenderer {
         guard let from = columns.place(of: row.source) else { return (String(cells), false) }
         let to = columns.place(of: row.destination)
         // A destination without a column is either multicast or broadcast, or beyond the column limit.
-        let isForAll = row.destination.map { SequenceColumns.standsForAll($0, nodes) } ?? true
+        let isForAll = row.destination.map { SequenceColumns.isGroupAddress($0, nodes) } ?? true
         guard to != nil || isForAll else { return (String(cells), false) }
         let left = center(isForAll ? 0 : min(from, to ?? from))
         let right = center(isForAll ? columns.count - 1 : max(from, to ?? from))

@@ -4,7 +4,7 @@ import WireFormat
 /// it has an answer.
 struct ARPWatch {
     /// By requester and target, the requests that were repeated although they had been answered.
-    private(set) var repeats: [TrafficWatch.Route: Bounded<Spell>] = [:]
+    private(set) var repeats: [TrafficWatch.Route: Bounded<Period>] = [:]
     private var latest: [TrafficWatch.Route: (request: Moment, isAnswered: Bool)] = [:]
 
     private static let limit = 16_384
@@ -12,7 +12,7 @@ struct ARPWatch {
     var omitted: Int { repeats.values.reduce(0) { $0 + $1.omitted } }
 
     /// Processes the ARP packet (RFC 826) that begins at `start`.
-    mutating func take(_ bytes: UnsafeRawBufferPointer, at start: Int, _ now: Moment) {
+    mutating func process(_ bytes: UnsafeRawBufferPointer, at start: Int, _ now: Moment) {
         guard bytes.count - start >= 28, bytes[start + 4] == 6, bytes[start + 5] == 4,
             let sender = IPAddress(networkBytes: bytes[start + 14..<start + 18]),
             let target = IPAddress(networkBytes: bytes[start + 24..<start + 28])

@@ -49,20 +49,20 @@ struct FencingWatch {
     /// Pacemaker's state for a successful attempt (enum op_state of its fencer).
     private static let done = Array("2".utf8)
 
-    mutating func take(_ packet: Dissection) {
+    mutating func process(_ packet: Dissection) {
         for carried in packet.carries where !carried.contentNodes.isEmpty {
             switch carried.kind {
             case .cpgMulticast:
                 packet.tree.withBytes(ofNode: carried.contentNodes.lowerBound) {
-                    take($0, of: carried.sender, at: Moment(packet))
+                    process($0, of: carried.sender, at: Moment(packet))
                 }
-            case .cman(.fenceStatus): takeReport(carried, packet)
+            case .cman(.fenceStatus): processReport(carried, packet)
             default: break
             }
         }
     }
 
-    private mutating func takeReport(_ carried: CarriedMessage, _ packet: Dissection) {
+    private mutating func processReport(_ carried: CarriedMessage, _ packet: Dissection) {
         let (tree, nodes) = (packet.tree, carried.contentNodes)
         // The fence status of a restarted node is announced again, with a zero
         // (docs/protocol/cman-on-totem.md#fencestatus).
@@ -81,7 +81,7 @@ struct FencingWatch {
         )
     }
 
-    private mutating func take(_ message: UnsafeRawBufferPointer, of sender: UInt32, at moment: Moment) {
+    private mutating func process(_ message: UnsafeRawBufferPointer, of sender: UInt32, at moment: Moment) {
         let start = CPGMulticast.prefixCount
         guard message.count > start else { return }
         let content = UnsafeRawBufferPointer(rebasing: message[start...])

@@ -50,7 +50,7 @@ struct LegacyWatch {
 
     /// The JOINREQs of one address since its last answer.
     struct Application {
-        var requests: Spell
+        var requests: Period
         var name: [UInt8]
         var configVersion: UInt32
         /// The JOINACK that refused it.
@@ -109,7 +109,7 @@ struct LegacyWatch {
     /// The number of recent views that are searched for an identical one.
     private static let recentViews = 16
 
-    mutating func take(
+    mutating func process(
         _ packet: Dissection,
         from node: UInt32,
         to receiver: UInt32?,
@@ -210,7 +210,7 @@ struct LegacyWatch {
     static func isOnPurpose(_ reason: UInt8) -> Bool { reason != 6 && reason != 7 }
 
     /// Follows joins, which come from nodes that have no id yet.
-    mutating func takeJoin(_ packet: Dissection) {
+    mutating func processJoin(_ packet: Dissection) {
         guard let body = packet.facts.cman?.body, let source = packet.content.source,
             let destination = packet.content.destination
         else { return }
@@ -219,7 +219,7 @@ struct LegacyWatch {
         case .joinReq(let request):
             guard applications[source]?.requests.extend(to: now) == nil, applications.count < Self.limit else { return }
             applications[source] = Application(
-                requests: Spell(now),
+                requests: Period(now),
                 name: request.nodeName,
                 configVersion: request.configVersion
             )

@@ -24,18 +24,18 @@ struct LinkWatch {
         var firstPong: Moment?
         var lastPong: Moment?
         /// Runs of unanswered pings that a pong ended, however short.
-        var closedSilences = Bounded<(pings: Spell, end: Moment?)>(limit: 4096)
+        var closedSilences = Bounded<(pings: Period, end: Moment?)>(limit: 4096)
         /// Pongs that took at least `slowAnswer`, each with its place among all pongs.
         var slowAnswers = Bounded<(moment: Moment, delay: Int64, place: Int)>(limit: 1024)
         /// When a ping came after twice or three times the usual interval, so that those in between had been lost.
         var skips = Bounded<Moment>(limit: 4096)
         /// The latest intervals between pings.
         var intervals: [Int64] = []
-        fileprivate var silence: Spell?
+        fileprivate var silence: Period?
         fileprivate var lastPing: Int64?
         fileprivate var outstanding: [(clock: UInt64, moment: Moment)] = []
 
-        var silences: [(pings: Spell, end: Moment?)] { closedSilences.all + (silence.map { [($0, nil)] } ?? []) }
+        var silences: [(pings: Period, end: Moment?)] { closedSilences.all + (silence.map { [($0, nil)] } ?? []) }
     }
 
     private(set) var links: [Link: Counts] = [:]
@@ -48,17 +48,17 @@ struct LinkWatch {
 
     var omitted: Int { links.values.reduce(0) { $0 + $1.closedSilences.omitted + $1.skips.omitted } }
 
-    mutating func takePing(on link: Link, number: UInt8?, clock: UInt64, at now: Moment) {
+    mutating func processPing(on link: Link, number: UInt8?, clock: UInt64, at now: Moment) {
         guard links.count < Self.limit || links[link] != nil else { return }
-        links[link, default: Counts(number: number)].takePing(clock, now, keeping: Self.outstandingLimit)
+        links[link, default: Counts(number: number)].processPing(clock, now, keeping: Self.outstandingLimit)
     }
 
     /// Returns the round trip time, if the ping was recorded.
     @discardableResult
-    mutating func takePong(on link: Link, clock: UInt64, at now: Moment) -> Int64? { links[link]?.takePong(clock, now) }
+    mutating func processPong(on link: Link, clock: UInt64, at now: Moment) -> Int64? { links[link]?.processPong(clock, now) }
 
     /// Processes an unreadable packet that has the size of a ping. Returns the round trips that it completes.
-    mutating func takeProbe(_ route: TrafficWatch.Route, length: Int, at now: Moment) -> [(link: Link, delay: Int64)] {
+    mutating func processProbe(_ route: TrafficWatch.Route, length: Int, at now: Moment) -> [(link: Link, delay: Int64)] {
         var trips: [(link: Link, delay: Int64)] = []
         for (viewer, peer) in [(route.source, route.destination), (route.destination, route.source)] {
             let (own, peers) = (
@@ -69,14 +69,14 @@ struct LinkWatch {
             // Packets before the first real ping were not pings after all.
             if length < guess.shortest { (guess, links[own], links[peers]) = (PingGuess(shortest: length), nil, nil) }
             guard length == guess.shortest else { continue }
-            for event in viewer == route.source ? guess.takeOutgoing(now) : guess.takeIncoming(now) {
+            for event in viewer == route.source ? guess.processOutgoing(now) : guess.processIncoming(now) {
                 let link = event.isOwn ? own : peers
                 if let ping = event.answers {
-                    if let delay = takePong(on: link, clock: UInt64(ping.frame), at: event.moment) {
+                    if let delay = processPong(on: link, clock: UInt64(ping.frame), at: event.moment) {
                         trips.append((link, delay))
                     }
                 } else {
-                    takePing(on: link, number: nil, clock: UInt64(event.moment.frame), at: event.moment)
+                    processPing(on: link, number: nil, clock: UInt64(event.moment.frame), at: event.moment)
                 }
             }
             guesses[own] = guess
@@ -86,11 +86,11 @@ struct LinkWatch {
 }
 
 extension LinkWatch.Counts {
-    fileprivate mutating func takePing(_ clock: UInt64, _ now: Moment, keeping limit: Int) {
+    fileprivate mutating func processPing(_ clock: UInt64, _ now: Moment, keeping limit: Int) {
         pings += 1
         if outstanding.count >= limit { outstanding.removeFirst() }
         outstanding.append((clock, now))
-        if silence?.extend(to: now) == nil { silence = Spell(now) }
+        if silence?.extend(to: now) == nil { silence = Period(now) }
         if intervals.count >= limit { intervals.removeFirst() }
         if let lastPing {
             let interval = now.time - lastPing
@@ -105,7 +105,7 @@ extension LinkWatch.Counts {
         lastPing = now.time
     }
 
-    fileprivate mutating func takePong(_ clock: UInt64, _ now: Moment) -> Int64? {
+    fileprivate mutating func processPong(_ clock: UInt64, _ now: Moment) -> Int64? {
         guard let place = outstanding.firstIndex(where: { $0.clock == clock }) else { return nil }
         let delay = now.time - outstanding[place].moment.time
         if place > 0, var lost = silence {
@@ -113,7 +113,7 @@ extension LinkWatch.Counts {
             closedSilences.append((lost, now))
         }
         outstanding.removeFirst(place + 1)
-        silence = outstanding.first.map { Spell($0.moment) }
+        silence = outstanding.first.map { Period($0.moment) }
         for ping in outstanding.dropFirst() { silence?.extend(to: ping.moment) }
         pongs += 1
         shortest = min(shortest, delay)

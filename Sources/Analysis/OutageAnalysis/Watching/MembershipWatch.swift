@@ -11,7 +11,7 @@ struct MembershipWatch {
         /// those that were dropped later.
         var isFormedHere: Bool
         var predecessor: RingID?
-        var packets: Spell
+        var packets: Period
     }
 
     struct Departure {
@@ -46,7 +46,7 @@ struct MembershipWatch {
         var isOfAll: Bool
         /// The listed nodes that were sending joins at the time, and those that were sending only other packets.
         var gathering: [UInt32]
-        var aloof: [UInt32]
+        var notGathering: [UInt32]
         /// The nodes that it knows and does not accuse, but whose joins were not recorded.
         var unheard: [UInt32]
     }
@@ -62,11 +62,11 @@ struct MembershipWatch {
     }
 
     /// The recent activity of a node.
-    struct Standing {
+    struct NodeState {
         var ring: RingID?
         var lastInRing: Moment?
         /// Its joins since it last used a ring, and the members that the latest one proposes.
-        var joins: Spell?
+        var joins: Period?
         var proposal: [UInt32] = []
         var hasAccused = false
         /// Whether it has been in no ring since corosync started there.
@@ -90,7 +90,7 @@ struct MembershipWatch {
     /// The joins that name only their sender. A member's join names all members, so these are the first after a start.
     private(set) var starts = Bounded<(node: UInt32, moment: Moment)>()
     private(set) var interruptedCommits = Bounded<InterruptedCommit>()
-    private(set) var standings: [UInt32: Standing] = [:]
+    private(set) var nodeStates: [UInt32: NodeState] = [:]
     private(set) var rings: [RingID: Ring] = [:]
     /// The ring that the recording begins in.
     private(set) var first: Ring?
@@ -117,22 +117,22 @@ struct MembershipWatch {
     }
 
     /// Processes a Totem packet from `sender`.
-    mutating func take(
+    mutating func process(
         _ packet: Dissection,
         _ kind: PacketKind,
         from sender: UInt32,
         _ activities: [UInt32: NodeDirectory.Activity]
     ) {
-        guard standings.count < Self.nodeLimit || standings[sender] != nil else { return }
+        guard nodeStates.count < Self.nodeLimit || nodeStates[sender] != nil else { return }
         switch kind {
-        case .token, .mcast, .mergeDetect: takeRing(packet, kind, from: sender, activities)
-        case .join: takeJoin(packet, from: sender)
-        case .commitToken: takeCommit(packet, from: sender, activities[sender])
+        case .token, .mcast, .mergeDetect: processRing(packet, kind, from: sender, activities)
+        case .join: processJoin(packet, from: sender)
+        case .commitToken: processCommit(packet, from: sender, activities[sender])
         default: break
         }
     }
 
-    private mutating func takeCommit(_ packet: Dissection, from sender: UInt32, _ activity: NodeDirectory.Activity?) {
+    private mutating func processCommit(_ packet: Dissection, from sender: UInt32, _ activity: NodeDirectory.Activity?) {
         guard let ring = packet.ring, !packet.facts.processors.isEmpty else { return }
         let (now, sequence) = (Moment(packet), packet.facts.tokenSequence)
         lastCommit = now.time
@@ -163,47 +163,47 @@ struct MembershipWatch {
         commit.senders.insert(sender)
     }
 
-    private mutating func takeJoin(_ packet: Dissection, from sender: UInt32) {
+    private mutating func processJoin(_ packet: Dissection, from sender: UInt32) {
         let (now, facts) = (Moment(packet), packet.facts)
-        var standing = standings[sender] ?? Standing()
+        var state = nodeStates[sender] ?? NodeState()
         defer {
-            standing.ring = standings[sender]?.ring
-            standings[sender] = standing
+            state.ring = nodeStates[sender]?.ring
+            nodeStates[sender] = state
         }
         guard !facts.isLeave else {
-            if standing.leave.map({ now.time - $0.time > Threshold.leaveCopies }) ?? true {
+            if state.leave.map({ now.time - $0.time > Threshold.leaveCopies }) ?? true {
                 leaves.append((sender, now))
             }
-            (standing.leave, standing.joins) = (now, nil)
+            (state.leave, state.joins) = (now, nil)
             return widenFirst(by: [sender])
         }
         let failed = Set(facts.failed)
-        if facts.processors == [sender], failed.isEmpty, !standing.isStarting {
+        if facts.processors == [sender], failed.isEmpty, !state.isStarting {
             starts.append((sender, now))
             // No member departs from a node's first ring.
-            standings[sender]?.ring = nil
-            standing.isStarting = true
+            nodeStates[sender]?.ring = nil
+            state.isStarting = true
         }
-        if standing.joins?.extend(to: now) == nil { standing.joins = Spell(now) }
-        standing.proposal = facts.processors.filter { !failed.contains($0) }
+        if state.joins?.extend(to: now) == nil { state.joins = Period(now) }
+        state.proposal = facts.processors.filter { !failed.contains($0) }
         if gathering == nil { gathering = now }
-        if rings.isEmpty, formerSequence == nil, !standing.isStarting { formerSequence = packet.ringSequence(.join) }
+        if rings.isEmpty, formerSequence == nil, !state.isStarting { formerSequence = packet.ringSequence(.join) }
         if let first, changes.all.isEmpty, packet.ringSequence(.join) == first.id.sequence {
             // A node that has been heard would have been in the ring with its packets.
-            widenFirst(by: [sender] + failed.filter { standings[$0] == nil })
+            widenFirst(by: [sender] + failed.filter { nodeStates[$0] == nil })
         }
         for node in failed where accused[node] == nil && node != sender && accused.count < Self.nodeLimit {
             accused[node] = now
         }
         let suspects = facts.failed.filter {
-            $0 != sender && standings[$0]?.leave.map { now.time - $0.time < DaemonTime.stop } != true
+            $0 != sender && nodeStates[$0]?.leave.map { now.time - $0.time < DaemonTime.stop } != true
         }
-        defer { standing.hasAccused = !suspects.isEmpty }
-        guard !suspects.isEmpty, !standing.hasAccused else { return }
+        defer { state.hasAccused = !suspects.isEmpty }
+        guard !suspects.isEmpty, !state.hasAccused else { return }
         func isRecent(_ moment: Moment?) -> Bool { moment.map { now.time - $0.time < Self.recently } ?? false }
         // A node that has passed the commit token on sends no joins while it waits for its return.
         func isGathering(_ node: UInt32) -> Bool {
-            guard let last = standings[node]?.joins?.last else { return false }
+            guard let last = nodeStates[node]?.joins?.last else { return false }
             return isRecent(last) || (lastCommit >= last.time && now.time - lastCommit < Threshold.commitRotation)
         }
         accusations.append(
@@ -211,10 +211,10 @@ struct MembershipWatch {
                 by: sender,
                 moment: now,
                 failed: suspects.sorted(),
-                isOfAll: standing.proposal == [sender],
+                isOfAll: state.proposal == [sender],
                 gathering: suspects.filter(isGathering).sorted(),
-                aloof: suspects.filter { standings[$0]?.joins == nil && isRecent(standings[$0]?.lastInRing) }.sorted(),
-                unheard: standing.proposal.filter { $0 != sender && standings[$0]?.joins == nil }
+                notGathering: suspects.filter { nodeStates[$0]?.joins == nil && isRecent(nodeStates[$0]?.lastInRing) }.sorted(),
+                unheard: state.proposal.filter { $0 != sender && nodeStates[$0]?.joins == nil }
             )
         )
     }
@@ -223,12 +223,12 @@ struct MembershipWatch {
         guard let id = first?.id, changes.all.isEmpty else { return }
         rings[id]?.members.formUnion(nodes)
         first = rings[id] ?? first
-        for node in nodes where standings[node]?.ring == nil && standings.count < Self.nodeLimit {
-            standings[node, default: Standing()].ring = id
+        for node in nodes where nodeStates[node]?.ring == nil && nodeStates.count < Self.nodeLimit {
+            nodeStates[node, default: NodeState()].ring = id
         }
     }
 
-    private mutating func takeRing(
+    private mutating func processRing(
         _ packet: Dissection,
         _ kind: PacketKind,
         from sender: UInt32,
@@ -237,22 +237,22 @@ struct MembershipWatch {
         guard let id = packet.ring else { return }
         let now = Moment(packet)
         if rings[id]?.packets.extend(to: now) == nil {
-            let standing = standings[sender]
+            let state = nodeStates[sender]
             let proposal =
-                standing?.joins != nil && standing?.proposal.min() == id.representative ? standing?.proposal : nil
+                state?.joins != nil && state?.proposal.min() == id.representative ? state?.proposal : nil
             let members = commits[id]?.members ?? proposal
             // A ring that carries nothing but messages of its predecessors is still being formed.
             guard members == nil || (kind != .token && !packet.facts.recovers) else { return }
             begin(id, members, sender, at: now, activities)
         }
-        var standing = standings[sender] ?? Standing()
-        if standing.ring != id, rings[id]?.isFormedHere == false {
+        var state = nodeStates[sender] ?? NodeState()
+        if state.ring != id, rings[id]?.isFormedHere == false {
             rings[id]?.members.insert(sender)
             if id == first?.id { first = rings[id] }
         }
         // While it gathers, a node still sends the token of its old ring again.
-        if packet.facts.repetition == nil { (standing.ring, standing.lastInRing, standing.joins) = (id, now, nil) }
-        standings[sender] = standing
+        if packet.facts.repetition == nil { (state.ring, state.lastInRing, state.joins) = (id, now, nil) }
+        nodeStates[sender] = state
     }
 
     private mutating func begin(
@@ -265,7 +265,7 @@ struct MembershipWatch {
         let members = Set(announced ?? [sender, id.representative])
         var origins: [RingID: Int] = [:]
         for node in members {
-            if let ring = standings[node]?.ring { origins[ring, default: 0] += 1 }
+            if let ring = nodeStates[node]?.ring { origins[ring, default: 0] += 1 }
         }
         let previous = origins.keys.max { left, right in
             (origins[left] ?? 0, rings[left]?.members.count ?? 0, right.sequence, right.representative)
@@ -283,30 +283,30 @@ struct MembershipWatch {
             members: members,
             isFormedHere: announced != nil,
             predecessor: previous,
-            packets: Spell(now)
+            packets: Period(now)
         )
         if first == nil, changes.all.isEmpty, announced == nil { first = rings[id] }
         defer {
             for node in members
-            where standings[node]?.ring?.sequence ?? 0 <= id.sequence && standings.count < Self.nodeLimit {
-                standings[node, default: Standing()].ring = id
+            where nodeStates[node]?.ring?.sequence ?? 0 <= id.sequence && nodeStates.count < Self.nodeLimit {
+                nodeStates[node, default: NodeState()].ring = id
             }
         }
         guard announced != nil else { return }
         // Without an earlier ring, the capture began during a gather phase, so the nodes listed as failed had been
         // members.
-        let isStart = members == [sender] && standings[sender]?.isStarting == true
-        for node in members { standings[node]?.isStarting = false }
+        let isStart = members == [sender] && nodeStates[sender]?.isStarting == true
+        for node in members { nodeStates[node]?.isStarting = false }
         let old =
             previous.flatMap { rings[$0]?.members } ?? (accused.isEmpty || isStart ? [] : members.union(accused.keys))
         // A node in another partition of the previous ring counts as departed too.
         let gone = old.subtracting(members).filter { node in
-            standings[node]?.ring.map { $0 == previous || rings[$0]?.predecessor == previous } ?? true
+            nodeStates[node]?.ring.map { $0 == previous || rings[$0]?.predecessor == previous } ?? true
         }
         let departures = gone.sorted().map { node in
             let last = activities[node]?.last
-            let leave = standings[node]?.leave.flatMap { now.time - $0.time < Threshold.leaveToRing ? $0 : nil }
-            standings[node]?.leave = nil
+            let leave = nodeStates[node]?.leave.flatMap { now.time - $0.time < Threshold.leaveToRing ? $0 : nil }
+            nodeStates[node]?.leave = nil
             let isHeard = accused[node].map { $0.time - Self.recently < last?.time ?? 0 } ?? false
             return Departure(node: node, leave: leave, lastPacket: last, wasHeardMeanwhile: isHeard)
         }

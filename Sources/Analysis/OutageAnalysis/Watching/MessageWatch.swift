@@ -28,7 +28,7 @@ struct MessageWatch {
     private(set) var groups: [Group: GroupCounts] = [:]
     private(set) var retransmissions = 0
     /// When messages were sent again.
-    private(set) var repeats = Bounded<Spell>()
+    private(set) var repeats = Bounded<Period>()
     /// The length of the shortest message that was sent again many times in a row.
     private(set) var shortestStuck: Int?
     /// When each author last sent a new message, not counting retransmissions.
@@ -45,7 +45,7 @@ struct MessageWatch {
         lengths[..<min(length / 64, 32)].reduce(0, +) * 2 > lengths.reduce(0, +)
     }
 
-    mutating func take(_ packet: Dissection, from author: UInt32) {
+    mutating func process(_ packet: Dissection, from author: UInt32) {
         guard senders[author] != nil || senders.count < Self.limit else { return }
         let length = packet.content.length
         switch packet.facts.repetition?.kind {
@@ -65,10 +65,10 @@ struct MessageWatch {
             sender.bytes += length
             senders[author] = sender
         }
-        for carried in packet.carries { take(carried, packet.tree) }
+        for carried in packet.carries { process(carried, packet.tree) }
     }
 
-    private mutating func take(_ carried: CarriedMessage, _ tree: FieldTree) {
+    private mutating func process(_ carried: CarriedMessage, _ tree: FieldTree) {
         let change: (inout GroupCounts) -> Void
         switch carried.kind {
         case .cpgMulticast:

@@ -20,7 +20,7 @@ enum Span {
 }
 
 /// A stretch of time in which something kept happening.
-struct Spell {
+struct Period {
     var first: Moment
     var last: Moment
     var count = 1
@@ -50,13 +50,13 @@ struct Bounded<Element> {
     }
 }
 
-extension Bounded<Spell> {
+extension Bounded<Period> {
     /// Extends the latest period, or begins a new one after a gap longer than `pause`.
     mutating func note(_ moment: Moment, pause: Int64) {
         if let last = all.last, moment.time - last.last.time <= pause {
             changeLast { $0.extend(to: moment) }
         } else {
-            append(Spell(moment))
+            append(Period(moment))
         }
     }
 }
@@ -86,9 +86,9 @@ extension Array {
     }
 }
 
-extension [Spell] {
+extension [Period] {
     /// The periods that overlap the time from `start` to `end`.
-    func overlapping(_ start: Int64, _ end: Int64) -> ArraySlice<Spell> {
+    func overlapping(_ start: Int64, _ end: Int64) -> ArraySlice<Period> {
         from(start, by: \.last.time).prefix { $0.first.time <= end }
     }
 }

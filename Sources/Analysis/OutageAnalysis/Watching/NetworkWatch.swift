@@ -5,7 +5,7 @@ import WireFormat
 /// Follows the traffic around the cluster's own packets: link-layer headers, ARP, ICMP errors, and TCP to a quorum
 /// server.
 struct NetworkWatch {
-    struct Complaint: Hashable {
+    struct ICMPError: Hashable {
         var failure: ICMPMessage.Failure
         var reporter: IPAddress
         /// The packet that it is about.
@@ -28,29 +28,29 @@ struct NetworkWatch {
         var lastClusterPacket: Moment?
         var hardware: UInt64?
         /// When its hardware address changed.
-        var moves = Bounded<Spell>(limit: 256)
+        var moves = Bounded<Period>(limit: 256)
         var hasMovedInARP = false
         /// When its kernel or another program was heard.
-        var signsOfLife = Bounded<Spell>(limit: 1024)
+        var otherTraffic = Bounded<Period>(limit: 1024)
     }
 
     /// A client's attempts to reach corosync-qnetd since that last sent data.
     struct QuorumClient {
         var server: IPAddress
-        var attempts: Spell?
+        var attempts: Period?
         var connects = 0
-        var outages = Bounded<(attempts: Spell, end: Moment?)>(limit: 1024)
+        var outages = Bounded<(attempts: Period, end: Moment?)>(limit: 1024)
 
         /// A request may be under way when a recording ends, and every connection begins unanswered.
-        var openOutage: Spell? {
+        var openOutage: Period? {
             attempts.flatMap {
                 $0.duration >= Threshold.unansweredServer && (connects >= 2 || $0.count >= 5) ? $0 : nil
             }
         }
     }
 
-    private(set) var complaints: [Complaint: Bounded<Spell>] = [:]
-    private(set) var pathMTUs: [Complaint: Int] = [:]
+    private(set) var icmpErrors: [ICMPError: Bounded<Period>] = [:]
+    private(set) var pathMTUs: [ICMPError: Int] = [:]
     private(set) var stations: [Place: Station] = [:]
     /// The destinations of cluster packets that the capturing host received as its own, before it sent any itself.
     private(set) var addressees: Set<Place> = []
@@ -61,19 +61,19 @@ struct NetworkWatch {
     private static let limit = 16_384
     private static let quorumPort: UInt16 = 5403
 
-    var omitted: Int { complaints.values.reduce(arp.omitted) { $0 + $1.omitted } }
+    var omitted: Int { icmpErrors.values.reduce(arp.omitted) { $0 + $1.omitted } }
 
-    mutating func takeFrame(_ packet: Dissection, _ frame: CapturedPacket, isCluster: Bool) {
+    mutating func processFrame(_ packet: Dissection, _ frame: CapturedPacket, isCluster: Bool) {
         let header = LinkHeader(frame)
-        if isCluster, !hasSent { takeDirection(header, packet) }
+        if isCluster, !hasSent { processDirection(header, packet) }
         let claim = packet.content.kind == .arp ? Self.claim(frame.bytes, at: packet.content.rest.start) : nil
-        if claim != nil { arp.take(frame.bytes, at: packet.content.rest.start, Moment(packet)) }
+        if claim != nil { arp.process(frame.bytes, at: packet.content.rest.start, Moment(packet)) }
         guard let address = claim?.address ?? packet.content.source, address != packet.content.destination else {
             return
         }
         let place = Place(input: packet.input, address: address)
         guard stations.count < Self.limit || stations[place] != nil else { return }
-        stations[place, default: Station()].take(
+        stations[place, default: Station()].process(
             header,
             hardware: claim?.hardware ?? (isCluster && packet.earlierRecording == nil ? header.source : nil),
             isARP: claim != nil,
@@ -82,7 +82,7 @@ struct NetworkWatch {
         )
     }
 
-    private mutating func takeDirection(_ header: LinkHeader, _ packet: Dissection) {
+    private mutating func processDirection(_ header: LinkHeader, _ packet: Dissection) {
         if header.isOutgoing == true { hasSent = true }
         guard header.isForHost, addressees.count < Self.limit, let address = packet.content.destination else { return }
         addressees.insert(Place(input: packet.input, address: address))
@@ -98,25 +98,25 @@ struct NetworkWatch {
     }
 
     /// Processes an ICMP message, and returns the route of the cluster packet that it concerns.
-    mutating func take(_ message: ICMPMessage, _ packet: Dissection, _ traffic: TrafficWatch) -> TrafficWatch.Route? {
+    mutating func process(_ message: ICMPMessage, _ packet: Dissection, _ traffic: TrafficWatch) -> TrafficWatch.Route? {
         guard let failure = message.failure, let reporter = packet.content.source, let source = message.source,
             let destination = message.destination, let port = message.destinationPort,
             ClusterPorts.totem.contains(port) || port == ClusterPorts.cman || traffic[source]?.profile?.port == port
         else { return nil }
-        let complaint = Complaint(
+        let icmpError = ICMPError(
             failure: failure,
             reporter: reporter,
             source: source,
             destination: destination,
             port: port
         )
-        guard complaints[complaint] != nil || complaints.count < Self.limit else { return nil }
-        complaints[complaint, default: Bounded(limit: 4096)].note(Moment(packet), pause: HostTime.icmpSilence)
-        if let mtu = message.pathMTU { pathMTUs[complaint] = mtu }
+        guard icmpErrors[icmpError] != nil || icmpErrors.count < Self.limit else { return nil }
+        icmpErrors[icmpError, default: Bounded(limit: 4096)].note(Moment(packet), pause: HostTime.icmpSilence)
+        if let mtu = message.pathMTU { pathMTUs[icmpError] = mtu }
         return TrafficWatch.Route(source: source, destination: destination)
     }
 
-    mutating func takeSegment(_ packet: Dissection) {
+    mutating func processSegment(_ packet: Dissection) {
         let (content, now) = (packet.content, Moment(packet))
         guard let source = content.source, let destination = content.destination else { return }
         if content.destinationPort == Self.quorumPort, content.length > 0 || content.flags.contains(.synchronise) {
@@ -124,7 +124,7 @@ struct NetworkWatch {
             var client = quorumClients.removeValue(forKey: source) ?? QuorumClient(server: destination)
             // A segment that is recorded on two interfaces counts once.
             if client.attempts.map({ now.time - $0.last.time > Threshold.sameSegment }) ?? true {
-                if client.attempts?.extend(to: now) == nil { client.attempts = Spell(now) }
+                if client.attempts?.extend(to: now) == nil { client.attempts = Period(now) }
                 if content.flags.contains(.synchronise) { client.connects += 1 }
             }
             quorumClients[source] = client
@@ -139,7 +139,7 @@ struct NetworkWatch {
 }
 
 extension NetworkWatch.Station {
-    fileprivate mutating func take(
+    fileprivate mutating func process(
         _ header: LinkHeader,
         hardware new: UInt64?,
         isARP: Bool,
@@ -147,7 +147,7 @@ extension NetworkWatch.Station {
         at now: Moment
     ) {
         if header.isOutgoing == true { outgoing += 1 } else if header.isOutgoing == false { incoming += 1 }
-        if isCluster { lastClusterPacket = now } else { signsOfLife.note(now, pause: HostTime.arpRetry) }
+        if isCluster { lastClusterPacket = now } else { otherTraffic.note(now, pause: HostTime.arpRetry) }
         guard let new else { return }
         if let hardware, hardware != new {
             moves.note(now, pause: Threshold.addressMoves)

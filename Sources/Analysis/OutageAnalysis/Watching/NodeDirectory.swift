@@ -40,7 +40,7 @@ struct NodeDirectory {
     }
 
     /// Learns the sender's node id from a packet, and returns it.
-    mutating func take(_ packet: Dissection, _ kind: PacketKind) -> UInt32? {
+    mutating func process(_ packet: Dissection, _ kind: PacketKind) -> UInt32? {
         guard let source = packet.content.source, packet.dialect != nil else { return nil }
         let (isOwn, isMcast) = (kind.namesSender, kind == .mcast)
         var entry = entries[source]

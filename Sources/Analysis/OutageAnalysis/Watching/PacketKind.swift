@@ -6,7 +6,7 @@ import TotemWire
 enum PacketKind {
     case token, mcast, ping, pong, join, commitToken, mergeDetect, holdCancel
     /// Encrypted, and no key fits.
-    case locked
+    case unreadable
     /// Any other packet of Totem or knet.
     case otherTotem
     case cman
@@ -23,7 +23,7 @@ enum PacketKind {
         let message = packet.message
         if message.isEqual(to: "encrypted") {
             // A key that fitted before leaves an envelope, and the problem of a bad digest.
-            self = packet.envelope == nil || !packet.problems.isEmpty ? .locked : .foreign
+            self = packet.envelope == nil || !packet.problems.isEmpty ? .unreadable : .foreign
         } else if let dialect = packet.dialect, packet.content.kind == .datagram {
             self = dialect.generation == nil ? .cman : Self.names.first { $0.0.isEqual(to: message) }?.1 ?? .otherTotem
         } else {

@@ -19,9 +19,9 @@ struct PingGuess {
     private var lateAnswer: Moment?
     /// Packets sent since an answer was last prompt. Two hosts that ignore each other's pings must not look like a slow
     /// link.
-    private var sincePrompt = Self.patience
+    private var sincePrompt = Self.sincePromptLimit
 
-    private static let patience = 4
+    private static let sincePromptLimit = 4
     /// On a link that works, a pong can be this late.
     private static let latePong = 2 * Span.second
     /// A pong follows its ping within this time on a local network.
@@ -29,30 +29,30 @@ struct PingGuess {
 
     init(shortest: Int = .max) { self.shortest = shortest }
 
-    private var isWorking: Bool { sincePrompt < Self.patience }
+    private var isWorking: Bool { sincePrompt < Self.sincePromptLimit }
 
-    mutating func takeIncoming(_ now: Moment) -> [Event] {
+    mutating func processIncoming(_ now: Moment) -> [Event] {
         defer { undecided = now }
         guard let late = lateAnswer else { return decide() }
-        return now.time - late.time <= Self.prompt ? takePing(late) : takePong(late)
+        return now.time - late.time <= Self.prompt ? processPing(late) : processPong(late)
     }
 
-    mutating func takeOutgoing(_ now: Moment) -> [Event] {
-        let earlier = lateAnswer.map { takePong($0) } ?? []
+    mutating func processOutgoing(_ now: Moment) -> [Event] {
+        let earlier = lateAnswer.map { processPong($0) } ?? []
         let limit = !isWorking ? Self.prompt : ownPing == nil ? Self.latePong : 3 * Self.prompt
-        guard let ping = undecided, now.time - ping.time <= limit else { return earlier + takePing(now) }
-        if now.time - ping.time <= Self.prompt { return earlier + takePong(now) }
+        guard let ping = undecided, now.time - ping.time <= limit else { return earlier + processPing(now) }
+        if now.time - ping.time <= Self.prompt { return earlier + processPong(now) }
         lateAnswer = now
         return earlier
     }
 
-    private mutating func takePing(_ moment: Moment) -> [Event] {
+    private mutating func processPing(_ moment: Moment) -> [Event] {
         let earlier = decide()
         (ownPing, lateAnswer, sincePrompt) = (moment, nil, sincePrompt + 1)
         return earlier + [Event(isOwn: true, moment: moment)]
     }
 
-    private mutating func takePong(_ moment: Moment) -> [Event] {
+    private mutating func processPong(_ moment: Moment) -> [Event] {
         guard let ping = undecided else { return [] }
         (undecided, lateAnswer, sincePrompt) = (nil, nil, moment.time - ping.time <= Self.prompt ? 0 : sincePrompt + 1)
         return [Event(isOwn: false, moment: ping), Event(isOwn: false, moment: moment, answers: ping)]

@@ -57,7 +57,7 @@ struct PlaceWatch {
 
     init(places count: Int) { self.count = count }
 
-    mutating func take(_ packet: Dissection) {
+    mutating func process(_ packet: Dissection) {
         guard count > 1, packet.content.kind == .datagram, let source = packet.content.source,
             let destination = packet.content.destination
         else { return }

@@ -41,11 +41,11 @@ struct QuorumWatch {
     private var versions: Versions?
     private static let limit = 10_000
 
-    mutating func take(_ packet: Dissection) {
+    mutating func process(_ packet: Dissection) {
         for carried in packet.carries {
             switch carried.kind {
-            case .voteQuorumNodeInfo: takeNodeInfo(carried, packet)
-            case .cmapMulticast: takeVersion(carried, packet)
+            case .voteQuorumNodeInfo: processNodeInfo(carried, packet)
+            case .cmapMulticast: processVersion(carried, packet)
             case .cfgKillNode, .voteQuorumKillNode, .cman(.killNode):
                 guard let node = packet.tree.number("nodeid", in: carried.contentNodes) else { continue }
                 kills.append(Kill(node: UInt32(truncatingIfNeeded: node), by: carried.sender, moment: Moment(packet)))
@@ -54,7 +54,7 @@ struct QuorumWatch {
         }
     }
 
-    private mutating func takeNodeInfo(_ carried: CarriedMessage, _ packet: Dissection) {
+    private mutating func processNodeInfo(_ carried: CarriedMessage, _ packet: Dissection) {
         func number(_ name: StaticString) -> UInt64? { packet.tree.number(name, in: carried.contentNodes) }
         guard let node = number("nodeid"), let flags = number("flags"), let votes = number("votes") else { return }
         // Node 0 is the quorum device.
@@ -70,7 +70,7 @@ struct QuorumWatch {
         note(state, of: carried.sender, at: Moment(packet))
     }
 
-    private mutating func takeVersion(_ carried: CarriedMessage, _ packet: Dissection) {
+    private mutating func processVersion(_ carried: CarriedMessage, _ packet: Dissection) {
         let (tree, nodes) = (packet.tree, carried.contentNodes)
         // Reason 0 is the synchronisation of a new ring. During a reload the values differ for a moment.
         guard tree.number("reason", in: nodes) == 0,

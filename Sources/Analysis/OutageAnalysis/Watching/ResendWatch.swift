@@ -10,19 +10,19 @@ struct ResendWatch {
         /// The address that sent nothing, and then a token.
         var address: IPAddress
         /// The other host's tokens meanwhile.
-        var tokens: Spell
+        var tokens: Period
         var end: Moment
     }
 
     private(set) var lapses = Bounded<Lapse>()
-    private var run: (host: Int, tokens: Spell)?
+    private var run: (host: Int, tokens: Period)?
     /// For each host, its latest packet, and the one before its latest pause.
     private var heard = [(last: Int64, beforePause: Int64)](repeating: (0, 0), count: 256)
 
     /// A host that sends nothing for this long has let at least one resend of the token pass.
     private static let pause = 400 * Span.millisecond
 
-    mutating func take(_ route: TrafficWatch.Route, isToken: Bool, at now: Moment) {
+    mutating func process(_ route: TrafficWatch.Route, isToken: Bool, at now: Moment) {
         // The addresses of a host on redundant rings usually end alike. If they do not, no run is found.
         let host = Int(UInt8(truncatingIfNeeded: route.source.ipv6Numbers?.low ?? UInt64(route.source.ipv4Number ?? 0)))
         if now.time - heard[host].last >= Self.pause { heard[host].beforePause = heard[host].last }
@@ -30,7 +30,7 @@ struct ResendWatch {
         guard isToken else { return }
         guard route.source != route.destination else { return run = nil }
         guard run?.host != host else { return run?.tokens.extend(to: now) ?? () }
-        defer { run = (host, Spell(now)) }
+        defer { run = (host, Period(now)) }
         // A token that follows a resend at once answers it: the earlier ones were lost.
         guard let tokens = run?.tokens, tokens.duration >= Self.pause,
             now.time - tokens.last.time > TokenWatch.answerLimit,

@@ -20,7 +20,7 @@ struct RotationWatch {
     /// A message that stayed on the token's retransmit list.
     struct StuckMessage {
         var sequence: UInt32
-        var requests: Spell
+        var requests: Period
         /// The node that lacks it, from the token's `aru_addr`.
         var lacking: UInt32
     }
@@ -66,7 +66,7 @@ struct RotationWatch {
     private var lastHoldCancel = Moment(time: 0)
     /// The first hold cancel of this rotation: from then on the ring has work.
     private var wakeUp: Moment?
-    private var joins: Spell?
+    private var joins: Period?
     private var request: StuckMessage?
 
     /// PROCESSOR_COUNT_MAX of corosync.
@@ -87,21 +87,21 @@ struct RotationWatch {
         return lastResend.flatMap { $0.frame > pass.frame ? $0 : nil }
     }
 
-    mutating func takeHoldCancel(at now: Moment) { (lastHoldCancel, wakeUp) = (now, wakeUp ?? now) }
+    mutating func processHoldCancel(at now: Moment) { (lastHoldCancel, wakeUp) = (now, wakeUp ?? now) }
 
-    mutating func takeMergeDetect(_ packet: Dissection) {
+    mutating func processMergeDetect(_ packet: Dissection) {
         if packet.ring == start?.ring, packet.facts.repetition == nil { mergeDetects += 1 }
     }
 
     /// After a leave, this vantage point may see no token for a long time.
-    mutating func takeLeave() { (lastPass, start, joins) = (nil, nil, nil) }
+    mutating func processLeave() { (lastPass, start, joins) = (nil, nil, nil) }
 
-    mutating func takeJoin(at now: Moment) {
+    mutating func processJoin(at now: Moment) {
         hasGathered = true
-        if joins?.extend(to: now) == nil { joins = Spell(now) }
+        if joins?.extend(to: now) == nil { joins = Period(now) }
     }
 
-    mutating func takeToken(_ packet: Dissection, from sender: UInt32) {
+    mutating func processToken(_ packet: Dissection, from sender: UInt32) {
         guard let ring = packet.ring else { return }
         let (now, facts) = (Moment(packet), packet.facts)
         if facts.repetition != nil {
@@ -129,8 +129,8 @@ struct RotationWatch {
             idleTimeouts.append(Timeout(representative: start.ring.representative, from: lastPass, to: now))
         }
         (lastPass, joins, lastHop, mergeDetects) = (now, nil, facts.tokenSequence, 0)
-        takeHop(packet, in: ring)
-        takeRequests(facts, at: now)
+        processHop(packet, in: ring)
+        processRequests(facts, at: now)
         if let start, start.ring == ring {
             guard start.node == sender else { return }
             ringSize = Int(facts.tokenSequence &- start.hop)
@@ -155,7 +155,7 @@ struct RotationWatch {
         start = (ring, sender, now, facts.tokenSequence, facts.sequence)
     }
 
-    private mutating func takeHop(_ packet: Dissection, in ring: RingID) {
+    private mutating func processHop(_ packet: Dissection, in ring: RingID) {
         if hops?.ring != ring { hops = (ring, []) }
         // Two rotations show every route.
         guard hopCount < 2 * Self.nodeLimit || hops?.routes.isEmpty == true, let source = packet.content.source,
@@ -167,14 +167,14 @@ struct RotationWatch {
 
     /// A lost message arrives after one retransmission or a few. One that cannot pass keeps the token's `aru` where it
     /// is.
-    private mutating func takeRequests(_ facts: PacketFacts, at now: Moment) {
+    private mutating func processRequests(_ facts: PacketFacts, at now: Moment) {
         guard facts.allReceivedUpTo != facts.sequence else { return request = nil }
         guard var known = request, known.sequence == facts.allReceivedUpTo &+ 1,
             now.time - known.requests.last.time < Threshold.sameRequest
         else {
             return request = StuckMessage(
                 sequence: facts.allReceivedUpTo &+ 1,
-                requests: Spell(now),
+                requests: Period(now),
                 lacking: facts.loweredBy
             )
         }

@@ -73,7 +73,7 @@ struct TokenWatch {
     }
 
     /// Processes a token that `sender` sent to `receiver`.
-    mutating func take(_ packet: Dissection, from sender: UInt32, to receiver: UInt32?) {
+    mutating func process(_ packet: Dissection, from sender: UInt32, to receiver: UInt32?) {
         guard let ring = packet.ring, holdings.count < Self.nodeLimit || holdings[sender] != nil else { return }
         let now = Moment(packet)
         newest = (nil, nil)
@@ -85,7 +85,7 @@ struct TokenWatch {
         }
         count += 1
         holdings[sender, default: Holding()].passes += 1
-        takeRequests(packet, of: sender)
+        processRequests(packet, of: sender)
         if let arrival = arrivals[sender], arrival.ring == ring,
             arrival.tokenSequence &+ 1 == packet.facts.tokenSequence
         {
@@ -106,7 +106,7 @@ struct TokenWatch {
                 pauses.append(Pause(node: sender, from: arrival.first, to: now))
             }
         }
-        takeRotation(packet, from: sender, in: ring, at: now)
+        processRotation(packet, from: sender, in: ring, at: now)
         guard let receiver, arrivals.count < Self.nodeLimit || arrivals[receiver] != nil else { return }
         arrivals[receiver] = Arrival(
             ring: ring,
@@ -118,14 +118,14 @@ struct TokenWatch {
     }
 
     /// A node that adds sequence numbers to the token's retransmit list lacks those messages.
-    private mutating func takeRequests(_ packet: Dissection, of sender: UInt32) {
+    private mutating func processRequests(_ packet: Dissection, of sender: UInt32) {
         guard !packet.facts.requested.isEmpty || !requested.isEmpty else { return }
         let added = packet.facts.requested.count { !requested.contains($0) }
         if added > 0 { holdings[sender, default: Holding()].requests += added }
         requested = packet.facts.requested
     }
 
-    private mutating func takeRotation(_ packet: Dissection, from sender: UInt32, in ring: RingID, at now: Moment) {
+    private mutating func processRotation(_ packet: Dissection, from sender: UInt32, in ring: RingID, at now: Moment) {
         if let start = rotationStart, start.ring == ring {
             guard start.node == sender else { return }
             newest.rotation = now.time - start.moment.time
@@ -135,7 +135,7 @@ struct TokenWatch {
     }
 
     /// Returns and resets the longest hold since the last call.
-    mutating func takeLongest() -> (duration: Int64, node: UInt32, frame: Int)? {
+    mutating func removeLongest() -> (duration: Int64, node: UInt32, frame: Int)? {
         defer { longestOfInterval = nil }
         return longestOfInterval
     }

@@ -13,7 +13,7 @@ struct TrafficWatch {
         case none
         case opened(SecurityScheme, key: String?)
         /// No key fits.
-        case locked
+        case unreadable
     }
 
     /// The sender's configuration, as far as its packets show it.
@@ -25,7 +25,7 @@ struct TrafficWatch {
         /// The length of its shortest packet, which over knet is a ping or a pong.
         var shortest: Int
         /// The packets since the configuration last changed.
-        var packets: Spell
+        var packets: Period
     }
 
     /// A time in which an address sent nothing.
@@ -34,7 +34,7 @@ struct TrafficWatch {
         var before: Moment?
         var after: Moment?
         /// The pings that went to it meanwhile.
-        var pings: Spell?
+        var pings: Period?
         /// How many more pongs it sent on its return than it was asked for then: answers to pings that had queued up.
         var queuedAnswers = 0
         /// The sequence number of its ring before and after.
@@ -50,7 +50,7 @@ struct TrafficWatch {
         var bits: UInt64 = 0
 
         /// Returns whether there have been enough.
-        mutating func take(_ length: Int, at now: Moment) -> Bool {
+        mutating func process(_ length: Int, at now: Moment) -> Bool {
             if now.time - since > within { (since, bits) = (now.time, 0) }
             bits |= 1 << UInt64(length / 16 % 61)
             guard bits.nonzeroBitCount >= enough else { return false }
@@ -67,22 +67,22 @@ struct TrafficWatch {
         var last: Moment?
         var ring: UInt64?
         /// When it kept sending joins, as it does while it waits for a node.
-        var gatherings = Bounded<Spell>()
+        var gatherings = Bounded<Period>()
         /// When it sent unreadable packets of many sizes at once, as the services of a new ring do.
-        var bursts = Bounded<Spell>()
+        var bursts = Bounded<Period>()
         /// The length of its first unreadable joins.
         var joinLength: Int?
         /// Its latest run of unreadable packets of one length to all nodes. A ring's representative sends merge detects
         /// in this pattern.
-        var beacon: (length: Int, packets: Spell)?
+        var beacon: (length: Int, packets: Period)?
         /// The same for each short length, also between packets of other lengths, as in a busy ring; or its readable
         /// merge detects.
-        var rhythms: [(length: Int, packets: Spell)] = []
+        var rhythms: [(length: Int, packets: Period)] = []
         /// When it last sent a packet to itself from the token's socket, as a node does that is alone.
         var lastOwnToken: Int64?
         var closedGaps = Bounded<Gap>()
-        fileprivate var pings: Spell?
-        fileprivate var recentPings: Spell?
+        fileprivate var pings: Period?
+        fileprivate var recentPings: Period?
         /// Whether it has been in a ring since its latest join.
         fileprivate var hasSettled = false
         /// When a large packet was last sent to it.
@@ -92,7 +92,7 @@ struct TrafficWatch {
         fileprivate var lastShort: (time: Int64, length: Int) = (0, 0)
         fileprivate var pingLength = 0
         fileprivate var returned: Int64?
-        fileprivate var run: (length: Int, spell: Spell, beats: Int)?
+        fileprivate var run: (length: Int, period: Period, beats: Int)?
         fileprivate var sizes = Variety(within: TrafficWatch.burst, enough: 7)
         /// A busy host spreads a burst out.
         fileprivate var slowSizes = Variety(within: DaemonTime.reaction, enough: 9)
@@ -100,7 +100,7 @@ struct TrafficWatch {
         var gaps: [Gap] { closedGaps.all + [Gap(before: last, pings: pings, ringBefore: ring)] }
 
         /// The packets that may be the merge detects of a ring that lasts until `end`.
-        func announcements(until end: Moment) -> [(length: Int, packets: Spell)] {
+        func announcements(until end: Moment) -> [(length: Int, packets: Period)] {
             rhythms.filter { $0.packets.isBeacon(until: end) }
         }
     }
@@ -114,10 +114,10 @@ struct TrafficWatch {
         /// Indices into `senders`; no receiver for multicast.
         let sender: Int
         let receiver: Int?
-        var packets: Spell
+        var packets: Period
         /// The latest time in which its unreadable tokens stayed longer than usual, as they do while they ask for
         /// messages.
-        var longTokens: (tokens: Spell, followLargeMulticast: Bool)?
+        var longTokens: (tokens: Period, followLargeMulticast: Bool)?
         /// When it last carried a token, or over knet anything unreadable that is longer than a ping.
         var lastData: Int64 = 0
         /// When it last carried, over knet, an unreadable packet that is longer than a merge detect and has not the
@@ -127,14 +127,14 @@ struct TrafficWatch {
         var endsWithLongToken = false
         fileprivate var shortestToken = Int.max
         fileprivate var growingToken = 0
-        fileprivate var tokenRun: (tokens: Spell, followLargeMulticast: Bool)?
+        fileprivate var tokenRun: (tokens: Period, followLargeMulticast: Bool)?
     }
 
     private(set) var senders: [Sender] = []
     private(set) var flows: [Flow] = []
     private(set) var routes: [Route: Int] = [:]
     private(set) var omittedPackets = 0
-    private(set) var lockedTokens = LockedTokenWatch()
+    private(set) var unreadableTokens = UnreadableTokenWatch()
     private(set) var resends = ResendWatch()
     /// When an unreadable multicast was last large enough to fail at a usual MTU.
     private var lastLargeMulticast: Int64 = 0
@@ -152,7 +152,7 @@ struct TrafficWatch {
     /// A ping of knet with a salt, padding and SHA-512.
     private static let longestPing = 112
     /// A token of corosync 2 with a salt, padding and MD5.
-    private static let shortestLockedToken = 116
+    private static let shortestUnreadableToken = 116
     /// A merge detect of corosync 2 with MD5 alone. Shorter packets, such as hold cancels, announce no ring.
     private static let shortestBeacon = 103
     /// A merge detect of corosync 2 with a salt, padding and SHA-512.
@@ -167,9 +167,9 @@ struct TrafficWatch {
 
     /// Whether unreadable packets without a header are knet's. Those of openais and corosync 1 look the same, but use
     /// other sockets.
-    var lockedIsKnet: Bool {
+    var unreadableIsKnet: Bool {
         !senders.contains {
-            $0.profile.map { $0.protection == .locked && $0.dialect != .corosync2 && $0.transport != .knet } ?? false
+            $0.profile.map { $0.protection == .unreadable && $0.dialect != .corosync2 && $0.transport != .knet } ?? false
         }
     }
 
@@ -190,7 +190,7 @@ struct TrafficWatch {
             omittedPackets += 1
             return nil
         }
-        var packets = Spell(now)
+        var packets = Period(now)
         packets.count = 0
         let (sender, receiver) = (
             index(of: route.source), route.destination.isForMany ? nil : index(of: route.destination)
@@ -201,7 +201,7 @@ struct TrafficWatch {
     }
 
     /// Processes a packet, and returns whether it is unreadable but has the size of a ping or pong.
-    mutating func take(_ packet: Dissection, _ kind: PacketKind, _ route: Route) -> Bool {
+    mutating func process(_ packet: Dissection, _ kind: PacketKind, _ route: Route) -> Bool {
         let now = Moment(packet)
         guard let flow = flow(route, at: now) else { return false }
         flows[flow].packets.extend(to: now)
@@ -209,7 +209,7 @@ struct TrafficWatch {
         noteReturn(of: index, at: now)
         noteProfile(of: index, packet, kind, receiver: flows[flow].receiver)
         let mayBePing =
-            kind == .locked && length <= Self.longestPing && senders[index].profile?.transport == .knet
+            kind == .unreadable && length <= Self.longestPing && senders[index].profile?.transport == .knet
             && length == senders[index].profile?.shortest
         if let receiver = flows[flow].receiver, length > 1000 { senders[receiver].lastLarge = now.time }
         if mayBePing, let receiver = flows[flow].receiver { notePingLength(length, from: index, to: receiver, at: now) }
@@ -226,14 +226,14 @@ struct TrafficWatch {
                 )
             }
         } else if kind == .join {
-            noteJoins(Spell(now), of: index)
+            noteJoins(Period(now), of: index)
         } else if kind == .mcast {
             senders[index].hasSettled = true
         } else if kind == .token {
             flows[flow].lastData = now.time
         } else if kind == .mergeDetect {
             noteRhythm(length, of: index, at: now)
-        } else if kind == .locked {
+        } else if kind == .unreadable {
             if route.source != route.destination { noteSize(length, of: index, at: now) }
             if flows[flow].receiver == nil, length > 1000 { lastLargeMulticast = now.time }
             // Only over knet do tokens and joins share a route.
@@ -242,9 +242,9 @@ struct TrafficWatch {
             if isToken, !isKnet || length > Self.longestPing { flows[flow].lastData = now.time }
             if packet.dialect == .corosync2, route.source != route.destination {
                 if !isToken {
-                    lockedTokens.takeMessage(length: length, at: now)
-                } else if length >= Self.shortestLockedToken {
-                    lockedTokens.takeToken(route, length: length, at: now)
+                    unreadableTokens.processMessage(length: length, at: now)
+                } else if length >= Self.shortestUnreadableToken {
+                    unreadableTokens.processToken(route, length: length, at: now)
                 }
             }
             if isToken, packet.dialect == .corosync2 {
@@ -258,15 +258,15 @@ struct TrafficWatch {
         }
         if senders[index].profile?.transport != .knet {
             let isUnicast = flows[flow].receiver != nil && !Self.isFromOwnSocket(packet.content)
-            let isLockedToken =
-                kind == .locked && isUnicast && packet.dialect == .corosync2 && length >= Self.shortestLockedToken
-            resends.take(route, isToken: kind == .token || isLockedToken, at: now)
+            let isUnreadableToken =
+                kind == .unreadable && isUnicast && packet.dialect == .corosync2 && length >= Self.shortestUnreadableToken
+            resends.process(route, isToken: kind == .token || isUnreadableToken, at: now)
         }
         if route.source == route.destination {
             if !Self.isFromOwnSocket(packet.content) {
                 (senders[index].lastOwnToken, senders[index].hasSettled, senders[index].run) = (now.time, true, nil)
             }
-        } else if kind == .locked, flows[flow].receiver == nil || Self.isFromOwnSocket(packet.content) {
+        } else if kind == .unreadable, flows[flow].receiver == nil || Self.isFromOwnSocket(packet.content) {
             noteBeacon(length, of: index, at: now)
         }
         if let ring = packet.ringSequence(kind) {
@@ -317,37 +317,37 @@ struct TrafficWatch {
     }
 
     private mutating func notePing(to index: Int, at now: Moment, mayBePong: Bool) {
-        if !mayBePong, senders[index].pings?.extend(to: now) == nil { senders[index].pings = Spell(now) }
+        if !mayBePong, senders[index].pings?.extend(to: now) == nil { senders[index].pings = Period(now) }
         if let recent = senders[index].recentPings, now.time - recent.first.time <= Self.burst {
             senders[index].recentPings?.extend(to: now)
         } else {
-            senders[index].recentPings = Spell(now)
+            senders[index].recentPings = Period(now)
         }
         if isJustBack(index, now) { senders[index].closedGaps.changeLast { $0.queuedAnswers -= 1 } }
     }
 
     private mutating func noteProfile(of index: Int, _ packet: Dissection, _ kind: PacketKind, receiver: Int?) {
         let (now, content) = (Moment(packet), packet.content)
-        var protection = kind == .locked ? Protection.locked : .none
-        if kind != .locked, let envelope = packet.envelope, envelope.scheme.needsKey {
+        var protection = kind == .unreadable ? Protection.unreadable : .none
+        if kind != .unreadable, let envelope = packet.envelope, envelope.scheme.needsKey {
             protection = .opened(envelope.scheme, key: envelope.keyName)
         }
         // The answer to a probe of the path MTU is shorter than a ping, by one block of the cipher. With SHA-1 or MD5
         // no ping is so short.
         let known = senders[index].profile?.shortest
         let isProbeAnswer =
-            kind == .locked && (content.length == 48 || content.length == 52 || (content.length == 64 && known == 80))
+            kind == .unreadable && (content.length == 48 || content.length == 52 || (content.length == 64 && known == 80))
         let fresh = Profile(
             protection: protection,
             dialect: packet.dialect,
             port: content.destinationPort,
             shortest: isProbeAnswer ? .max : content.length,
-            packets: Spell(now)
+            packets: Period(now)
         )
         var profile = senders[index].profile ?? fresh
         // After a restart only the size of its first ping may show a new configuration.
         let hasNewPing =
-            senders[index].returned == now.time && kind == .locked && profile.transport == .knet
+            senders[index].returned == now.time && kind == .unreadable && profile.transport == .knet
             && content.length <= Self.longestPing
             && !isProbeAnswer
         if profile.protection != protection || profile.port != fresh.port
@@ -358,11 +358,11 @@ struct TrafficWatch {
         }
         profile.packets.extend(to: now)
         profile.dialect = packet.dialect ?? profile.dialect
-        let patience = content.length + 16 == senders[index].pingLength ? Self.longGap : Self.burst
+        let probeWindow = content.length + 16 == senders[index].pingLength ? Self.longGap : Self.burst
         // A host that gets large packets all the time may seem to answer probes all the time. Its peer's pings show the
         // size of its own.
         let isLikePeers = receiver.flatMap { senders[$0].profile?.shortest } == content.length
-        if !isProbeAnswer, isLikePeers || now.time - senders[index].lastLarge > patience {
+        if !isProbeAnswer, isLikePeers || now.time - senders[index].lastLarge > probeWindow {
             profile.shortest = min(profile.shortest, content.length)
         }
         if receiver == nil {
@@ -373,7 +373,7 @@ struct TrafficWatch {
             profile.transport = .udpu
         } else if content.sourcePort != content.destinationPort {
             profile.transport = .udp
-        } else if kind == .locked, profile.transport == nil, packet.dialect != .corosync2 {
+        } else if kind == .unreadable, profile.transport == nil, packet.dialect != .corosync2 {
             profile.transport = .knet
         }
         senders[index].profile = profile
@@ -381,13 +381,13 @@ struct TrafficWatch {
 
     private mutating func noteToken(_ length: Int, of flow: Int, at now: Moment) {
         // Redundant rings test a faulty ring with shorter packets.
-        guard length >= Self.shortestLockedToken else { return }
+        guard length >= Self.shortestUnreadableToken else { return }
         senders[flows[flow].sender].hasSettled = true
         flows[flow].endsWithLongToken = length > Self.longestBeacon
         flows[flow].shortestToken = min(flows[flow].shortestToken, length)
         guard length > flows[flow].shortestToken else { return flows[flow].tokenRun = nil }
         if flows[flow].tokenRun?.tokens.extend(to: now) == nil {
-            flows[flow].tokenRun = (Spell(now), now.time - lastLargeMulticast < Self.longGap)
+            flows[flow].tokenRun = (Period(now), now.time - lastLargeMulticast < Self.longGap)
         }
         if let run = flows[flow].tokenRun, run.tokens.count >= 20 { flows[flow].longTokens = run }
     }
@@ -400,7 +400,7 @@ struct TrafficWatch {
         let known = flows[flow].growingToken
         guard known > 0, length == known || length == known + 16 || length == known + 32 else { return }
         flows[flow].growingToken = length
-        if flows[flow].tokenRun?.tokens.extend(to: now) == nil { flows[flow].tokenRun = (Spell(now), false) }
+        if flows[flow].tokenRun?.tokens.extend(to: now) == nil { flows[flow].tokenRun = (Period(now), false) }
         if let run = flows[flow].tokenRun, run.tokens.count >= 20, length - 48 - 6 * 16 >= ping {
             flows[flow].longTokens = run
         }
@@ -409,7 +409,7 @@ struct TrafficWatch {
     private mutating func noteRhythm(_ length: Int, of index: Int, at now: Moment) {
         senders[index].rhythms.removeAll { now.time - $0.packets.last.time >= Self.longGap }
         guard let place = senders[index].rhythms.firstIndex(where: { $0.length == length }) else {
-            return senders[index].rhythms.append((length, Spell(now)))
+            return senders[index].rhythms.append((length, Period(now)))
         }
         if now.time - senders[index].rhythms[place].packets.last.time > ClockTime.copies {
             senders[index].rhythms[place].packets.extend(to: now)
@@ -422,7 +422,7 @@ struct TrafficWatch {
         guard let beacon = senders[index].beacon, beacon.length == length,
             now.time - beacon.packets.last.time < Self.longGap
         else {
-            return senders[index].beacon = (length, Spell(now))
+            return senders[index].beacon = (length, Period(now))
         }
         // Copies for other receivers count once.
         if now.time - beacon.packets.last.time > ClockTime.copies {
@@ -430,7 +430,7 @@ struct TrafficWatch {
         }
     }
 
-    private mutating func noteJoins(_ joins: Spell, of index: Int) {
+    private mutating func noteJoins(_ joins: Period, of index: Int) {
         if let last = senders[index].gatherings.all.last, joins.first.time - last.last.time < Self.longGathering,
             !senders[index].hasSettled
         {
@@ -443,7 +443,7 @@ struct TrafficWatch {
 
     private mutating func noteSize(_ length: Int, of index: Int, at now: Moment) {
         let (isQuick, isSlow) = (
-            senders[index].sizes.take(length, at: now), senders[index].slowSizes.take(length, at: now)
+            senders[index].sizes.process(length, at: now), senders[index].slowSizes.process(length, at: now)
         )
         guard isQuick || isSlow else { return }
         senders[index].bursts.note(now, pause: DaemonTime.reaction)
@@ -454,30 +454,30 @@ struct TrafficWatch {
     /// rings may alternate, so that each carries every other join.
     private mutating func noteRun(_ length: Int, of index: Int, at now: Moment, mayAlternate: Bool) {
         guard var run = senders[index].run, run.length == length,
-            now.time - run.spell.last.time <= Threshold.joinGap
+            now.time - run.period.last.time <= Threshold.joinGap
         else {
-            return senders[index].run = (length, Spell(now), 0)
+            return senders[index].run = (length, Period(now), 0)
         }
         // Copies for other receivers count once. Tokens of a busy ring follow each other faster than that, and so never
         // add up.
-        guard now.time - run.spell.last.time >= ClockTime.copies else {
-            senders[index].run?.spell.last = now
+        guard now.time - run.period.last.time >= ClockTime.copies else {
+            senders[index].run?.period.last = now
             return
         }
-        let interval = (now.time - run.spell.last.time) / Span.millisecond
+        let interval = (now.time - run.period.last.time) / Span.millisecond
         if Threshold.joinBeat.contains(interval) || (mayAlternate && Threshold.alternateBeat.contains(interval)) {
             run.beats += 1
         }
-        run.spell.extend(to: now)
+        run.period.extend(to: now)
         senders[index].run = run
-        if run.spell.duration >= Self.longGathering, run.beats * 2 > run.spell.count {
-            noteJoins(run.spell, of: index)
+        if run.period.duration >= Self.longGathering, run.beats * 2 > run.period.count {
+            noteJoins(run.period, of: index)
             senders[index].joinLength = senders[index].joinLength ?? length
         }
     }
 }
 
-extension Spell {
+extension Period {
     /// Whether these packets come at the pace of merge detects, and go on until `end`.
     func isBeacon(until end: Moment) -> Bool {
         count >= 4 && duration >= DaemonTime.steadyTraffic && duration > Int64(count) * Threshold.beaconPace

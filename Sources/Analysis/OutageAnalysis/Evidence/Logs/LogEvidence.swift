@@ -9,7 +9,7 @@ struct LogEvidence {
     private let timeouts: Timeouts
     /// The settings in each host's corosync.conf, by the name of its `LogHost`.
     private let configured: [String: [String: String]]
-    private var courses: [Host: NodeCourse] = [:]
+    private var states: [Host: NodeLogState] = [:]
     private var eventsOfHost: [Host: [LogEvent]] = [:]
     /// The settings that are the same on all nodes.
     private var agreed: Set<Setting> = []
@@ -26,20 +26,20 @@ struct LogEvidence {
     }
 
     mutating func add(to evidence: inout Evidence) {
-        let reader = CourseReader(log, roster, wording, timeouts)
+        let reader = NodeLogReader(log, roster, wording, timeouts)
         var rings = Set(evidence.views.compactMap(\.ring))
         var inquorate: Set<String> = []
-        var all: [NodeCourse] = []
+        var all: [NodeLogState] = []
         eventsOfHost = Dictionary(grouping: log.events) { roster[$0] }
         for (host, events) in eventsOfHost.sorted(by: { $0.key < $1.key }) {
-            let course = reader.read(events, of: host, into: &evidence)
-            all.append(course)
-            courses[host] = course
-            if course.members != nil {
+            let state = reader.read(events, of: host, into: &evidence)
+            all.append(state)
+            states[host] = state
+            if state.members != nil {
                 evidence.visiblePairs.formUnion(roster.members.subtracting([host]).map { Pair(host, $0) })
             }
-            evidence.views += course.views.filter { rings.insert($0.ring ?? "").inserted }
-            inquorate.formUnion(course.views.filter(\.lacksQuorum).compactMap(\.ring))
+            evidence.views += state.views.filter { rings.insert($0.ring ?? "").inserted }
+            inquorate.formUnion(state.views.filter(\.lacksQuorum).compactMap(\.ring))
         }
         for index in evidence.views.indices where inquorate.contains(evidence.views[index].ring ?? "") {
             evidence.views[index].lacksQuorum = true
@@ -47,10 +47,10 @@ struct LogEvidence {
         addFates(to: &evidence)
         addRepeatedIDs(of: all, to: &evidence)
         addFailedProbes(of: all, to: &evidence)
-        let settings = LoggedSettings(wording: wording, courses: all, configured: configured).add(to: &evidence)
+        let settings = LoggedSettings(wording: wording, states: all, configured: configured).add(to: &evidence)
         agreed = settings.agreed
         if !settings.differs {
-            LoggedOutsiders(roster: roster, wording: wording, courses: all, agreed: agreed).add(to: &evidence)
+            LoggedOutsiders(roster: roster, wording: wording, states: all, agreed: agreed).add(to: &evidence)
         }
     }
 
@@ -59,7 +59,7 @@ struct LogEvidence {
         if observation.suggests.count > 1, !observation.settings.isEmpty, agreed.isSuperset(of: observation.settings) {
             return observation.applying(.settingsAgree)
         }
-        let logged = LoggedBreaks(roster: roster, courses: courses, timeouts: timeouts).refined(observation)
+        let logged = LoggedBreaks(roster: roster, states: states, timeouts: timeouts).refined(observation)
         guard !observation.isOnlyLogged else { return logged }
         // Packets show more of a break, except whether the silent side still heard anything.
         let isOneWay = logged.rules.contains { [.heardButNotHearing, .hearingButNotHeard].contains($0) }
@@ -67,9 +67,9 @@ struct LogEvidence {
     }
 
     /// A cloned node has one id, and a second cluster has its own set. Its hosts may join one by one.
-    private func addRepeatedIDs(of courses: [NodeCourse], to evidence: inout Evidence) {
+    private func addRepeatedIDs(of states: [NodeLogState], to evidence: inout Evidence) {
         let quotes = LogQuotes(roster: roster, wording: wording)
-        let lists = courses.flatMap(\.repeatedIDs).sorted { $0.event.time < $1.event.time }
+        let lists = states.flatMap(\.repeatedIDs).sorted { $0.event.time < $1.event.time }
         for run in lists.runs({ $1.event.time &- $0[$0.count - 1].event.time < Threshold.sameMerge }) {
             let hosts = Set(run.flatMap(\.hosts))
             let (sign, about): (Sign, [Host]) = hosts.count > 1 ? (.foreignRing, []) : (.sharedNodeID, Array(hosts))
@@ -81,13 +81,13 @@ struct LogEvidence {
 
     /// knet's probes of the path MTU also fail on a path that is slow or loses packets. Only messages that stay stuck
     /// rule that out.
-    private func addFailedProbes(of courses: [NodeCourse], to evidence: inout Evidence) {
+    private func addFailedProbes(of states: [NodeLogState], to evidence: inout Evidence) {
         let quotes = LogQuotes(roster: roster, wording: wording)
         let linkLosses = evidence.breaks.filter { $0.manner == .logged }.map(\.onset.time).sorted()
         let stuck = evidence.observations.filter { $0.sign == .messagesStuck || $0.sign == .largeMessagesStuck }.map(
             \.from
         ).sorted()
-        for event in courses.flatMap(\.failedProbes) {
+        for event in states.flatMap(\.failedProbes) {
             let time = Moment(time: event.time).time
             func isNear(_ times: [Int64]) -> Bool {
                 times.from(time - Threshold.sameTrouble) { $0 }.first ?? .max < time + Threshold.sameTrouble
@@ -113,18 +113,18 @@ struct LogEvidence {
         ) {
             Pair($0.asker, $0.target)
         }.mapValues { $0.map(\.asker) }
-        let hasKnet = courses.values.contains(where: \.usesKnet)
+        let hasKnet = states.values.contains(where: \.usesKnet)
         var seen: Set<[Int64]> = []
         for gap in evidence.breaks where gap.link == nil && (gap.manner == .logged || !missed.contains(gap.target)) {
             guard let writer = writers[gap.target], let node = gap.target.node,
                 seen.insert([Int64(node), gap.onset.time / (Threshold.sameLoss)]).inserted
             else { continue }
-            let course = courses[gap.target] ?? NodeCourse(host: gap.target, usesKnet: false)
+            let state = states[gap.target] ?? NodeLogState(host: gap.target, usesKnet: false)
             let name = wording.host(gap.target)
             func note(_ sign: Sign, _ text: String) {
                 evidence.observations.append(Observation(sign, [gap.target], from: gap.onset, until: gap.until, text))
             }
-            let activity = course.activity.from(gap.onset.time - ClockTime.resolution, by: \.time).first
+            let activity = state.activity.from(gap.onset.time - ClockTime.resolution, by: \.time).first
             // A log can continue long after a capture has ended. Those later lines are no evidence about a silence in
             // the capture.
             if let activity, activity.time < gap.until.time + (gap.isOpen ? timeouts.pause : -ClockTime.resolution) {
@@ -132,7 +132,7 @@ struct LogEvidence {
                     " (\(Citation($0).text))"
                 }
                 note(.ranOn, "corosync on \(name) kept logging meanwhile\(line ?? "")")
-            } else if gap.isOpen, gap.manner == .logged, course.isRunning != false, writer.first <= gap.onset.time {
+            } else if gap.isOpen, gap.manner == .logged, state.isRunning != false, writer.first <= gap.onset.time {
                 // A node that has already dropped its peer has nothing more to log about it.
                 if givenUp[Pair(gap.asker, gap.target)]?.contains(gap.target) == true {
                     note(.ranOn, "\(name) had logged the loss of \(wording.host(gap.asker)) too")
@@ -140,9 +140,9 @@ struct LogEvidence {
                 }
                 let goesOn = writer.last > gap.onset.time + timeouts.together
                 // A log that continues without any corosync line may be one that corosync does not write to.
-                guard course.last != nil || !goesOn else { continue }
+                guard state.last != nil || !goesOn else { continue }
                 // A healthy corosync logs nothing either, so this counts only if another node has logged the loss.
-                let since = course.last.map { " after \(Citation($0).text)" } ?? ""
+                let since = state.last.map { " after \(Citation($0).text)" } ?? ""
                 var end = Observation(
                     .logEnds,
                     [gap.target],
@@ -150,7 +150,7 @@ struct LogEvidence {
                     until: gap.until,
                     "\(name) logged nothing about the ring\(since)"
                 )
-                if !hasKnet, course.settings[.version] != "3", roster.members.count > 2 {
+                if !hasKnet, state.settings[.version] != "3", roster.members.count > 2 {
                     end.apply(.corosync2WaitsSilently)
                 }
                 if writer.hasSystemdLines { end.apply(.systemdWouldLogACrash) }

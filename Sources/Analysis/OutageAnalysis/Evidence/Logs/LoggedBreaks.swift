@@ -4,7 +4,7 @@ import ClusterLogs
 /// available, show that better.
 struct LoggedBreaks {
     let roster: Roster
-    let courses: [Host: NodeCourse]
+    let states: [Host: NodeLogState]
     let timeouts: Timeouts
 
     func refined(_ observation: Observation) -> Observation {
@@ -16,39 +16,39 @@ struct LoggedBreaks {
         }
         guard observation.sign == .silent || observation.sign == .hearsNobody, let host = observation.hosts.first
         else { return observation }
-        let pause = courses[host]?.pauses.from(observation.from, by: \.time).first
-        let isHarmless = !courses.values.contains { course in
-            course.views.from(observation.from, by: \.moment.time).first?.moment.time ?? .max <= observation.until
+        let pause = states[host]?.pauses.from(observation.from, by: \.time).first
+        let isHarmless = !states.values.contains { state in
+            state.views.from(observation.from, by: \.moment.time).first?.moment.time ?? .max <= observation.until
         }
         let isBrief =
             (!observation.isOpen || isHarmless) && observation.until - observation.from < Threshold.briefLoss
             && pause?.time ?? .max > observation.until + Episode.slack
         let observation = observation.with { if isBrief { $0.apply(.loggedLossWasBrief) } }
         if observation.sign == .hearsNobody { return observation.applying(.logsShowNoICMPOrARP) }
-        guard let course = courses[host] else { return observation }
+        guard let state = states[host] else { return observation }
         func has(_ moments: [Moment], before: Int64 = 0) -> Bool {
             guard let moment = moments.from(observation.from - before, by: \.time).first else { return false }
             return observation.isOpen || moment.time < observation.until - ClockTime.resolution
         }
-        guard has(course.activity, before: ClockTime.resolution),
+        guard has(state.activity, before: ClockTime.resolution),
             pause?.time ?? .max > observation.until + Episode.slack
         else {
             return observation
         }
         var result = observation
-        if course.usesKnet {
+        if state.usesKnet {
             result.apply(.knetGivesUpBothEnds)
             // The logs of two nodes mirror each other, whichever is at fault.
-            if roster.members.count == 2, courses.count == 2 { result.hosts = roster.members.sorted() }
+            if roster.members.count == 2, states.count == 2 { result.hosts = roster.members.sorted() }
         } else {
             // A ring that hears an outsider tries to merge with it, and forms again without it. It skips a number if
             // all had agreed.
-            let others = courses.values.filter { $0.host != host && $0.isRunning != false }
+            let others = states.values.filter { $0.host != host && $0.isRunning != false }
             let isHeard =
                 !others.isEmpty && others.allSatisfy { has($0.reformations) }
                 || others.contains { has($0.skippedRings) }
-            let hearsAll = has(course.reformations) || has(course.skippedRings)
-            let hearsSome = hearsAll || has(course.promptedRings)
+            let hearsAll = has(state.reformations) || has(state.skippedRings)
+            let hearsSome = hearsAll || has(state.promptedRings)
             result.isInferred = true
             switch (isHeard, hearsSome) {
             case (true, true) where roster.members.count > 2:
@@ -65,7 +65,7 @@ struct LoggedBreaks {
             case (false, true):
                 result.apply(.hearingSomeNodes)
                 result.mayBeBystanders = true
-            case (false, false) where course.tokenLost != nil && !others.isEmpty:
+            case (false, false) where state.tokenLost != nil && !others.isEmpty:
                 result.apply(.stillGathering)
                 result.mayBeBystanders = true
             case (false, false):
@@ -73,7 +73,7 @@ struct LoggedBreaks {
                 result.isInferred = false
             }
         }
-        let cameBack = courses.values.contains {
+        let cameBack = states.values.contains {
             $0.recoveries.from(observation.from - timeouts.pause, by: \.time).first?.time ?? .max <= observation.until
         }
         if !observation.isOpen || cameBack { result.apply(.linkCameBack) }
@@ -82,20 +82,20 @@ struct LoggedBreaks {
     }
 
     private func keepsReforming(since start: Int64) -> Bool {
-        courses.values.allSatisfy { course in
-            course.reformations.from(start, by: \.time).first.map { $0.time < start + timeouts.pause } ?? false
+        states.values.allSatisfy { state in
+            state.reformations.from(start, by: \.time).first.map { $0.time < start + timeouts.pause } ?? false
         }
     }
 
     /// The first node to time out is the one that the token did not reach, and the node before it in the ring had sent
     /// it. Empty if the logs do not show one such node, or if `host` is neither of the two.
     private func brokenHop(of host: Host, since start: Int64) -> [Host] {
-        func timeout(_ course: NodeCourse) -> Int64 {
-            course.timeouts.from(start - ClockTime.resolution, by: \.time).first?.time ?? .max
+        func timeout(_ state: NodeLogState) -> Int64 {
+            state.timeouts.from(start - ClockTime.resolution, by: \.time).first?.time ?? .max
         }
         // corosync 3 dates the break from its token warning, so the timeouts follow a whole token timeout later.
-        guard let first = courses.values.map(timeout).min(), first < start + timeouts.gathering else { return [] }
-        let waiting = courses.values.filter { timeout($0) < first + Threshold.sameTimeout }
+        guard let first = states.values.map(timeout).min(), first < start + timeouts.gathering else { return [] }
+        let waiting = states.values.filter { timeout($0) < first + Threshold.sameTimeout }
         let order = roster.members.sorted()
         guard waiting.count == 1, let place = order.firstIndex(of: waiting[0].host) else { return [] }
         let hop = [order[place], order[(place + order.count - 1) % order.count]]

@@ -5,29 +5,29 @@ import WireFormat
 struct LoggedOutsiders {
     let roster: Roster
     let wording: Wording
-    let courses: [NodeCourse]
+    let states: [NodeLogState]
     /// The settings that are the same on all nodes.
     let agreed: Set<Setting>
 
     func add(to evidence: inout Evidence) {
         let quotes = LogQuotes(roster: roster, wording: wording)
-        let running = courses.filter { $0.isRunning == true }
-        func rank(_ course: NodeCourse) -> (Int, Int64) {
-            (course.members?.count ?? 0, -Moment(time: course.started?.time ?? 0).time)
+        let running = states.filter { $0.isRunning == true }
+        func rank(_ state: NodeLogState) -> (Int, Int64) {
+            (state.members?.count ?? 0, -Moment(time: state.started?.time ?? 0).time)
         }
         guard let main = running.max(by: { rank($0) < rank($1) }) else { return }
         let rejecting = running.filter { $0.rejections.count >= 2 }
         let outsiders = running.filter { $0.host != main.host && $0.started != nil && !$0.met.contains(main.host) }
         let (settings, sender) = Self.reason(for: rejecting.flatMap(\.rejections))
         let open = settings.filter { !agreed.contains($0) }
-        for course in outsiders {
-            let line = course.started.map { " (\(Citation($0).text))" } ?? ""
+        for state in outsiders {
+            let line = state.started.map { " (\(Citation($0).text))" } ?? ""
             let text =
-                "\(wording.host(course.host)) started\(line), and never formed a ring with \(wording.host(main.host))"
+                "\(wording.host(state.host)) started\(line), and never formed a ring with \(wording.host(main.host))"
             var apart = Observation(
                 .staysApart,
-                [course.host],
-                from: Moment(time: course.started?.time ?? 0),
+                [state.host],
+                from: Moment(time: state.started?.time ?? 0),
                 until: evidence.end,
                 text
             )
@@ -35,9 +35,9 @@ struct LoggedOutsiders {
             if rejecting.isEmpty {
                 // A wrong key or cipher would have been logged.
                 // Over multicast, any host with the key gets into the ring, whatever its nodelist.
-                let possible: [Setting] = course.settings[.transport] == "udp" ? [.port] : [.port, .nodelist]
+                let possible: [Setting] = state.settings[.transport] == "udp" ? [.port] : [.port, .nodelist]
                 apart.settings = possible.filter { !agreed.contains($0) }
-                apart.apply(course.met.count > 1 ? .startedWithOthers : .startedAlone)
+                apart.apply(state.met.count > 1 ? .startedWithOthers : .startedAlone)
                 if !apart.settings.isEmpty { apart.apply(.portOrNodelistUnknown) }
             } else {
                 apart.settings = open
@@ -45,14 +45,14 @@ struct LoggedOutsiders {
             }
             evidence.observations.append(apart)
         }
-        for course in rejecting {
-            let (first, last) = (course.rejections[0], course.rejections[course.rejections.count - 1])
+        for state in rejecting {
+            let (first, last) = (state.rejections[0], state.rejections[state.rejections.count - 1])
             let senders: [Host] = sender.flatMap { IPAddress($0) }.map { [roster[$0]] } ?? []
             // A node that has met no peer, and rejects several hosts, is the one that differs.
             let isOddOne =
-                course.started != nil && course.met.count == 1 && Self.senders(of: course.rejections).count > 1
-                && course.settings[.transport] != "udp"
-            let suspects = isOddOne ? [course.host] : senders
+                state.started != nil && state.met.count == 1 && Self.senders(of: state.rejections).count > 1
+                && state.settings[.transport] != "udp"
+            let suspects = isOddOne ? [state.host] : senders
             let length = Moment(time: last.time).time - Moment(time: first.time).time
             var rejection = quotes.observation(
                 .settingDiffers,
@@ -62,7 +62,7 @@ struct LoggedOutsiders {
             )
             rejection.settings = open
             // Every node whose log is here is a member, so the packets come from elsewhere.
-            if outsiders.isEmpty, course.settings[.transport] == "udp" {
+            if outsiders.isEmpty, state.settings[.transport] == "udp" {
                 rejection.apply(.rejectedSenderIsNoMember)
             }
             evidence.observations.append(rejection)

@@ -4,13 +4,13 @@ import Reporting
 /// Compares the nodes' settings, by their logs or else by their corosync.conf.
 struct LoggedSettings {
     let wording: Wording
-    let courses: [NodeCourse]
+    let states: [NodeLogState]
     /// The settings in each host's corosync.conf, by the name of its `LogHost`.
     let configured: [String: [String: String]]
 
     /// Returns the settings that are the same on all nodes, and whether a difference keeps a node out.
     func add(to evidence: inout Evidence) -> (agreed: Set<Setting>, differs: Bool) {
-        let running = courses.filter { $0.isRunning != false }
+        let running = states.filter { $0.isRunning != false }
         var agreed: Set<Setting> = []
         var reported: Set<Host> = []
         var differs = false
@@ -19,9 +19,9 @@ struct LoggedSettings {
             var values: [String?] = running.map { logged(setting, $0) }
             let inFiles: [String?] = running.map { configured[$0.last?.host ?? ""]?[setting.rawValue] }
             if values.contains(nil), !inFiles.contains(nil) { values = inFiles }
-            var groups: [String: [NodeCourse]] = [:]
-            for (course, value) in zip(running, values) {
-                if let value { groups[value, default: []].append(course) }
+            var groups: [String: [NodeLogState]] = [:]
+            for (state, value) in zip(running, values) {
+                if let value { groups[value, default: []].append(state) }
             }
             if groups.count == 1, running.count > 1, !values.contains(nil) { agreed.insert(setting) }
             // Of two equal groups, the one that was started later has changed.
@@ -56,8 +56,8 @@ struct LoggedSettings {
                 if setting != .timeouts { differs = true }
             }
         }
-        for course in running where !reported.contains(course.host) {
-            guard let change = change(of: course, agreed: agreed, until: evidence.end) else { continue }
+        for state in running where !reported.contains(state.host) {
+            guard let change = change(of: state, agreed: agreed, until: evidence.end) else { continue }
             evidence.observations.append(change)
             differs = true
         }
@@ -67,17 +67,17 @@ struct LoggedSettings {
 
     /// The other nodes' logs may begin after corosync started, and show no settings. But if a node was restarted with a
     /// new value and has met none of its peers since, its previous value was theirs.
-    private func change(of course: NodeCourse, agreed: Set<Setting>, until end: Moment) -> Observation? {
-        guard let former = course.former, let started = course.started, course.members != nil,
-            course.met.isDisjoint(with: former.peers),
-            courses.contains(where: { $0.started == nil && $0.isRunning != false })
+    private func change(of state: NodeLogState, agreed: Set<Setting>, until end: Moment) -> Observation? {
+        guard let former = state.former, let started = state.started, state.members != nil,
+            state.met.isDisjoint(with: former.peers),
+            states.contains(where: { $0.started == nil && $0.isRunning != false })
         else { return nil }
         for setting in [Setting.version, .transport, .cipher, .hash, .port] where !agreed.contains(setting) {
-            guard let old = former.settings[setting], let new = course.settings[setting], old != new else { continue }
+            guard let old = former.settings[setting], let new = state.settings[setting], old != new else { continue }
             let text =
-                "the \(setting.phrase) on \(wording.host(course.host)) changed from \(old.visible) to \(new.visible) "
+                "the \(setting.phrase) on \(wording.host(state.host)) changed from \(old.visible) to \(new.visible) "
                 + "with the start at \(Citation(started).text), and the node has been alone since"
-            return Observation(.settingDiffers, [course.host], from: Moment(time: started.time), until: end, text).with
+            return Observation(.settingDiffers, [state.host], from: Moment(time: started.time), until: end, text).with
             {
                 $0.settings = [setting]
             }
@@ -86,11 +86,11 @@ struct LoggedSettings {
     }
 
     /// A node's effective setting, according to its log.
-    private func logged(_ setting: Setting, _ course: NodeCourse) -> String? {
-        guard setting == .nodelist else { return course.settings[setting] }
-        guard course.started != nil, !course.listed.isEmpty else { return nil }
-        var listed = course.listed
-        if course.settings[.transport] == "knet", let node = course.host.node { listed.insert("\(node)") }
+    private func logged(_ setting: Setting, _ state: NodeLogState) -> String? {
+        guard setting == .nodelist else { return state.settings[setting] }
+        guard state.started != nil, !state.listed.isEmpty else { return nil }
+        var listed = state.listed
+        if state.settings[.transport] == "knet", let node = state.host.node { listed.insert("\(node)") }
         return listed.sorted { ($0.count, $0) < ($1.count, $1) }.joined(separator: " ")
     }
 }

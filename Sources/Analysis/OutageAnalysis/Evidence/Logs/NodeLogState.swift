@@ -1,7 +1,7 @@
 import ClusterLogs
 
 /// The state derived from one node's log so far.
-struct NodeCourse {
+struct NodeLogState {
     let host: Host
     let usesKnet: Bool
     var isRunning: Bool?

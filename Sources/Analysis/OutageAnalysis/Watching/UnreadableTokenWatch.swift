@@ -1,7 +1,7 @@
 import WireFormat
 
 /// Follows the encrypted token of corosync 2, which is known by its socket, from sizes and times.
-struct LockedTokenWatch {
+struct UnreadableTokenWatch {
     /// A period in which the token was held although a node had requested it.
     struct Wait {
         var from: Moment
@@ -28,11 +28,11 @@ struct LockedTokenWatch {
     var omitted: Int { waits.omitted + requests.omitted }
 
     /// A hold cancel is two cipher blocks shorter than a token.
-    mutating func takeMessage(length: Int, at now: Moment) {
+    mutating func processMessage(length: Int, at now: Moment) {
         if call == nil, length == shortest - 32 { (call, tokensSinceCall) = (now, 0) }
     }
 
-    mutating func takeToken(_ route: TrafficWatch.Route, length: Int, at now: Moment) {
+    mutating func processToken(_ route: TrafficWatch.Route, length: Int, at now: Moment) {
         defer { (last, shortest) = ((route, length), min(shortest, length)) }
         guard let last else { return }
         // Each entry of the retransmit list has 34 bytes. A commit token is longer than a token with four of them.

@@ -5,7 +5,7 @@ import UpgradeModel
 ///
 /// The quorate flag in votequorum's messages is no help: a node sends it before it counts the votes of the new ring. So
 /// the votes are counted here, unless a log reports that quorum was lost.
-struct QuorumReckoning {
+struct QuorumEvaluator {
     private let analysis: CaptureAnalysis
     private let roster: Roster
     private let wording: Wording
@@ -99,7 +99,7 @@ struct QuorumReckoning {
     }
 
     /// Returns the consequences of a view that `episode` caused. Views must be processed in order.
-    mutating func take(viewAt index: Int, in episode: Episode?) -> [Consequence] {
+    mutating func process(viewAt index: Int, in episode: Episode?) -> [Consequence] {
         let view = views[index]
         let isFault = episode.map { !$0.isPlanned && !$0.isOrderly } ?? false
         let othersRun =

@@ -3,7 +3,7 @@ import Reporting
 import TotemWire
 
 /// Reads one node's log, event by event.
-struct CourseReader {
+struct NodeLogReader {
     private let roster: Roster
     private let wording: Wording
     private let quotes: LogQuotes
@@ -24,27 +24,27 @@ struct CourseReader {
 
     private static func isAboutLink(_ event: LogEvent) -> Bool { if case .link = event.kind { true } else { false } }
 
-    func read(_ events: [LogEvent], of host: Host, into evidence: inout Evidence) -> NodeCourse {
+    func read(_ events: [LogEvent], of host: Host, into evidence: inout Evidence) -> NodeLogState {
         // A node whose links all stay up logs nothing about them.
         let transport = events.lazy.compactMap { if case .transport(let name) = $0.kind { name } else { nil } }.last
         let usesKnet = events.contains(where: Self.isAboutLink) || (hasLinks && transport ?? "knet" == "knet")
-        var course = NodeCourse(host: host, usesKnet: usesKnet)
-        for index in events.indices { take(events[index], following: events[(index + 1)...], &course, &evidence) }
-        finish(&course, &evidence)
-        return course
+        var state = NodeLogState(host: host, usesKnet: usesKnet)
+        for index in events.indices { process(events[index], following: events[(index + 1)...], &state, &evidence) }
+        finish(&state, &evidence)
+        return state
     }
 
     private static func span(milliseconds: Int) -> Int64 {
         Int64(min(max(milliseconds, 0), 1 << 30)) * Span.millisecond
     }
 
-    private func take(
+    private func process(
         _ event: LogEvent,
         following: ArraySlice<LogEvent>,
-        _ course: inout NodeCourse,
+        _ state: inout NodeLogState,
         _ evidence: inout Evidence
     ) {
-        let (host, now) = (course.host, Moment(time: event.time))
+        let (host, now) = (state.host, Moment(time: event.time))
         func note(
             _ sign: Sign,
             about hosts: [Host]? = nil,
@@ -69,67 +69,67 @@ struct CourseReader {
             stall.settings = [.timeouts]
             return stall
         }
-        defer { course.last = event }
-        if course.tokenLost == nil { course.tokenLine = Citation(event) }
+        defer { state.last = event }
+        if state.tokenLost == nil { state.tokenLine = Citation(event) }
         switch event.kind {
         case .started(let version):
-            endShutdown(at: now, &course, &evidence)
-            note(course.isRunning == true ? .restarted : .appeared, after: DaemonTime.start)
-            stop(&course, at: now, &evidence)
-            if course.met.count > 1 { course.former = (course.settings, course.met.subtracting([host])) }
-            (course.isRunning, course.started, course.members, course.met, course.settings) = (true, event, [], [], [:])
-            if let major = version?.first(where: \.isNumber) { course.settings[.version] = String(major) }
-            (course.listed, course.rejections) = ([], [])
+            endShutdown(at: now, &state, &evidence)
+            note(state.isRunning == true ? .restarted : .appeared, after: DaemonTime.start)
+            stop(&state, at: now, &evidence)
+            if state.met.count > 1 { state.former = (state.settings, state.met.subtracting([host])) }
+            (state.isRunning, state.started, state.members, state.met, state.settings) = (true, event, [], [], [:])
+            if let major = version?.first(where: \.isNumber) { state.settings[.version] = String(major) }
+            (state.listed, state.rejections) = ([], [])
         case .stopping:
-            if course.isRunning != false { note(.saidGoodbye, after: DaemonTime.stop) }
-            stop(&course, at: now, &evidence)
+            if state.isRunning != false { note(.saidGoodbye, after: DaemonTime.stop) }
+            stop(&state, at: now, &evidence)
         case .shutDownByAdministrator(let node): note(.saidGoodbye, about: [.node(node)], after: DaemonTime.stop)
         case .crashed, .exited, .corosyncGone:
-            if course.isRunning != false, event.kind != .exited(status: 0) {
+            if state.isRunning != false, event.kind != .exited(status: 0) {
                 note(.crashed, after: timeouts.crashNoticed)
             }
-            stop(&course, at: now, &evidence)
+            stop(&state, at: now, &evidence)
         case .booted:
-            endShutdown(at: now, &course, &evidence)
+            endShutdown(at: now, &state, &evidence)
             note(.booted, before: Threshold.bootLead, after: DaemonTime.start)
-            if course.isRunning == true { note(.restarted, after: DaemonTime.start) }
-            stop(&course, at: now, &evidence)
-        case .hostShuttingDown, .pacemaker(.stopped): course.shutdown = event
-        case .pacemaker(.started): course.shutdown = nil
-        case .reloaded: course.settings[.timeouts] = nil
+            if state.isRunning == true { note(.restarted, after: DaemonTime.start) }
+            stop(&state, at: now, &evidence)
+        case .hostShuttingDown, .pacemaker(.stopped): state.shutdown = event
+        case .pacemaker(.started): state.shutdown = nil
+        case .reloaded: state.settings[.timeouts] = nil
         case .trouble(.networkCardHang): note(.carrierLost, after: timeouts.onset)
         case .trouble(.panic): note(.panicked, after: timeouts.onset)
         case .killed: note(.toldToExit, after: DaemonTime.stop)
         case .configVersion:
             note(.settingDiffers, before: DaemonTime.reaction, after: DaemonTime.stop, settings: [.configVersion])
-        case .transport(let name): course.settings[.transport] = name
+        case .transport(let name): state.settings[.transport] = name
         case .crypto(let cipher, let hash):
-            course.settings[.cipher] = cipher
-            course.settings[.hash] = hash
-        case .localAddress(_, let port?): if course.settings[.port] == nil { course.settings[.port] = "\(port)" }
+            state.settings[.cipher] = cipher
+            state.settings[.hash] = hash
+        case .localAddress(_, let port?): if state.settings[.port] == nil { state.settings[.port] = "\(port)" }
         case .timeouts(let token?, let consensus):
-            course.settings[.timeouts] = "\(token) ms"
-            course.consensus = consensus.map(Self.span) ?? course.consensus
-        case .quorumDeviceAwaited: course.hasQuorumDevice = true
-        case .peerAddress(let address): course.listed.insert(address)
-        case .membership: takeMembership(event, following: following, &course, &evidence)
+            state.settings[.timeouts] = "\(token) ms"
+            state.consensus = consensus.map(Self.span) ?? state.consensus
+        case .quorumDeviceAwaited: state.hasQuorumDevice = true
+        case .peerAddress(let address): state.listed.insert(address)
+        case .membership: processMembership(event, following: following, &state, &evidence)
         case .members(let nodes):
             let sorted = nodes.sorted()
             let shared = Set(zip(sorted, sorted.dropFirst()).filter { $0 == $1 }.map { Host.node($0.0) })
-            if !shared.isEmpty { course.repeatedIDs.append((event, shared)) }
-            course.members = Set(nodes.map(Host.node))
-            course.met.formUnion(nodes.map(Host.node))
-            if let last = course.views.indices.last {
-                (course.views[last].members, course.views[last].isBrief) = (sorted.map(Host.node), false)
+            if !shared.isEmpty { state.repeatedIDs.append((event, shared)) }
+            state.members = Set(nodes.map(Host.node))
+            state.met.formUnion(nodes.map(Host.node))
+            if let last = state.views.indices.last {
+                (state.views[last].members, state.views[last].isBrief) = (sorted.map(Host.node), false)
             }
         case .quorum(let isQuorate):
-            if !isQuorate, course.isRunning != false, course.isQuorate || course.started == nil {
+            if !isQuorate, state.isRunning != false, state.isQuorate || state.started == nil {
                 follow(.quorumLost, [host], "\(wording.host(host)) lost quorum")
-                course.hasLostQuorum = true
-                if let last = course.views.indices.last { course.views[last].lacksQuorum = true }
+                state.hasLostQuorum = true
+                if let last = state.views.indices.last { state.views[last].lacksQuorum = true }
                 // With no rival left, the device gives its vote to half of the nodes, if it can be reached.
-                if course.hasQuorumDevice, course.wasLeftCleanly,
-                    (course.members?.count ?? 0) * 2 == roster.members.count
+                if state.hasQuorumDevice, state.wasLeftCleanly,
+                    (state.members?.count ?? 0) * 2 == roster.members.count
                 {
                     evidence.observations.append(
                         quotes.observation(.quorumServerSilent, event, before: Threshold.deviceTimeout).with {
@@ -137,18 +137,18 @@ struct CourseReader {
                         }
                     )
                 }
-            } else if isQuorate, course.hasLostQuorum {
+            } else if isQuorate, state.hasLostQuorum {
                 follow(.quorumRegained, [host], "\(wording.host(host)) regained quorum")
-                course.hasLostQuorum = false
+                state.hasLostQuorum = false
             }
-            course.isQuorate = isQuorate
+            state.isQuorate = isQuorate
         case .tokenLate(let milliseconds):
             // A node that is alone logs this while it waits to join.
-            guard (course.members?.count ?? 2) > 1 else { break }
-            course.warnings += 1
+            guard (state.members?.count ?? 2) > 1 else { break }
+            state.warnings += 1
             // A node that gathers warns again only after a commit token, so it has heard joins (totemsrp.c:1743@cs3).
-            if course.warnings > 1 { course.reformations.append(now) }
-            if course.warnings == 2, course.settings[.transport] == "udp" {
+            if state.warnings > 1 { state.reformations.append(now) }
+            if state.warnings == 2, state.settings[.transport] == "udp" {
                 // The token was not lost: joins of hosts that never agree keep the ring from forming.
                 let stuck = quotes.observation(
                     .reformed,
@@ -160,82 +160,82 @@ struct CourseReader {
                     stuck.applying(.strangersDisturbMulticast).with { $0.settings = [.nodelist] }
                 )
             }
-            course.tokenLost =
-                course.tokenLost.flatMap { now.time - $0.time < timeouts.detection + timeouts.onset ? $0 : nil }
+            state.tokenLost =
+                state.tokenLost.flatMap { now.time - $0.time < timeouts.detection + timeouts.onset ? $0 : nil }
                 ?? Moment(time: now.time - Self.span(milliseconds: milliseconds))
-            course.activity.append(now)
-            course.lateTokens.append(stall(before: Self.span(milliseconds: milliseconds)))
+            state.activity.append(now)
+            state.lateTokens.append(stall(before: Self.span(milliseconds: milliseconds)))
         case .tokenLost:
-            course.tokenLost =
-                course.tokenLost.flatMap { now.time - $0.time < timeouts.detection + timeouts.onset ? $0 : nil } ?? now
-            course.activity.append(now)
-            course.timeouts.append(now)
-            course.warnings = 0
-            evidence.observations += course.lateTokens + [stall(before: 0)]
-            course.lateTokens = []
-        case .notScheduled: course.pauses.append(event)
-        case .retransmitList: course.retransmits.append(event)
-        case .failedToReceive: note(.messagesStuck, before: Threshold.complaintLead)
+            state.tokenLost =
+                state.tokenLost.flatMap { now.time - $0.time < timeouts.detection + timeouts.onset ? $0 : nil } ?? now
+            state.activity.append(now)
+            state.timeouts.append(now)
+            state.warnings = 0
+            evidence.observations += state.lateTokens + [stall(before: 0)]
+            state.lateTokens = []
+        case .notScheduled: state.pauses.append(event)
+        case .retransmitList: state.retransmits.append(event)
+        case .failedToReceive: note(.messagesStuck, before: Threshold.loggedErrorLead)
         case .gatherStuck: note(.keepsReforming, before: Threshold.unrest)
-        case .link(let peer, let link, let isUp): takeLink(.node(peer), link, isUp: isUp, event, &course, &evidence)
-        case .linkEnabled(let peer, let link) where course.openLinks[.node(peer)]?[link] != nil:
-            takeLink(.node(peer), link, isUp: true, event, &course, &evidence)
+        case .link(let peer, let link, let isUp): processLink(.node(peer), link, isUp: isUp, event, &state, &evidence)
+        case .linkEnabled(let peer, let link) where state.openLinks[.node(peer)]?[link] != nil:
+            processLink(.node(peer), link, isUp: true, event, &state, &evidence)
         case .noActiveLinks(let peer):
-            course.listed.insert("\(peer)")
+            state.listed.insert("\(peer)")
             // Links that are down already were a fault of their own.
             guard
-                let down = course.openLinks[.node(peer)]?.filter({ now.time - $0.value.onset.time < Threshold.lastLink }
+                let down = state.openLinks[.node(peer)]?.filter({ now.time - $0.value.onset.time < Threshold.lastLink }
                 ),
                 !down.isEmpty
             else { break }
-            for link in down.keys { course.openLinks[.node(peer)]?[link]?.link = nil }
+            for link in down.keys { state.openLinks[.node(peer)]?[link]?.link = nil }
         case .pathMTU(nil, _, let bytes):
-            if bytes < course.largestMTU, bytes > 500 { course.failedProbes.append(event) }
-            course.largestMTU = max(course.largestMTU, bytes)
-        case .mtuProblem: course.failedProbes.append(event)
+            if bytes < state.largestMTU, bytes > 500 { state.failedProbes.append(event) }
+            state.largestMTU = max(state.largestMTU, bytes)
+        case .mtuProblem: state.failedProbes.append(event)
         case .ringFaulty(let ring, let isFaulty):
             if isFaulty {
-                course.faultyRings[ring] = course.faultyRings[ring] ?? event
+                state.faultyRings[ring] = state.faultyRings[ring] ?? event
             } else {
-                closeRing(ring, at: now, &course, &evidence)
+                closeRing(ring, at: now, &state, &evidence)
             }
         case .interfaceDown: note(.carrierLost, after: timeouts.carrierNoticed)
-        case .rejectedPacket: course.rejections.append(event)
+        case .rejectedPacket: state.rejections.append(event)
         case .quorumDevice(let isReachable):
             if isReachable {
-                closeDevice(at: now, &course, &evidence)
-            } else if course.isRunning != false {
-                course.deviceLost = course.deviceLost ?? event
+                closeDevice(at: now, &state, &evidence)
+            } else if state.isRunning != false {
+                state.deviceLost = state.deviceLost ?? event
             }
         default: break
         }
     }
 
-    private func takeMembership(
+    private func processMembership(
         _ event: LogEvent,
         following: ArraySlice<LogEvent>,
-        _ course: inout NodeCourse,
+        _ state: inout NodeLogState,
         _ evidence: inout Evidence
     ) {
         guard case .membership(let representative, let sequence, let joinedIDs, let leftIDs) = event.kind else {
             return
         }
-        let (host, now) = (course.host, Moment(time: event.time))
+        let (host, now) = (state.host, Moment(time: event.time))
         let (joined, left) = (joinedIDs.map(Host.node), leftIDs.map(Host.node))
-        var failed = course.tokenLost == nil ? [] : left
+        var failed = state.tokenLost == nil ? [] : left
         for next in following.prefix(4) where !left.isEmpty {
             if case .membership = next.kind { break }
             if case .failedToLeave(let nodes) = next.kind { failed = nodes.map(Host.node) }
         }
-        let members = (course.members ?? roster.members).subtracting(left).union(joined + [host])
+        let members = (state.members ?? roster.members).subtracting(left).union(joined + [host])
         let id = representative.map { RingID(representative: $0, sequence: sequence) }
         let ring = id.map(wording.ring) ?? "\(sequence)"
         let gone = left.filter { !joined.contains($0) }
         // A node that gets a join before its own timeout logs nothing until the new ring.
-        let previous: Int64 = max(course.views.last?.moment.time ?? 0, now.time - timeouts.gathering)
+        let previous: Int64 = max(state.views.last?.moment.time ?? 0, now.time - timeouts.gathering)
         let lossElsewhere: Int64 = tokenLosses.from(previous + 1, by: \.time).first?.time ?? now.time
         if joined != [host] {
-            course.views.append(
+            state.views.append(
                 View(
                     moment: now,
                     ring: ring,
@@ -249,20 +249,20 @@ struct CourseReader {
                 )
             )
         }
-        if joined.isEmpty, let before = course.sequence, sequence > before, sequence - before > 4 {
-            course.skippedRings.append(now)
+        if joined.isEmpty, let before = state.sequence, sequence > before, sequence - before > 4 {
+            state.skippedRings.append(now)
         }
-        course.sequence = sequence
+        state.sequence = sequence
         if !failed.isEmpty {
-            let timeout = course.timeouts.last.flatMap { $0.time >= previous ? $0 : nil }
+            let timeout = state.timeouts.last.flatMap { $0.time >= previous ? $0 : nil }
             // Some logs have whole seconds.
             let isLate = timeout.map { timeout in
-                course.consensus.map { now.time - timeout.time > $0 + Threshold.lateConsensus } ?? false
+                state.consensus.map { now.time - timeout.time > $0 + Threshold.lateConsensus } ?? false
             }
-            if isLate ?? true { course.promptedRings.append(now) }
+            if isLate ?? true { state.promptedRings.append(now) }
         }
         // A node never leaves its own ring. So another host has its node id.
-        if left.contains(host), !joined.isEmpty, course.isRunning != false, course.settings[.transport] == "udp" {
+        if left.contains(host), !joined.isEmpty, state.isRunning != false, state.settings[.transport] == "udp" {
             evidence.observations.append(
                 quotes.observation(.foreignRing, event, about: [], before: Threshold.unrest, after: Threshold.unrest)
                     .inferred.with {
@@ -271,20 +271,20 @@ struct CourseReader {
                     }
             )
         }
-        course.wasLeftCleanly = !gone.isEmpty && failed.isEmpty
+        state.wasLeftCleanly = !gone.isEmpty && failed.isEmpty
         if joined.isEmpty, left.isEmpty {
-            course.reformations.append(now)
+            state.reformations.append(now)
             let loss = tokenLosses.from(previous - ClockTime.resolution, by: \.time).first
-            if loss?.time ?? .max > now.time + Episode.slack, members.count > 1 { course.needlessRings.append(event) }
+            if loss?.time ?? .max > now.time + Episode.slack, members.count > 1 { state.needlessRings.append(event) }
         }
         let waitedForJoin =
-            !joined.isEmpty && left.isEmpty && now.time - (course.lateTokens.last?.until ?? 0) < Threshold.warningToJoin
-        evidence.observations += course.lateTokens.dropLast(waitedForJoin ? 1 : 0)
-        course.lateTokens = []
-        if let since = course.tokenLost {
+            !joined.isEmpty && left.isEmpty && now.time - (state.lateTokens.last?.until ?? 0) < Threshold.warningToJoin
+        evidence.observations += state.lateTokens.dropLast(waitedForJoin ? 1 : 0)
+        state.lateTokens = []
+        if let since = state.tokenLost {
             let text = "the ring stalled for \(Wording.duration(now.time - since.time))"
             evidence.consequences.append(
-                Consequence(kind: .ringStalled, moment: since, text: text, line: course.tokenLine)
+                Consequence(kind: .ringStalled, moment: since, text: text, line: state.tokenLine)
             )
         }
         for peer in gone where !failed.contains(peer) && peer != host {
@@ -292,21 +292,21 @@ struct CourseReader {
         }
         // When a node fails, another node loses the token. Over multicast, joins from non-members can exclude a node
         // without a token loss.
-        let isOusted =
-            hasAllLogs && course.settings[.transport] == "udp" && course.tokenLost == nil
+        let isExcludedByJoins =
+            hasAllLogs && state.settings[.transport] == "udp" && state.tokenLost == nil
             && tokenLosses.from(previous + 1, by: \.time).isEmpty
         if !failed.isEmpty {
             evidence.observations.append(
-                quotes.observation(.excluded, event, about: failed, before: now.time - (course.tokenLost ?? now).time)
+                quotes.observation(.excluded, event, about: failed, before: now.time - (state.tokenLost ?? now).time)
                     .with {
-                        if course.settings[.transport] == "udp" { $0.apply(.strangersDisturbMulticast) }
+                        if state.settings[.transport] == "udp" { $0.apply(.strangersDisturbMulticast) }
                     }
             )
         }
         // With knet, the link messages show which node cannot reach which.
-        for peer in failed where !course.usesKnet && peer != host && !joined.contains(peer) && !isOusted {
-            let since = course.tokenLost ?? Moment(time: min(lossElsewhere, now.time))
-            course.open[peer] = Break(
+        for peer in failed where !state.usesKnet && peer != host && !joined.contains(peer) && !isExcludedByJoins {
+            let since = state.tokenLost ?? Moment(time: min(lossElsewhere, now.time))
+            state.open[peer] = Break(
                 asker: host,
                 target: peer,
                 manner: .logged,
@@ -318,40 +318,40 @@ struct CourseReader {
             )
         }
         for peer in joined {
-            if let ended = course.open.removeValue(forKey: peer) { evidence.breaks.append(ended.ended(at: now)) }
+            if let ended = state.open.removeValue(forKey: peer) { evidence.breaks.append(ended.ended(at: now)) }
         }
-        course.met.formUnion(members)
-        course.warnings = 0
+        state.met.formUnion(members)
+        state.warnings = 0
         // A complete ring is no sign that the node ran while others missed it.
-        if !members.isSuperset(of: roster.members) { course.activity.append(now) }
-        (course.members, course.tokenLost, course.isRunning) = (members, nil, course.isRunning ?? true)
+        if !members.isSuperset(of: roster.members) { state.activity.append(now) }
+        (state.members, state.tokenLost, state.isRunning) = (members, nil, state.isRunning ?? true)
     }
 
-    private func takeLink(
+    private func processLink(
         _ peer: Host,
         _ link: UInt8,
         isUp: Bool,
         _ event: LogEvent,
-        _ course: inout NodeCourse,
+        _ state: inout NodeLogState,
         _ evidence: inout Evidence
     ) {
         let now = Moment(time: event.time)
         if isUp {
-            if course.openLinks[peer]?[link] != nil { course.recoveries.append(now) }
-            if let ended = course.openLinks[peer]?.removeValue(forKey: link), ended.isFault(at: now, timeouts) {
+            if state.openLinks[peer]?[link] != nil { state.recoveries.append(now) }
+            if let ended = state.openLinks[peer]?.removeValue(forKey: link), ended.isFault(at: now, timeouts) {
                 evidence.breaks.append(ended.ended(at: now))
             }
             // One working link ends the loss of the peer.
-            for (other, var open) in course.openLinks[peer] ?? [:] where open.link == nil {
+            for (other, var open) in state.openLinks[peer] ?? [:] where open.link == nil {
                 evidence.breaks.append(open.ended(at: now))
                 (open.link, open.onset, open.lastContact) = (Int(other), now, nil)
-                course.openLinks[peer]?[other] = open
+                state.openLinks[peer]?[other] = open
             }
-        } else if course.openLinks[peer]?[link] == nil, course.isRunning != false {
-            course.activity.append(now)
-            course.openLinks[peer, default: [:]][link] =
+        } else if state.openLinks[peer]?[link] == nil, state.isRunning != false {
+            state.activity.append(now)
+            state.openLinks[peer, default: [:]][link] =
                 Break(
-                    asker: course.host,
+                    asker: state.host,
                     target: peer,
                     manner: .logged,
                     link: Int(link),
@@ -365,13 +365,13 @@ struct CourseReader {
     }
 
     /// Syslog often ends before corosync does. The last line of a clean reboot then comes from Pacemaker or systemd.
-    private func endShutdown(at now: Moment, _ course: inout NodeCourse, _ evidence: inout Evidence) {
-        defer { course.shutdown = nil }
-        guard let event = course.shutdown, course.isRunning != false, now.time - event.time <= Self.longestReboot else {
+    private func endShutdown(at now: Moment, _ state: inout NodeLogState, _ evidence: inout Evidence) {
+        defer { state.shutdown = nil }
+        guard let event = state.shutdown, state.isRunning != false, now.time - event.time <= Self.longestReboot else {
             return
         }
         evidence.observations.append(quotes.observation(.saidGoodbye, event, after: now.time - event.time))
-        stop(&course, at: now, &evidence)
+        stop(&state, at: now, &evidence)
     }
 
     /// The line about a pause is written when it ends, and the node is back in touch within this time.
@@ -379,57 +379,57 @@ struct CourseReader {
     /// A host that boots later than this after Pacemaker's stop may have failed in the meantime.
     private static let longestReboot = 30 * 60 * Span.second
 
-    private func closeRing(_ ring: UInt8, at now: Moment, _ course: inout NodeCourse, _ evidence: inout Evidence) {
-        guard let event = course.faultyRings.removeValue(forKey: ring) else { return }
+    private func closeRing(_ ring: UInt8, at now: Moment, _ state: inout NodeLogState, _ evidence: inout Evidence) {
+        guard let event = state.faultyRings.removeValue(forKey: ring) else { return }
         let fault = quotes.observation(
             .linkSilent,
             event,
             about: [],
-            before: Threshold.complaintLead,
+            before: Threshold.loggedErrorLead,
             after: now.time - Moment(time: event.time).time
         )
         evidence.observations.append(fault.with { $0.links = [Int(ring)] })
     }
 
-    private func closeDevice(at now: Moment, _ course: inout NodeCourse, _ evidence: inout Evidence) {
-        guard let event = course.deviceLost else { return }
-        course.deviceLost = nil
+    private func closeDevice(at now: Moment, _ state: inout NodeLogState, _ evidence: inout Evidence) {
+        guard let event = state.deviceLost else { return }
+        state.deviceLost = nil
         let length = now.time - Moment(time: event.time).time
         // corosync-qdevice often starts before the server is reachable.
-        let isAtStart = course.started.map { now.time - Moment(time: $0.time).time < Threshold.deviceStart } ?? false
+        let isAtStart = state.started.map { now.time - Moment(time: $0.time).time < Threshold.deviceStart } ?? false
         if !isAtStart { evidence.observations.append(quotes.observation(.quorumServerSilent, event, after: length)) }
     }
 
     /// Closes everything that was in progress when corosync stopped or the log ended.
-    private func stop(_ course: inout NodeCourse, at now: Moment, isEnd: Bool = false, _ evidence: inout Evidence) {
-        for var open in Array(course.open.values) + course.openLinks.values.flatMap(\.values)
+    private func stop(_ state: inout NodeLogState, at now: Moment, isEnd: Bool = false, _ evidence: inout Evidence) {
+        for var open in Array(state.open.values) + state.openLinks.values.flatMap(\.values)
         where open.isFault(at: now, timeouts) {
             (open.until, open.isOpen) = (now, isEnd)
             evidence.breaks.append(open)
         }
-        for ring in course.faultyRings.keys { closeRing(ring, at: now, &course, &evidence) }
-        closeDevice(at: now, &course, &evidence)
-        evidence.observations += course.lateTokens
-        (course.open, course.openLinks, course.lateTokens) = ([:], [:], [])
+        for ring in state.faultyRings.keys { closeRing(ring, at: now, &state, &evidence) }
+        closeDevice(at: now, &state, &evidence)
+        evidence.observations += state.lateTokens
+        (state.open, state.openLinks, state.lateTokens) = ([:], [:], [])
         if !isEnd {
-            (course.isRunning, course.isQuorate, course.hasLostQuorum, course.tokenLost) = (false, false, false, nil)
+            (state.isRunning, state.isQuorate, state.hasLostQuorum, state.tokenLost) = (false, false, false, nil)
         }
     }
 
-    private func finish(_ course: inout NodeCourse, _ evidence: inout Evidence) {
-        stop(&course, at: evidence.end, isEnd: true, &evidence)
-        func spells(_ events: [LogEvent]) -> [[LogEvent]] {
+    private func finish(_ state: inout NodeLogState, _ evidence: inout Evidence) {
+        stop(&state, at: evidence.end, isEnd: true, &evidence)
+        func periods(_ events: [LogEvent]) -> [[LogEvent]] {
             events.runs { $1.time &- $0[$0.count - 1].time < timeouts.pause }
         }
-        func over(_ spell: [LogEvent], _ sign: Sign, about hosts: [Host]? = nil) -> Observation {
-            let length = Moment(time: spell[spell.count - 1].time).time - Moment(time: spell[0].time).time
-            return quotes.observation(sign, spell[0], about: hosts, after: length).with {
-                if spell.count > 1 { $0.text += ", \(spell.count) times" }
+        func over(_ period: [LogEvent], _ sign: Sign, about hosts: [Host]? = nil) -> Observation {
+            let length = Moment(time: period[period.count - 1].time).time - Moment(time: period[0].time).time
+            return quotes.observation(sign, period[0], about: hosts, after: length).with {
+                if period.count > 1 { $0.text += ", \(period.count) times" }
             }
         }
-        for spell in spells(course.pauses) {
-            if spell.count >= 3 { evidence.observations.append(over(spell, .starved)) }
-            for event in spell {
+        for period in periods(state.pauses) {
+            if period.count >= 3 { evidence.observations.append(over(period, .starved)) }
+            for event in period {
                 guard case .notScheduled(let milliseconds) = event.kind else { continue }
                 evidence.observations.append(
                     quotes.observation(
@@ -441,30 +441,30 @@ struct CourseReader {
                 )
             }
         }
-        for spell in spells(course.needlessRings) where spell.count >= 3 {
+        for period in periods(state.needlessRings) where period.count >= 3 {
             evidence.observations.append(
-                over(spell, .reformed, about: []).with {
+                over(period, .reformed, about: []).with {
                     $0.settings = [.nodelist]
-                    if course.settings[.transport] == "udp" { $0.apply(.strangersDisturbMulticast) }
+                    if state.settings[.transport] == "udp" { $0.apply(.strangersDisturbMulticast) }
                 }
             )
         }
-        for spell in spells(course.retransmits) where spell.count >= 3 {
+        for period in periods(state.retransmits) where period.count >= 3 {
             // A message that random loss has hit gets through after a few attempts.
             var attempts: [Substring: Int] = [:]
-            for event in spell {
+            for event in period {
                 for number in event.text.drop(while: { $0 != ":" }).split(separator: " ").dropFirst() {
                     attempts[number, default: 0] += 1
                 }
             }
             let isStuck = attempts.values.contains { $0 >= 18 }
             // The first messages of a new ring can overtake a link that is still coming up.
-            let formation = course.views.from(spell[spell.count - 1].time - Threshold.newRing, by: \.moment.time).first?
+            let formation = state.views.from(period[period.count - 1].time - Threshold.newRing, by: \.moment.time).first?
                 .moment.time
-            guard isStuck || formation ?? .max > spell[0].time else { continue }
+            guard isStuck || formation ?? .max > period[0].time else { continue }
             evidence.observations.append(
-                over(spell, isStuck ? .messagesStuck : .retransmissions, about: []).with {
-                    if course.settings[.transport].map({ $0 != "udp" }) ?? course.usesKnet {
+                over(period, isStuck ? .messagesStuck : .retransmissions, about: []).with {
+                    if state.settings[.transport].map({ $0 != "udp" }) ?? state.usesKnet {
                         $0.apply(.ringUsesNoMulticast)
                     }
                 }
@@ -492,7 +492,7 @@ private enum Threshold {
     /// votequorum waits this long for the quorum device by default (`quorum.device.timeout`).
     static let deviceTimeout = 10 * Span.second
     /// corosync logs a stuck message or a faulty ring only after failures that began about this long before.
-    static let complaintLead = 5 * Span.second
+    static let loggedErrorLead = 5 * Span.second
     /// Failing gather phases last about this long around the line that reports them.
     static let unrest = 10 * Span.second
     /// knet logs that a host has no link left within this time of the loss of that link.
