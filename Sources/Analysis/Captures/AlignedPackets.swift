@@ -1,4 +1,4 @@
-/// A source whose clock is set right.
+/// A source whose timestamps are corrected by a fixed offset.
 public final class AlignedPackets: PacketSource {
     private let source: any PacketSource
     private let offset: Int64
@@ -22,12 +22,11 @@ public final class AlignedPackets: PacketSource {
     }
 }
 
-/// A file that could not be opened, among others that are read.
+/// A placeholder for a file that could not be opened, so that the other files can still be read.
 public final class UnreadablePackets: PacketSource {
     private let failure: CaptureError
     private var hasFailed = false
 
-    /// The file `path`, and why it cannot be read.
     public init(path: String, _ failure: CaptureError) {
         self.failure = failure
         inputs = [path]

@@ -1,21 +1,19 @@
 /// Why a capture could not be read or written. Its description is one line.
 public struct CaptureError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// Where in a capture file reading ended.
+    /// The position in a capture file at which reading stopped.
     public struct Place: Hashable, Sendable {
         /// How many frames were read before, which is the number of the last one.
         public var framesBefore: Int
-        /// Bytes before the place, counted as they are when a compressed file is inflated.
+        /// The byte offset; in a compressed file, the offset in the decompressed data.
         public var offset: Int
     }
 
     /// The file or interface, as the caller named it.
     public var path: String
-    /// Where in the file it is wrong; nil when it could not be opened.
+    /// The position of the error; nil if the file could not be opened.
     public var place: Place?
-    /// What is wrong with it.
     public var reason: String
 
-    /// Makes an error about the file or interface `path`.
     public init(path: String, reason: String) {
         self.path = path
         self.reason = reason

@@ -6,14 +6,11 @@ public struct CapturedDatagram: Sendable, Hashable {
     public var frame: Int
     /// When that frame was recorded, in nanoseconds since 1970-01-01 00:00 UTC.
     public var time: Int64
-    /// Who sent it.
     public var source: Endpoint
-    /// Whom it was sent to.
     public var destination: Endpoint
-    /// What it holds, without the UDP header.
+    /// The bytes after the UDP header.
     public var payload: [UInt8]
 
-    /// Makes a datagram.
     public init(frame: Int, time: Int64, source: Endpoint, destination: Endpoint, payload: [UInt8]) {
         self.frame = frame
         self.time = time
@@ -23,9 +20,11 @@ public struct CapturedDatagram: Sendable, Hashable {
     }
 }
 
-/// Whole capture files at once, for tests and replay. Whoever reads large files uses `PacketReader` and `Decapsulator`.
+/// Reads a whole capture file into memory, for tests and replay. For large files, use `PacketReader` and
+/// `Decapsulator`.
 public enum CaptureFile {
-    /// All whole UDP datagrams of the file, in the order of the frames that complete them. What the recording cut is left out.
+    /// All complete UDP datagrams of the file, in the order of the frames that complete them. Truncated datagrams are
+    /// omitted.
     public static func datagrams(atPath path: String) throws(CaptureError) -> [CapturedDatagram] {
         let reader = try PacketReader(path: path)
         var decapsulator = Decapsulator()

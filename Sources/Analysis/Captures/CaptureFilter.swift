@@ -1,8 +1,8 @@
 import CPcap
 
-/// The ports of clusters whose configuration names none.
+/// The default ports of the cluster protocols.
 package enum ClusterPorts {
-    /// Totem and knet: 5405, and below and above it by ring and link (docs/protocol/totem.md#ports).
+    /// Totem and knet: 5405, and the neighbouring ports that depend on ring and link (docs/protocol/totem.md#ports).
     package static let totem: ClosedRange<UInt16> = 5404...5421
     /// Legacy cman (docs/protocol/cman.md#transport).
     package static let cman: UInt16 = 6809
@@ -12,14 +12,13 @@ package enum ClusterPorts {
     package static let quorumDevice: UInt16 = 5403
 }
 
-/// Which packets a live capture takes, in the language of pcap-filter(7).
+/// Selects the packets of a live capture, in the language of pcap-filter(7).
 public struct CaptureFilter: Hashable, Sendable {
-    /// The expression.
     public var expression: String
-    /// What to take where the link layer does not admit the expression.
+    /// The expression to use if the link layer does not support `expression`.
     var fallback: String?
 
-    /// A filter of one's own.
+    /// A custom filter.
     public init(_ expression: String) {
         self.expression = expression
     }
@@ -29,15 +28,15 @@ public struct CaptureFilter: Hashable, Sendable {
         self.fallback = fallback
     }
 
-    /// Everything that a cluster sends on its usual ports; all fragments of IP datagrams, because only the first one tells its port; errors
-    /// of ICMP, which tell why packets do not arrive; each of them without a VLAN tag, with one, and with two.
+    /// All cluster traffic on the default ports; all IP fragments, because only the first one has a port; and ICMP
+    /// errors, which explain why packets do not arrive. Each matches with no, one or two VLAN tags.
     public static let clusterTraffic = taking(
         udp: [ClusterPorts.totem],
         or: "tcp port \(ClusterPorts.quorumDevice) or tcp port \(ClusterPorts.lockManager) or sctp port \(ClusterPorts.lockManager)"
     )
 
-    /// What explains a membership change: `clusterTraffic` with further UDP ports and with ARP, but without the DLM, whose traffic would
-    /// crowd out the rest.
+    /// The traffic that explains a membership change: `clusterTraffic` plus further UDP ports and ARP, but without the
+    /// DLM, whose traffic would crowd out the rest.
     package static func membership(udp: [ClosedRange<UInt16>], quorumDevice: UInt16) -> CaptureFilter {
         taking(udp: [ClusterPorts.totem] + udp, or: "tcp port \(quorumDevice) or arp")
     }
@@ -45,14 +44,15 @@ public struct CaptureFilter: Hashable, Sendable {
     private static func taking(udp: [ClosedRange<UInt16>], or other: String) -> CaptureFilter {
         let ranges = udp.map { "udp portrange \($0.lowerBound)-\($0.upperBound)" }
         let ports = (["udp port \(ClusterPorts.cman)"] + ranges + [other]).joined(separator: " or ")
-        // Destination unreachable, time exceeded and parameter problem (RFC 792); with ICMPv6 errors have types below 128 (RFC 4443).
+        // Destination unreachable, time exceeded and parameter problem (RFC 792). ICMPv6 errors have types below 128
+        // (RFC 4443).
         let errors = "icmp[0] == 3 or icmp[0] == 11 or icmp[0] == 12 or (icmp6 and ip6[40] <= 4)"
         let traffic = "(\(ports) or ip[6:2] & 0x1fff != 0 or ip6 proto 44 or \(errors))"
-        // Behind the keyword the rest of the expression speaks of what the tag encloses.
+        // After the `vlan` keyword, the rest of the expression applies to the encapsulated packet.
         return CaptureFilter("\(traffic) or (vlan and (\(traffic) or (vlan and \(traffic))))", fallback: traffic)
     }
 
-    /// Gives the filter to a live capture.
+    /// Compiles the filter and attaches it to a live capture.
     func install(on handle: OpaquePointer, interface: String) throws(CaptureError) {
         var program = bpf_program()
         var code = pcap_compile(handle, &program, expression, 1, PCAP_NETMASK_UNKNOWN)

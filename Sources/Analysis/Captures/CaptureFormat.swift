@@ -13,7 +13,7 @@ enum CaptureFormat {
         }
     }
 
-    /// Whether the next packet is there without waiting for a pipe.
+    /// Whether the next packet can be read without blocking on a pipe.
     func hasNext(in stream: CaptureStream) -> Bool {
         switch self {
         case .pcap(let format): format.hasNext(in: stream)
@@ -32,7 +32,7 @@ enum CaptureFormat {
 }
 
 extension WireStructure {
-    /// Reads a structure of a capture file from bytes that are enough for it; of fewer it would be zeros.
+    /// Reads a structure of a capture file. The caller must supply enough bytes, or the result contains zeros.
     @inline(__always)
     init(_ bytes: UnsafeRawBufferPointer, _ byteOrder: ByteOrder) {
         self.init()

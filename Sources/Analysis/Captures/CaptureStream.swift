@@ -1,13 +1,13 @@
 import Glibc
 
-/// The bytes of a capture file from its beginning to its end, inflated where it is compressed. Whoever reads it sees a window of bytes that
-/// moves on, so that memory does not depend on the size of the file. Pipes hand on what they have without waiting for more.
+/// The bytes of a capture file, decompressed if necessary. The caller sees a sliding window, so memory use does not
+/// depend on the size of the file. Data from a pipe is passed on as soon as it arrives.
 final class CaptureStream {
-    /// How the file is called in errors.
+    /// The name of the file in error messages.
     let name: String
-    /// Whether bytes may take time to come: not a regular file.
+    /// Whether reading may block because the input is not a regular file.
     let mayWait: Bool
-    /// Bytes of the file itself, where that is known.
+    /// The size of the file on disk, if known.
     let fileSize: Int?
 
     private let descriptor: Int32
@@ -20,7 +20,7 @@ final class CaptureStream {
     /// Bytes that were read from the file itself.
     private(set) var fileOffset = 0
 
-    /// What is held at first. It grows up to what the longest record needs.
+    /// The initial size of the buffer. It grows to fit the longest record.
     private static let pieceSize = 1 << 17
 
     /// Opens the file `path`; `-` is the standard input.
@@ -46,12 +46,12 @@ final class CaptureStream {
         close(descriptor)
     }
 
-    /// Bytes before the place that comes next.
+    /// The offset of the next unread byte.
     var offset: Int { dropped + start }
-    /// Bytes that are there without reading on.
+    /// The number of buffered bytes.
     var held: Int { end - start }
 
-    /// Makes the next `count` bytes available; false when the file ends before them.
+    /// Buffers the next `count` bytes. Returns false if the file ends first.
     @inline(__always)
     func hold(_ count: Int) throws(CaptureError) -> Bool {
         held >= count ? true : try fillUp(to: count)
@@ -65,19 +65,19 @@ final class CaptureStream {
         return true
     }
 
-    /// The next `count` bytes, which are held. They are valid until `hold` or `skip` is called.
+    /// The next `count` bytes, which must be buffered. They are valid until `hold` or `skip` is called.
     @inline(__always)
     func bytes(_ count: Int) -> UnsafeRawBufferPointer {
         precondition(count >= 0 && count <= held)
         return UnsafeRawBufferPointer(start: buffer.baseAddress.map { $0 + start }, count: count)
     }
 
-    /// Goes on behind `count` bytes that are held. Their memory stays valid until `hold` or `skip` is called.
+    /// Advances past `count` buffered bytes. Their memory stays valid until `hold` or `skip` is called.
     func advance(_ count: Int) {
         start += count
     }
 
-    /// Goes on behind `count` bytes; false when the file ends before.
+    /// Skips `count` bytes. Returns false if the file ends first.
     func skip(_ count: Int) throws(CaptureError) -> Bool {
         var rest = count
         while rest > held {
@@ -89,7 +89,7 @@ final class CaptureStream {
         return true
     }
 
-    /// Reads on; false at the end of the file.
+    /// Reads more data. Returns false at the end of the file.
     private func fill(for count: Int) throws(CaptureError) -> Bool {
         makeRoom(for: count)
         let room = UnsafeMutableRawBufferPointer(rebasing: buffer[end...])

@@ -2,10 +2,9 @@ import CPcap
 import Glibc
 import WireFormat
 
-/// Writes a capture file with nanosecond stamps. What was written is in the file at once, so that it can be read while the writer
-/// lives and after it was killed.
+/// Writes a capture file with nanosecond timestamps. Writes are unbuffered, so the file is readable while the writer
+/// runs and after it is killed.
 public final class CaptureWriter {
-    /// The file.
     public let path: String
     /// The link layer of all its frames.
     public let linkType: LinkType
@@ -17,8 +16,8 @@ public final class CaptureWriter {
     /// The largest UDP payload that fits in an IPv4 packet.
     public static let payloadLimit = DatagramFrame.payloadLimit
 
-    /// Creates the file `path`, or empties it. `linkType` is what the frames will start with; datagrams are written as IP packets,
-    /// on Ethernet with addresses made from the IP addresses.
+    /// Creates or truncates the file `path`. `linkType` is the link layer of the frames. Datagrams are written as IP
+    /// packets; on Ethernet, the MAC addresses are derived from the IP addresses.
     public init(path: String, linkType: LinkType = .rawIP) throws(CaptureError) {
         self.path = path
         self.linkType = linkType

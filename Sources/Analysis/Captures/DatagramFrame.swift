@@ -2,15 +2,15 @@ import WireFormat
 
 /// Makes link-layer frames of UDP datagrams, for capture files. The memory is reused.
 struct DatagramFrame {
-    /// The frame that was made last.
+    /// The most recently built frame.
     var bytes: [UInt8] = []
     private var identification: UInt16 = 0
 
     /// The largest UDP payload that fits in an IPv4 packet.
     static let payloadLimit = 65535 - IPv4Header.size - UDPHeader.size
 
-    /// Makes one IP packet, with checksums, of a datagram; on Ethernet with addresses made from the IP addresses. Returns why there is no such
-    /// frame, nil when there is.
+    /// Wraps a datagram in one IP packet with checksums; on Ethernet, the MAC addresses are derived from the IP
+    /// addresses. Returns the reason for a failure, or nil on success.
     mutating func make(
         _ payload: UnsafeRawBufferPointer,
         from source: Endpoint,

@@ -1,10 +1,9 @@
 import WireFormat
 
-/// What a frame holds, as `Decapsulator` found it. Payloads are positions, so that nothing is copied.
+/// The contents of a frame, as found by `Decapsulator`. Payloads are byte ranges, so nothing is copied.
 public struct Decapsulation: Sendable {
-    /// What a frame can be.
     public enum Kind: Sendable, Hashable {
-        /// A UDP datagram, whole or the last missing fragment of one.
+        /// An unfragmented UDP datagram, or the fragment that completes one.
         case datagram
         /// A TCP segment. `TCPStreams` puts the bytes of segments in order.
         case segment
@@ -12,81 +11,80 @@ public struct Decapsulation: Sendable {
         case fragment
         /// ICMP or ICMPv6.
         case icmp
-        /// ARP.
         case arp
         /// Anything else.
         case other
     }
 
-    /// Where the payload of a datagram or segment lies.
+    /// The location of the payload of a datagram or segment.
     enum Payload: Sendable {
         case frame(ByteRange)
         case reassembled(ByteRange)
     }
 
-    /// What the frame is.
     public var kind = Kind.other
     /// Its protocols, outermost first.
     public var protocols = ProtocolStack()
-    /// The IP address it comes from, if it has one.
+    /// The source IP address, if any.
     public var source: IPAddress?
-    /// The IP address it goes to, if it has one.
+    /// The destination IP address, if any.
     public var destination: IPAddress?
-    /// The UDP or TCP port it comes from; zero unless it is a datagram or segment.
+    /// The UDP or TCP source port; zero for other frames.
     public var sourcePort: UInt16 = 0
-    /// The UDP or TCP port it goes to; zero unless it is a datagram or segment.
+    /// The UDP or TCP destination port; zero for other frames.
     public var destinationPort: UInt16 = 0
-    /// UDP or TCP payload bytes as the headers tell; the recording may hold fewer. Zero unless it is a datagram or segment.
+    /// The UDP or TCP payload length according to the headers; the capture may hold fewer bytes. Zero for other frames.
     public var length = 0
-    /// Of a segment: number of its first byte among those that its sender sends, modulo 2³².
+    /// The TCP sequence number of a segment.
     public var sequence: UInt32 = 0
-    /// Of a segment: number of the byte that its sender expects next from the other side.
+    /// The TCP acknowledgement number of a segment.
     public var acknowledgement: UInt32 = 0
-    /// Of a segment: its control bits.
+    /// The TCP control bits of a segment.
     public var flags = TCPFlags()
     /// Whether `rest` is an SCTP packet. Such a frame is of the kind `other`.
     package internal(set) var isSCTP = false
-    /// The number that the sender gave the IPv4 packet; fragments of one packet share it. Zero where it gives none (it need not when it
-    /// forbids fragments), and over IPv6.
+    /// The IPv4 identification, which all fragments of a packet share. Zero for IPv6, and if the sender sets none,
+    /// which is allowed with the don't-fragment flag.
     public var identification: UInt16 = 0
-    /// From how many fragments the datagram or segment was put together; 1 when it came whole.
+    /// The number of fragments from which the datagram or segment was reassembled; 1 if it was not fragmented.
     public var fragments = 1
-    /// Unfinished datagrams that were given up when this frame came, because they took too long or for want of room.
+    /// The number of incomplete datagrams that were discarded when this frame arrived, after a timeout or for lack of
+    /// space.
     public var abandonedDatagrams = 0
-    /// The first thing that is wrong with the frame's headers.
+    /// The first problem in the frame's headers.
     public var problem: FrameProblem?
 
-    /// What no header was taken off of, when the frame is neither datagram nor segment; by position in the frame.
+    /// The range of the frame that follows the parsed headers, if the frame is neither a datagram nor a segment.
     public internal(set) var rest = ByteRange()
 
     var payload = Payload.frame(ByteRange())
 
-    /// Where in the frame the payload starts; nil when it was put together from fragments.
+    /// The offset of the payload in the frame; nil if it was reassembled from fragments.
     public var payloadOffset: Int? {
         if case .frame(let range) = payload { range.start } else { nil }
     }
 
-    /// The payload where it lies in `packet`, which this is of; nil when it was put together from fragments.
+    /// The payload within `packet`, which must be the decapsulated packet; nil if it was reassembled from fragments.
     @inline(__always)
     public func payload(in packet: CapturedPacket) -> UnsafeRawBufferPointer? {
         guard case .frame(let range) = payload else { return nil }
         return UnsafeRawBufferPointer(rebasing: packet.bytes[range.range])
     }
 
-    /// Of a frame that is nothing known.
+    /// Describes a frame of an unknown kind.
     public init() {}
 
-    /// Address and port it comes from; nil unless it is a datagram or segment.
+    /// The source address and port; nil unless the frame is a datagram or segment.
     public var sourceEndpoint: Endpoint? { hasPorts ? source.map { Endpoint($0, sourcePort) } : nil }
-    /// Address and port it goes to; nil unless it is a datagram or segment.
+    /// The destination address and port; nil unless the frame is a datagram or segment.
     public var destinationEndpoint: Endpoint? { hasPorts ? destination.map { Endpoint($0, destinationPort) } : nil }
 
     private var hasPorts: Bool { kind == .datagram || kind == .segment }
 }
 
-/// What can be wrong with the headers of a frame.
+/// A problem in the headers of a frame.
 public enum FrameProblem: Sendable, Hashable, CustomStringConvertible {
-    /// The recording holds only the first bytes of the frame, and what is missing is needed.
+    /// The capture truncated the frame, and the missing bytes are needed.
     case cut(recorded: Int, original: Int)
     /// A header does not fit in the frame.
     case truncatedHeader(FrameProtocol)
@@ -94,7 +92,7 @@ public enum FrameProblem: Sendable, Hashable, CustomStringConvertible {
     case invalidVersion(UInt8)
     /// A length in a header is too small for the header itself or too large for the frame.
     case invalidLength(FrameProtocol, Int)
-    /// Fragments that overlap differ, or do not fit together.
+    /// Overlapping fragments differ, or the fragments do not fit together.
     case contradictoryFragments
 
     public var description: String {
@@ -108,13 +106,13 @@ public enum FrameProblem: Sendable, Hashable, CustomStringConvertible {
     }
 }
 
-/// Takes link layer, IP, UDP and TCP headers off frames and puts IP fragments together. In steady state it allocates nothing.
+/// Strips the link-layer, IP, UDP and TCP headers from frames and reassembles IP fragments. In steady state it
+/// allocates nothing.
 ///
-/// Checksums are not verified: packets that a sending host records of itself have unfinished ones.
+/// Checksums are not verified, because they are unfinished in packets that are captured on the sending host.
 public struct Decapsulator: Sendable {
     private var reassembler: FragmentReassembler
 
-    /// A decapsulator that has seen no fragments.
     public init() {
         reassembler = FragmentReassembler()
     }
@@ -123,17 +121,17 @@ public struct Decapsulator: Sendable {
         reassembler = FragmentReassembler(datagramLimit: datagramLimit, byteLimit: byteLimit, timeLimit: timeLimit)
     }
 
-    /// Datagrams of which fragments came but not all.
+    /// The number of datagrams that still lack fragments.
     public var unfinishedDatagrams: Int { reassembler.unfinishedCount }
 
-    /// Takes the headers off `packet`.
+    /// Strips the headers from `packet`.
     public mutating func decapsulate(_ packet: CapturedPacket) -> Decapsulation {
         var result = Decapsulation()
         decapsulate(packet, into: &result)
         return result
     }
 
-    /// Takes the headers off `packet` and says in `result` what it is, which may be that of another packet.
+    /// Strips the headers from `packet` and overwrites `result`, which may be reused from another packet.
     @inline(__always)
     public mutating func decapsulate(_ packet: CapturedPacket, into result: inout Decapsulation) {
         if !result.takeWholeDatagram(packet) { result = decapsulateAny(packet) }
@@ -169,8 +167,8 @@ public struct Decapsulator: Sendable {
 }
 
 extension Decapsulation {
-    /// Becomes that of `packet` when it is what most are: a whole UDP datagram over IPv4 without options over Ethernet without tags. False
-    /// when it is anything else, or anything is wrong with it; then nothing has changed.
+    /// The fast path for the most common frame: an unfragmented UDP datagram over IPv4 without options on untagged
+    /// Ethernet. Returns false and changes nothing for any other or malformed frame.
     @inline(__always)
     fileprivate mutating func takeWholeDatagram(_ packet: CapturedPacket) -> Bool {
         let size = EthernetHeader.size + IPv4Header.size + UDPHeader.size
@@ -178,7 +176,7 @@ extension Decapsulation {
         var ethernet = EthernetHeader()
         var internet = IPv4Header()
         var udp = UDPHeader()
-        // Exactly as many bytes as the three headers have: no header can find too few, and the compiler knows.
+        // The reader is exactly as long as the three headers, so the compiler can drop the bounds checks.
         var reader = WireReader(UnsafeRawBufferPointer(start: packet.bytes.baseAddress, count: size), byteOrder: .big)
         do throws(WireError) {
             try ethernet.visit(&reader)
@@ -206,12 +204,12 @@ extension Decapsulation {
     }
 }
 
-/// One frame's way through the headers.
+/// The state of parsing one frame's headers.
 private struct Pass {
     let packet: CapturedPacket
     var reader: WireReader
     var result = Decapsulation()
-    /// Where the current protocol's bytes end; shorter than the frame where a header says so.
+    /// The end of the current protocol's bytes. A length in a header can place it before the end of the frame.
     var end: Int
 
     init(_ packet: CapturedPacket) {
@@ -220,10 +218,10 @@ private struct Pass {
         end = packet.bytes.count
     }
 
-    /// Whether the recording lacks the end of the frame.
+    /// Whether the capture truncated the frame.
     var isCut: Bool { packet.bytes.count < packet.originalLength }
 
-    /// Keeps the first problem: the others follow from it.
+    /// Keeps only the first problem, because later ones follow from it.
     mutating func fail(_ problem: FrameProblem) {
         guard result.problem == nil else { return }
         result.problem = isCut ? .cut(recorded: packet.bytes.count, original: packet.originalLength) : problem
@@ -241,7 +239,7 @@ private struct Pass {
         }
     }
 
-    /// Notes what is left of a frame that holds no datagram.
+    /// Records the unparsed rest of a frame that holds no datagram.
     mutating func keepRest() {
         guard result.kind != .datagram, result.kind != .segment, result.fragments == 1, reader.offset < end else { return }
         result.rest = ByteRange(start: reader.offset, count: end - reader.offset)
@@ -300,7 +298,7 @@ private struct Pass {
         }
     }
 
-    /// Goes over a stack of MPLS labels, behind which the first four bits tell the IP version.
+    /// Skips a stack of MPLS labels. The four bits after it give the IP version.
     mutating func labels(_ reassembler: inout FragmentReassembler) {
         while !result.protocols.isFull {
             result.protocols.append(.mpls)
@@ -309,7 +307,7 @@ private struct Pass {
         }
     }
 
-    /// Forgets what was found around a tunnel: what counts is inside.
+    /// Discards the results for the outer headers of a tunnel, because only the inner packet matters.
     mutating func enterTunnel() {
         var inner = Decapsulation()
         inner.protocols = result.protocols
@@ -317,7 +315,7 @@ private struct Pass {
         result = inner
     }
 
-    /// Goes into a frame that begins here.
+    /// Parses an encapsulated frame that begins at the current offset.
     mutating func bridged(_ reassembler: inout FragmentReassembler) {
         enterTunnel()
         result.protocols.append(.ethernet)
@@ -331,7 +329,7 @@ private struct Pass {
         switch header.type {
         case EtherType.bridging: bridged(&reassembler)
         case EtherType.erspan, EtherType.erspanIII:
-            // Type I has no number and no header.
+            // ERSPAN type I has no sequence number and no header.
             if header.hasSequence || header.type == EtherType.erspanIII {
                 result.protocols.append(.erspan)
                 guard let _: ERSPANHeader = self.header(.erspan) else { return }
@@ -343,7 +341,7 @@ private struct Pass {
         }
     }
 
-    /// Looks whether the datagram that was found is that of a tunnel, and goes into it then.
+    /// Parses the inner frame if the datagram belongs to a tunnel.
     mutating func openDatagram(_ reassembler: inout FragmentReassembler) {
         guard result.kind == .datagram, TunnelPort.contains(result.destinationPort), !result.protocols.isFull,
             case .frame(let range) = result.payload
@@ -381,7 +379,7 @@ private struct Pass {
         }
         let recorded = packet.bytes.count - start
         guard header.length <= recorded else { return fail(.truncatedHeader(.ipv4)) }
-        // What is there of a packet that should be longer is shown all the same.
+        // A packet that is shorter than its header claims is still shown.
         if Int(header.totalLength) > recorded { fail(.invalidLength(.ipv4, Int(header.totalLength))) }
         // Short Ethernet frames are padded: only what the header counts belongs to the packet.
         end = start + min(Int(header.totalLength), recorded)
@@ -440,7 +438,7 @@ private struct Pass {
         }
     }
 
-    /// Takes a fragment of which the recording lacks the last `missing` bytes.
+    /// Handles a fragment whose last `missing` bytes were not captured.
     mutating func fragment(
         of next: UInt8,
         at offset: Int,
@@ -478,7 +476,7 @@ private struct Pass {
     }
 
     mutating func transport(_ next: UInt8, missing: Int, _ reassembler: inout FragmentReassembler) {
-        // Tunnels can be inside each other.
+        // Tunnels can be nested.
         guard !result.protocols.isFull else { return }
         switch next {
         case IPProtocol.udp:
@@ -507,7 +505,7 @@ private struct Pass {
         }
     }
 
-    /// Reads a UDP header; `count` bytes of it and its payload are there, `missing` more were not recorded.
+    /// Reads a UDP header. `count` bytes of header and payload were captured, and `missing` more were not.
     mutating func udp(count: Int, missing: Int) {
         let start = reader.offset
         result.kind = .other
@@ -523,7 +521,7 @@ private struct Pass {
         result.payload = .frame(ByteRange(start: start + UDPHeader.size, count: min(length, count) - UDPHeader.size))
     }
 
-    /// Reads a TCP header; `count` bytes of it and its payload are there, `missing` more were not recorded.
+    /// Reads a TCP header. `count` bytes of header and payload were captured, and `missing` more were not.
     mutating func tcp(count: Int, missing: Int) {
         let start = reader.offset
         result.kind = .other

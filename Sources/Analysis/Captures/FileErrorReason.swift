@@ -2,7 +2,8 @@ import FoundationEssentials
 import Glibc
 
 extension Error {
-    /// Why a call of Foundation on a file failed, as the system says it: the error itself prints as its parts.
+    /// The system's message for a failed Foundation file operation. The error's own description is a dump of its
+    /// fields.
     package var fileErrorReason: String {
         guard let error = self as? CocoaError else { return "\(self)" }
         if let code = (error.underlying as? POSIXError)?.code.rawValue { return String(cString: strerror(code)) }

@@ -2,26 +2,27 @@ import CLZ4
 import CZstd
 import WireFormat
 
-/// Makes the bytes of a compressed file plain again, piece by piece.
+/// Decompresses a file incrementally.
 protocol FileInflater: AnyObject {
-    /// Puts plain bytes into `room` and says how many; 0 at the end of the file. `read` reads on in the file itself, and says 0 at its end.
+    /// Decompresses into `room` and returns the number of bytes, or 0 at the end of the file. `read` supplies the
+    /// compressed bytes, and returns 0 at their end.
     func inflate(
         into room: UnsafeMutableRawBufferPointer,
         read: (UnsafeMutableRawBufferPointer) throws(CaptureError) -> Int
     ) throws(CaptureError) -> Int
 }
 
-/// What a file is compressed with, as its first bytes tell.
+/// Detects the compression format of a file from its first bytes.
 enum Compression {
-    /// How many bytes tell it.
     static let magicSize = 4
 
-    /// An inflater for the file `name` that begins with `beginning`; nil when it is not compressed with anything that is read here.
+    /// An inflater for the file `name`, which starts with `beginning`; nil unless the file has a supported compression
+    /// format.
     static func inflater(name: String, beginning: UnsafeRawBufferPointer) throws(CaptureError) -> (any FileInflater)? {
         if beginning.starts(with: Inflater.magic) { return try Inflater(name: name, beginning: beginning) }
         guard beginning.count >= magicSize else { return nil }
         return switch CaptureNumber(beginning, .little).value {
-        // Parallel zstd begins with a frame that is to be skipped (RFC 8878, section 3.1.2).
+        // Parallel zstd begins with a skippable frame (RFC 8878, section 3.1.2).
         case ZSTD_MAGICNUMBER, 0x184D_2A50...0x184D_2A5F: FrameInflater(name: name, beginning: beginning, try ZstdFrames(name))
         case 0x184D_2204: FrameInflater(name: name, beginning: beginning, try LZ4Frames(name))
         default: nil
@@ -31,7 +32,8 @@ enum Compression {
 
 /// A format whose files consist of frames.
 protocol CompressedFrames: ~Copyable {
-    /// Goes on in `input`: how many bytes of it were read and how many written to `output`, and whether a frame is at its end with them.
+    /// Decodes more of `input`. Returns the number of bytes read, the number written to `output`, and whether a frame
+    /// has ended.
     mutating func decode(
         _ input: UnsafeRawBufferPointer,
         into output: UnsafeMutableRawBufferPointer
@@ -45,10 +47,10 @@ final class FrameInflater<Frames: CompressedFrames & ~Copyable>: FileInflater {
     private let name: String
     private var frames: Frames
     private let input: UnsafeMutableRawBufferPointer
-    /// What of `input` is to be decoded.
+    /// The part of `input` that is not decoded yet.
     private var rest: Range<Int>
     private var isBetweenFrames = true
-    /// Whether the last output was filled, so that there may be more without any input.
+    /// Whether the last call filled its output, so that more may follow without further input.
     private var hasMore = false
 
     init(name: String, beginning: UnsafeRawBufferPointer, _ frames: consuming Frames) {

@@ -1,8 +1,8 @@
 import WireFormat
 
-/// Puts the fragments of IP datagrams together, in a table of bounded size.
+/// Reassembles fragmented IP datagrams in a table of bounded size.
 struct FragmentReassembler {
-    /// What tells the fragments of one datagram from those of others (RFC 791 section 3.2, RFC 8200 section 4.5).
+    /// Identifies the fragments of one datagram (RFC 791 section 3.2, RFC 8200 section 4.5).
     struct Key: Hashable {
         var source: IPAddress
         var destination: IPAddress
@@ -11,13 +11,13 @@ struct FragmentReassembler {
         var identification: UInt32
     }
 
-    /// What a fragment did.
+    /// The result of inserting a fragment.
     enum Outcome {
         /// More fragments are missing.
         case incomplete
-        /// The datagram is whole and in `completed`.
+        /// The datagram is complete, and is in `completed`.
         case complete(fragments: Int)
-        /// It contradicts fragments that came before; the datagram was given up.
+        /// The fragment contradicts earlier ones, and the datagram was discarded.
         case contradictory
     }
 
@@ -25,7 +25,7 @@ struct FragmentReassembler {
         var key: Key
         var started: Int64
         var bytes: [UInt8]
-        /// What is there, in order and apart from each other.
+        /// The received ranges, sorted and disjoint.
         var received: [Range<Int>]
         /// The length of the datagram, known from its last fragment.
         var total: Int?
@@ -35,8 +35,8 @@ struct FragmentReassembler {
     /// Datagrams in progress, oldest first.
     private var unfinished: [Unfinished] = []
     private var spareBuffers: [[UInt8]] = []
-    /// The datagrams that became whole last, and when. Where a recording has every frame twice, the second copy of the last fragment comes
-    /// when its datagram is whole already, and begins no other one.
+    /// The most recently completed datagrams, with their times. If a capture has every frame twice, the second copy of
+    /// the last fragment arrives after the datagram is complete, and must not start another one.
     private var recent: [(key: Key, time: Int64)] = []
     private var nextRecent = 0
     private static let recentLimit = 64
@@ -49,10 +49,10 @@ struct FragmentReassembler {
     let byteLimit: Int
     let timeLimit: Int64
 
-    /// The bytes after the IP header of the last datagram that became whole.
+    /// The bytes after the IP header of the most recently completed datagram.
     private(set) var completed: [UInt8] = []
 
-    /// Datagrams that were given up because they took too long or because the table was full.
+    /// The number of datagrams that were discarded after a timeout or because the table was full.
     private(set) var abandoned = 0
 
     /// Datagrams in progress.
@@ -64,7 +64,7 @@ struct FragmentReassembler {
         self.timeLimit = timeLimit
     }
 
-    /// Takes a fragment whose bytes belong at `offset`; `isLast` says that none come after it.
+    /// Inserts a fragment at `offset`. `isLast` marks the final fragment of the datagram.
     mutating func insert(_ bytes: UnsafeRawBufferPointer, at offset: Int, isLast: Bool, key: Key, time: Int64) -> Outcome {
         while let oldest = unfinished.first, time &- oldest.started > timeLimit { abandonOldest() }
         let range = offset..<offset + bytes.count
@@ -121,8 +121,9 @@ struct FragmentReassembler {
 extension FragmentReassembler.Unfinished {
     var isComplete: Bool { total.map { received.count == 1 && received[0] == 0..<$0 } ?? false }
 
-    /// Whether the fragment agrees with what is there: with the length, and byte by byte where it overlaps.
-    /// Overlaps that differ are an attack or two datagrams of one identification (RFC 5722, RFC 1858); neither has a right reading.
+    /// Whether the fragment agrees with the known length, and with the received bytes where they overlap. Differing
+    /// overlaps indicate an attack or two datagrams with one identification (RFC 5722, RFC 1858); neither can be
+    /// reassembled correctly.
     func accepts(_ fragment: UnsafeRawBufferPointer, _ range: Range<Int>, isLast: Bool) -> Bool {
         if let total {
             guard range.upperBound <= total, !isLast || range.upperBound == total else { return false }
@@ -138,7 +139,7 @@ extension FragmentReassembler.Unfinished {
         return true
     }
 
-    /// Stores the fragment and says by how many bytes the buffer grew.
+    /// Stores the fragment and returns the number of bytes by which the buffer grew.
     mutating func store(_ fragment: UnsafeRawBufferPointer, _ range: Range<Int>, isLast: Bool) -> Int {
         fragments += 1
         if isLast { total = range.upperBound }

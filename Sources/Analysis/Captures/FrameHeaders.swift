@@ -8,10 +8,11 @@ public protocol HeaderSink: FieldSink {
     mutating func endHeader(at offset: Int)
 }
 
-/// Shows every field of the headers that `Decapsulator` goes over, for listings that show the whole frame. The places are those in the
-/// frame.
+/// Reports every field of the headers that `Decapsulator` parses, for listings of the whole frame. Offsets are relative
+/// to the frame.
 public enum FrameHeaders<Sink: HeaderSink> {
-    /// Reports the headers of `packet`, of which `content` tells the protocols, to `sink`. Headers that are cut are shown as far as they go.
+    /// Reports the headers of `packet` to `sink`; `content` lists their protocols. A truncated header is reported as
+    /// far as it goes.
     public static func dissect(_ packet: CapturedPacket, _ content: Decapsulation, into sink: Sink) {
         var headers = HeaderDissector(packet: packet, sink: AnyHeaderSink(sink: sink))
         for layer in content.protocols {
@@ -20,7 +21,7 @@ public enum FrameHeaders<Sink: HeaderSink> {
     }
 }
 
-/// A sink of any type, so that the layouts of the headers are compiled here, once, whoever receives the fields.
+/// A type-erased sink, so that the header layouts are compiled only once, in this module.
 private struct AnyHeaderSink: FieldSink {
     var sink: any HeaderSink
 
@@ -45,7 +46,7 @@ private struct HeaderDissector {
         self.sink = sink
     }
 
-    /// Whether another header can follow.
+    /// Reports one header, and returns whether another can follow.
     mutating func dissect(_ layer: FrameProtocol) -> Bool {
         switch layer {
         case .ethernet: return show(EthernetHeader(), layer) != nil
@@ -91,7 +92,7 @@ private struct HeaderDissector {
         return true
     }
 
-    /// Shows one header at the current place and goes behind it; nil when the frame ends inside it.
+    /// Reports the header at the current offset and advances past it; nil if the frame ends inside the header.
     private mutating func show<Header: WireStructure>(_ empty: Header, _ layer: FrameProtocol) -> Header? {
         var header = empty
         sink.sink.beginHeader(layer, at: offset)
@@ -105,7 +106,7 @@ private struct HeaderDissector {
     }
 }
 
-/// Tells the layouts of the headers, for lists of what can be shown.
+/// Describes the layouts of the headers, for lists of the available fields.
 public enum FrameHeaderLayouts {
     /// Calls `body` for every header with a describer that starts inside the protocol `layer`.
     public static func describe<Sink: LayoutSink>(_ sink: Sink, _ body: (FrameProtocol, WireDescriber<Sink>) -> Void) {

@@ -1,38 +1,38 @@
 import WireFormat
 
-/// What a message of ICMP says. Errors name the packet that they are about: they tell of closed firewalls, of hosts without a daemon, and of
-/// paths that large packets do not pass.
+/// An ICMP message. Errors identify the offending packet, and so reveal firewalls that reject traffic, hosts without a
+/// daemon, and paths with a small MTU.
 public struct ICMPMessage: Sendable {
-    /// What can be wrong with a packet.
+    /// The reason why a packet was not delivered.
     public enum Failure: Sendable, Hashable {
-        /// Nobody listens on the port.
+        /// No process listens on the port.
         case portUnreachable
-        /// The host does not answer, or nobody knows the way.
+        /// The host does not answer, or there is no route to it.
         case unreachable
-        /// A firewall refuses it.
+        /// A firewall rejected the packet.
         case prohibited
-        /// It is larger than a part of the way admits.
+        /// The packet exceeds the path MTU.
         case tooBig
-        /// It went round in circles, or fragments did not come.
+        /// The packet was caught in a routing loop, or its reassembly timed out.
         case timeExceeded
-        /// Its header cannot be read.
+        /// The packet's header is invalid.
         case parameterProblem
     }
 
     /// Its name in listings, e.g. `port unreachable`; nil for a message without one.
     public let name: StaticString?
-    /// Type and code, by which RFC 792 and RFC 4443 have it.
+    /// The type and code, as in RFC 792 and RFC 4443.
     public let type: UInt8, code: UInt8
-    /// Of an error: what is wrong.
+    /// Nil unless the message is an error.
     public let failure: Failure?
-    /// The largest packet that passes, in bytes, where the message tells.
+    /// The path MTU in bytes, if the message reports it.
     public private(set) var pathMTU: Int?
-    /// Of an error: who had sent the packet, with its port where the packet has one.
+    /// For an error: the source of the offending packet, and its port if it has one.
     public private(set) var source: IPAddress?, sourcePort: UInt16?
-    /// Of an error: whom the packet was for.
+    /// For an error: the destination of the offending packet.
     public private(set) var destination: IPAddress?, destinationPort: UInt16?
 
-    /// The message of ICMP in `packet`, which `content` describes; nil when there is none, or too little of it was recorded.
+    /// The ICMP message in `packet`, which `content` describes; nil if there is none, or too little of it was captured.
     public init?(_ content: Decapsulation, in packet: CapturedPacket) {
         guard content.kind == .icmp, let address = content.source, content.rest.count >= ICMPHeader.size else { return nil }
         let bytes = UnsafeRawBufferPointer(rebasing: packet.bytes[content.rest.range])
@@ -49,7 +49,7 @@ public struct ICMPMessage: Sendable {
         readPacket(UnsafeRawBufferPointer(rebasing: bytes[ICMPHeader.size...]), address.family)
     }
 
-    /// Reads the beginning of the packet that an error is about.
+    /// Reads the start of the offending packet, which an error quotes.
     private mutating func readPacket(_ bytes: UnsafeRawBufferPointer, _ family: IPAddress.Family) {
         var reader = WireReader(bytes, byteOrder: .big)
         let next: UInt8

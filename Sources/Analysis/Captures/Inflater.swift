@@ -1,8 +1,7 @@
 import CZlib
 
-/// Inflates a gzip'd file piece by piece (RFC 1952), with any number of members.
+/// Decompresses a gzip file (RFC 1952) with any number of members, incrementally.
 final class Inflater: FileInflater {
-    /// What a gzip'd file begins with.
     static let magic: [UInt8] = [0x1F, 0x8B]
 
     private static let inputSize = 1 << 16
@@ -15,7 +14,7 @@ final class Inflater: FileInflater {
     private var isBetweenMembers = true
     private var hasEnded = false
 
-    /// An inflater of the file `name`, of which `beginning` was read already.
+    /// An inflater for the file `name`, whose first bytes have already been read into `beginning`.
     init(name: String, beginning: UnsafeRawBufferPointer) throws(CaptureError) {
         self.name = name
         stream = .allocate(capacity: 1)
@@ -54,7 +53,7 @@ final class Inflater: FileInflater {
                 give(count)
             }
             if isBetweenMembers {
-                // What comes behind the last member and is no member is no part of the file, as for gzip itself.
+                // Like gzip, ignore trailing garbage after the last member.
                 guard stream.pointee.next_in.pointee == Self.magic[0] else {
                     hasEnded = true
                     break

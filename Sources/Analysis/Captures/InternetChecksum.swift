@@ -3,7 +3,6 @@ package struct InternetChecksum {
     private var sum: UInt64 = 0
     private var isOdd = false
 
-    /// Nothing added yet.
     package init() {}
 
     /// Adds bytes; runs of any length may follow each other.
@@ -14,7 +13,7 @@ package struct InternetChecksum {
         }
     }
 
-    /// The sum as it goes into a header.
+    /// The checksum as it is stored in a header.
     package var value: UInt16 {
         var folded = sum
         while folded > 0xFFFF { folded = folded & 0xFFFF + folded >> 16 }

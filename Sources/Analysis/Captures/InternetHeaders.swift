@@ -27,7 +27,7 @@ package struct EthernetHeader: WireStructure {
     }
 }
 
-/// What follows the type of a tagged frame (IEEE 802.1Q clause 9.6).
+/// The fields after the EtherType of a tagged frame (IEEE 802.1Q clause 9.6).
 struct VLANTag: WireStructure {
     var control: UInt16 = 0
     var type: UInt16 = 0
@@ -76,8 +76,8 @@ struct LinuxCookedHeader2: WireStructure {
     }
 }
 
-/// What stands before a packet of BSD's loopback interface: the address family, in the byte order of the recording host
-/// (LINKTYPE_NULL) or in network byte order (LINKTYPE_LOOP).
+/// The header of BSD's loopback interface: the address family, in the byte order of the capturing host (LINKTYPE_NULL)
+/// or in network byte order (LINKTYPE_LOOP).
 struct LoopbackHeader: WireStructure {
     var family: UInt32 = 0
 
@@ -111,7 +111,7 @@ struct IPv4Header: WireStructure {
     var source: UInt32 = 0
     var destination: UInt32 = 0
 
-    /// Bytes of the header with its options.
+    /// The length of the header in bytes, including options.
     var length: Int { Int(versionAndLength & 0x0F) * 4 }
     var hasMoreFragments: Bool { fragment & Self.moreFragments != 0 }
     /// Where the fragment's bytes belong in the datagram.
@@ -193,7 +193,7 @@ struct IPv6ExtensionHeader: WireStructure {
     /// Where the fragment's bytes belong in the datagram.
     var fragmentOffset: Int { Int(fragment & 0xFFF8) }
 
-    /// Bytes of a header of the kind `number` that is not a fragment header.
+    /// The size of an extension header of type `number`, which must not be a fragment header.
     func size(of number: UInt8) -> Int {
         number == IPProtocol.authentication ? (Int(length) + 2) * 4 : (Int(length) + 1) * 8
     }
@@ -224,14 +224,14 @@ struct UDPHeader: WireStructure {
     }
 }
 
-/// What every message of ICMP and ICMPv6 begins with (RFC 792, RFC 4443).
+/// The common header of ICMP and ICMPv6 messages (RFC 792, RFC 4443).
 struct ICMPHeader: WireStructure {
     static let size = 8
 
     var type: UInt8 = 0
     var code: UInt8 = 0
     var checksum: UInt16 = 0
-    /// What type and code want: a path's MTU among others.
+    /// Depends on type and code; for example, the path MTU.
     var rest: UInt32 = 0
 
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
@@ -242,7 +242,7 @@ struct ICMPHeader: WireStructure {
     }
 }
 
-/// Numbers of what follows an Ethernet or cooked header.
+/// The protocol numbers in Ethernet and cooked headers.
 package enum EtherType {
     package static let ipv4: UInt16 = 0x0800
     package static let arp: UInt16 = 0x0806
@@ -257,11 +257,11 @@ package enum EtherType {
     package static func isTag(_ type: UInt16) -> Bool { type == 0x8100 || type == 0x88A8 || type == 0x9100 }
 }
 
-/// Numbers of what follows an IP header.
+/// The protocol numbers in IP headers.
 package enum IPProtocol {
     package static let icmp: UInt8 = 1
     static let igmp: UInt8 = 2
-    /// An IPv4 packet inside another one, and an IPv6 packet.
+    /// Encapsulated IPv4 and IPv6 packets.
     static let ipv4: UInt8 = 4
     static let ipv6: UInt8 = 41
     static let gre: UInt8 = 47
@@ -276,7 +276,7 @@ package enum IPProtocol {
     package static let destinationOptions: UInt8 = 60
     package static let mobility: UInt8 = 135
 
-    /// The transport protocol that `number` stands for; nil for those that are not taken apart.
+    /// The transport protocol with this number; nil if it is not dissected.
     static func transport(_ number: UInt8) -> FrameProtocol? {
         switch number {
         case udp: .udp

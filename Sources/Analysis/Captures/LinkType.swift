@@ -1,6 +1,6 @@
 import CPcap
 
-/// What a captured frame starts with.
+/// The link layer of a captured frame.
 @frozen
 public enum LinkType: Hashable, Sendable {
     /// Ethernet, with any number of VLAN tags.
@@ -15,11 +15,11 @@ public enum LinkType: Hashable, Sendable {
     case loopback
     /// OpenBSD loopback: an address family in network byte order.
     case openBSDLoopback
-    /// A link layer that is not taken apart, by its number in libpcap.
+    /// A link layer that is not dissected, with its libpcap number.
     case unsupported(Int32)
 
-    /// The link type with the number `number`, in a file (LINKTYPE_...) or of libpcap (DLT_...). The two differ for few link types, and
-    /// those numbers have no second meaning.
+    /// Accepts both the numbers in files (LINKTYPE_...) and those of libpcap (DLT_...). They differ for only a few link
+    /// types, and those numbers are unambiguous.
     init(number: Int32) {
         switch number {
         case DLT_EN10MB: self = .ethernet

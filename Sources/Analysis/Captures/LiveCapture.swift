@@ -1,28 +1,25 @@
 import CPcap
 import Glibc
 
-/// Packets as they pass an interface. It ends when a signal asks for it, or when the interface goes away.
+/// Captures packets on an interface, until a stop signal arrives or the interface disappears.
 public final class LiveCapture: PacketSource {
-    /// How a live capture is set up.
     public struct Options: Sendable {
-        /// Which packets are taken.
         public var filter = CaptureFilter.clusterTraffic
-        /// How many bytes of a packet are taken at most; 0 takes all.
+        /// The maximum number of bytes captured per packet; 0 means no limit.
         public var snapLength = 0
-        /// Whether packets for other hosts are taken too.
+        /// Whether packets for other hosts are captured too.
         public var isPromiscuous = true
 
-        /// The cluster's traffic, whole, whoever it is for.
+        /// Captures all cluster traffic, untruncated and in promiscuous mode.
         public init() {}
     }
 
-    /// What libpcap counted.
+    /// libpcap's statistics.
     public struct Counters: Sendable, Hashable, CustomStringConvertible {
-        /// Packets that the filter let through.
+        /// Packets that passed the filter.
         public var received = 0
-        /// Packets that were lost for want of room, because they came faster than they were read.
+        /// Packets that were dropped because they arrived faster than they were read.
         public var droppedByKernel = 0
-        /// Packets that were lost by the interface.
         public var droppedByInterface = 0
 
         public var description: String {
@@ -40,12 +37,12 @@ public final class LiveCapture: PacketSource {
     private var hasSaidIdle = false
     private var hasEnded = false
 
-    /// How long the kernel may hold packets back to hand over several at once, in milliseconds.
+    /// How long the kernel may buffer packets to deliver them in a batch, in milliseconds.
     static let batchTime: Int32 = 50
-    /// How often a capture looks for a signal, in milliseconds when no packets come, and in packets when they never cease.
+    /// How often a capture checks for a signal: in milliseconds while idle, and in packets under continuous traffic.
     static let signalInterval: Int32 = 100
     private static let packetsBetweenSignals = 256
-    /// What the kernel keeps while nobody reads, in bytes.
+    /// The size of the kernel's capture buffer, in bytes.
     private static let bufferSize: Int32 = 8 << 20
 
     /// Starts to capture on the interface `name` until one of `stop` is pending.
@@ -61,10 +58,11 @@ public final class LiveCapture: PacketSource {
             pcap_set_promisc(handle, options.isPromiscuous ? 1 : 0)
             pcap_set_timeout(handle, Self.batchTime)
             pcap_set_buffer_size(handle, Self.bufferSize)
-            // Where the interface does not have nanoseconds, libpcap gives microseconds, and says so below.
+            // If the interface lacks nanosecond timestamps, libpcap falls back to microseconds. The precision is
+            // queried below.
             pcap_set_tstamp_precision(handle, PCAP_TSTAMP_PRECISION_NANO)
             let code = pcap_activate(handle)
-            // Warnings are positive: the capture runs all the same.
+            // Positive codes are warnings, and the capture still runs.
             guard code >= 0 else { throw CaptureError(path: name, reason: Self.reason(code, handle)) }
             try options.filter.install(on: handle, interface: name)
             guard pcap_setnonblock(handle, 1, &message) == 0 else { throw CaptureError(path: name, reason: Self.text(message)) }
@@ -85,7 +83,7 @@ public final class LiveCapture: PacketSource {
 
     public var inputs: [String] { [name] }
 
-    /// What was received and lost so far.
+    /// The numbers of packets received and dropped so far.
     public var counters: Counters {
         var statistics = pcap_stat()
         guard pcap_stats(handle, &statistics) == 0 else { return Counters() }
@@ -113,7 +111,7 @@ public final class LiveCapture: PacketSource {
         return .end
     }
 
-    /// The next packet if there is one already. Its bytes are valid until the next call.
+    /// The next packet, if one is available without waiting. Its bytes are valid until the next call.
     package func packetAtHand() throws(CaptureError) -> CapturedPacket? {
         var header: UnsafeMutablePointer<pcap_pkthdr>?
         var data: UnsafePointer<UInt8>?
@@ -126,10 +124,10 @@ public final class LiveCapture: PacketSource {
         }
     }
 
-    /// What can be polled for packets.
+    /// The file descriptor to poll for packets.
     package var descriptor: Int32 { pcap_get_selectable_fd(handle) }
 
-    /// Waits until there may be packets; true when the capture is to end.
+    /// Waits until packets may be available. Returns true if the capture must stop.
     private func waitForPackets() -> Bool {
         var request = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
         while !stop.isPending {
@@ -143,7 +141,7 @@ public final class LiveCapture: PacketSource {
         let unit: Int64 = pcap_get_tstamp_precision(handle) == PCAP_TSTAMP_PRECISION_NANO ? 1 : 1000
         var packet = CapturedPacket(
             frame: frame,
-            // With the precision asked for, the field for microseconds holds nanoseconds (pcap_set_tstamp_precision(3)).
+            // With nanosecond precision, the field for microseconds holds nanoseconds (pcap_set_tstamp_precision(3)).
             time: Int64(header.ts.tv_sec) &* 1_000_000_000 &+ Int64(header.ts.tv_usec) &* unit,
             linkType: linkType,
             originalLength: Int(header.len),

@@ -1,20 +1,22 @@
 import CPcap
 import Glibc
 
-/// Packets of several interfaces in the order of their times, numbered together. Each names the interface that it came through.
+/// Merges the packets of several interfaces by time, with one sequence of frame numbers. Each packet records its
+/// interface.
 public final class LiveCaptures: PacketSource {
     /// The captures, in the order of `interfaces`.
     public let captures: [LiveCapture]
 
     private let stop: StopSignals
-    /// The oldest packet of each capture that has not been handed out, and when it was taken over, in milliseconds.
+    /// The oldest pending packet of each capture, and the time at which it was read, in milliseconds.
     private var heads: [(packet: CapturedPacket, since: Int)?]
-    /// Whose packet was handed out last: its bytes are valid until that capture is asked again.
+    /// The capture whose packet was returned last. Its bytes are valid until that capture is read again.
     private var last: Int?
     private var frame = 0
     private var hasSaidIdle = false
 
-    /// How long a packet waits for older ones of other interfaces: longer than the kernel may hold those back.
+    /// How long a packet waits for older packets from other interfaces. It must exceed the time for which the kernel
+    /// may buffer them.
     private static let patience = 2 * Int(LiveCapture.batchTime)
 
     /// Starts to capture on all `interfaces` until one of `stop` is pending.
@@ -28,7 +30,7 @@ public final class LiveCaptures: PacketSource {
 
     public var interfaces: [CaptureInterface] { captures.flatMap(\.interfaces) }
 
-    /// One place, whatever the number of its interfaces.
+    /// A single input, whatever the number of interfaces.
     public var inputs: [String] { [captures.map(\.name).joined(separator: ", ")] }
 
     public func receive() throws(CaptureError) -> PacketArrival {
@@ -66,7 +68,7 @@ public final class LiveCaptures: PacketSource {
 
     private func time(of index: Int) -> Int64 { heads[index]?.packet.time ?? .max }
 
-    /// Waits for packets of those that have none at hand.
+    /// Waits for packets on the captures that have none pending.
     private func wait(atMost milliseconds: Int32) {
         var descriptors = captures.indices.filter { heads[$0] == nil }
             .map { pollfd(fd: captures[$0].descriptor, events: Int16(POLLIN), revents: 0) }

@@ -1,33 +1,33 @@
-/// The packets of several capture files in the order of their times, numbered anew.
+/// Merges the packets of several capture files by time, and renumbers them.
 ///
-/// Packets of one time keep the order of the files, and the packets of one file keep theirs: a packet that is older than the one before
-/// it in its file comes right behind that one. So one packet of each file is looked at ahead, however long the files are.
+/// Packets with equal times keep the order of the files, and the packets of one file keep their order: a packet that is
+/// older than its predecessor in the file directly follows that predecessor. The merge therefore reads only one packet
+/// ahead in each file.
 public final class MergedPackets: PacketSource {
-    /// A packet that waits for its turn.
+    /// The next packet of a source.
     private struct Head {
         var packet: CapturedPacket
         var source: Int
 
-        /// Whether it comes before `other`.
         func precedes(_ other: Head) -> Bool {
             (packet.time, source) < (other.packet.time, other.source)
         }
     }
 
     private let sources: [any PacketSource]
-    /// A heap: every head precedes those at twice its place and one or two more.
+    /// A binary min-heap.
     private var heads: [Head] = []
-    /// The source of the packet that was handed out last, whose bytes are valid until the source is asked again.
+    /// The source of the packet that was returned last. Its bytes are valid until that source is read again.
     private var last: Int?
     private var frame = 0
     private var hasBegun = false
     private var hasEnded = false
-    /// The interfaces of all sources, and for every source where each of its interfaces stands in them.
+    /// The interfaces of all sources, and for each source the indices of its interfaces in that list.
     public private(set) var interfaces: [CaptureInterface] = []
     private var indexOfInterface: [[Int]]
 
-    /// What ended sources before their end, in the order in which it happened. The others go on, and the first of these is thrown when they
-    /// have ended too.
+    /// The errors that ended sources early, in order of occurrence. The remaining sources continue, and the first error
+    /// is thrown when they have ended too.
     public private(set) var failures: [CaptureError] = []
 
     /// The packets of `sources`, each of which is one input.

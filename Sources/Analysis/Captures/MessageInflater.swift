@@ -1,10 +1,10 @@
 import CZlib
 import CZstd
 
-/// Inflates messages that were compressed one by one, as knet's are (docs/protocol/knet.md#data). What a message may become is bounded, and
-/// the memory is used again.
+/// Decompresses individually compressed messages, such as knet's (docs/protocol/knet.md#data). The output size is
+/// bounded, and the buffer is reused.
 public final class MessageInflater {
-    /// What a message is compressed with, by knet's number.
+    /// The compression method, by knet's number.
     public enum Method: UInt8, Sendable, Hashable {
         /// RFC 1950.
         case zlib = 1
@@ -12,11 +12,11 @@ public final class MessageInflater {
         case zstd = 7
     }
 
-    /// The longest message that comes out, in bytes.
+    /// The maximum size of a decompressed message, in bytes.
     public let limit: Int
 
     private let stream: UnsafeMutablePointer<z_stream>
-    /// Made when the first message needs it.
+    /// Created on first use.
     private var zstd: OpaquePointer?
     private let output: UnsafeMutableRawBufferPointer
 
@@ -35,8 +35,9 @@ public final class MessageInflater {
         output.deallocate()
     }
 
-    /// The message that was compressed to `bytes` with `method`, valid until the next one is inflated; nil when they are not whole, or when
-    /// the message is longer than the limit. Bytes behind what zlib made are left alone, as by knet (docs/protocol/knet.md#data).
+    /// Decompresses `bytes` with `method`. The result is valid until the next call, and is nil if the input is
+    /// incomplete or the message exceeds the limit. Like knet, it ignores bytes after the end of a zlib stream
+    /// (docs/protocol/knet.md#data).
     public func inflate(_ bytes: UnsafeRawBufferPointer, _ method: Method) -> UnsafeRawBufferPointer? {
         switch method {
         case .zlib: inflate(bytes)
@@ -44,7 +45,7 @@ public final class MessageInflater {
         }
     }
 
-    /// The same for zlib.
+    /// Decompresses a zlib message.
     public func inflate(_ bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
         guard isReady(), let source = bytes.bindMemory(to: UInt8.self).baseAddress else { return nil }
         stream.pointee.next_in = UnsafeMutablePointer(mutating: source)
@@ -62,13 +63,13 @@ public final class MessageInflater {
         return inflateInit_(stream, ZLIB_VERSION, Int32(MemoryLayout<z_stream>.size)) == Z_OK
     }
 
-    /// One frame, as senders make it. The library would also take several, and those of its own versions before the format was settled.
+    /// Accepts exactly one frame, as senders produce. libzstd would also accept several frames, and its legacy formats.
     private func inflateFrame(_ bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
         guard bytes.starts(with: Self.zstdMagic), ZSTD_findFrameCompressedSize(bytes.baseAddress, bytes.count) == bytes.count else {
             return nil
         }
         if zstd == nil { zstd = ZSTD_createDCtx() }
-        // The window is the output: a frame that claims a larger one takes no memory.
+        // The output serves as the window, so a frame that claims a larger window allocates no memory.
         let count = ZSTD_decompressDCtx(zstd, output.baseAddress, limit, bytes.baseAddress, bytes.count)
         guard ZSTD_isError(count) == 0 else { return nil }
         return UnsafeRawBufferPointer(rebasing: output[..<count])

@@ -33,7 +33,8 @@ public final class PacketReader: PacketSource {
         }
     }
 
-    /// Why a file that begins with `magic` is not read, and what to do when another program can inflate it.
+    /// Explains why a file that begins with `magic` is unsupported, and names the program that can decompress it, if
+    /// any.
     private static func reason(for magic: UnsafeRawBufferPointer, _ path: String) -> String {
         let program: (name: String, command: String)? =
             switch (magic[0], magic[1], magic[2], magic[3]) {
@@ -49,7 +50,7 @@ public final class PacketReader: PacketSource {
 
     public var inputs: [String] { [path] }
 
-    /// How far the file has been read, in bytes of the file itself, and how long it is; nil for a pipe.
+    /// The bytes read so far and the size of the file, both before decompression; nil for a pipe.
     public var progress: (read: Int, size: Int)? {
         stream.fileSize.map { (stream.fileOffset, $0) }
     }

@@ -1,34 +1,35 @@
-/// Something that packets come from: a file, several files merged, an interface.
+/// A source of packets: a file, several merged files, or an interface.
 public protocol PacketSource: AnyObject {
-    /// The interfaces that packets have come through so far, where the source tells them; `CapturedPacket.interface` counts in it.
+    /// The interfaces seen so far, if the source names them. `CapturedPacket.interface` is an index into this list.
     var interfaces: [CaptureInterface] { get }
 
-    /// The names of the inputs, as the caller gave them; `CapturedPacket.input` counts in it.
+    /// The names of the inputs, as the caller gave them. `CapturedPacket.input` is an index into this list.
     var inputs: [String] { get }
 
-    /// The next packet, in the order of the source. Its bytes are valid until the next call. After `.end` or an error nothing comes.
+    /// The next packet, in the order of the source. Its bytes are valid until the next call. No packets follow `.end`
+    /// or an error.
     func receive() throws(CaptureError) -> PacketArrival
 
-    /// A quicker way to the next packets, as far as they are at hand: `body` gets one after the other, with bytes that are valid during the call.
-    /// That may be none; `receive` tells what comes then. False when `body` has ended it by returning false. `body` itself asks
-    /// for no packets.
+    /// A fast path that passes the buffered packets to `body`, one at a time. Their bytes are valid during the call.
+    /// There may be none; call `receive` to continue. Returns false if `body` stopped the iteration by returning false.
+    /// `body` must not read from the source.
     func receiveHeld(_ body: (CapturedPacket) throws -> Bool) rethrows -> Bool
 }
 
-/// What a source answers.
+/// The result of `PacketSource.receive`.
 public enum PacketArrival {
-    /// A packet.
     case packet(CapturedPacket)
-    /// Nothing is there yet, and the next call waits: whoever holds back output lets it go now. Regular files never say so.
+    /// No packet is available, and the next call will block, so the caller should flush its output. Regular files never
+    /// return this.
     case idle
-    /// There are no more.
+    /// There are no more packets.
     case end
 }
 
 extension PacketSource {
     public func receiveHeld(_ body: (CapturedPacket) throws -> Bool) rethrows -> Bool { true }
 
-    /// The next packet, however long it takes to come; nil at the end.
+    /// Waits for the next packet; nil at the end.
     public func next() throws(CaptureError) -> CapturedPacket? {
         while true {
             switch try receive() {
@@ -46,15 +47,14 @@ public struct CapturedPacket {
     public var frame: Int
     /// When it was recorded, in nanoseconds since 1970-01-01 00:00 UTC.
     public var time: Int64
-    /// What its bytes start with.
     public var linkType: LinkType
-    /// How long it was on the wire; more than `bytes.count` when the recording cut it.
+    /// Its length on the wire, which exceeds `bytes.count` if the capture truncated it.
     public var originalLength: Int
-    /// What was recorded of it.
+    /// The captured bytes.
     public var bytes: UnsafeRawBufferPointer
-    /// Which of `PacketSource.inputs` it is from.
+    /// An index into `PacketSource.inputs`.
     public var input = 0
-    /// Which of `PacketSource.interfaces` it came through, where the source tells.
+    /// An index into `PacketSource.interfaces`, if the source names interfaces.
     public var interface: Int?
     /// Its comments; nil when it has none, which is cheaper to copy than an empty array.
     package var commentList: [String]?
@@ -83,12 +83,11 @@ public struct CapturedPacket {
 
 /// An interface that packets were captured on, as the source describes it.
 public struct CaptureInterface: Hashable, Sendable {
-    /// Its name, e.g. `eth0`; empty when the source does not tell.
+    /// Its name, such as `eth0`; empty if the source has none.
     public var name: String
-    /// What else the source says of it.
+    /// The source's description of the interface.
     public var description = ""
-    /// What its frames start with.
     public var linkType: LinkType
-    /// How many bytes of a frame were recorded at most; 0 when there was no limit.
+    /// The maximum number of bytes captured per frame; 0 if there was no limit.
     public var snapLength = 0
 }

@@ -3,7 +3,7 @@ import WireFormat
 /// The header of a pcap file (draft-ietf-opsawg-pcap section 4).
 struct PcapFileHeader: WireStructure {
     static let size = 24
-    /// What `magic` is in the file's byte order, with times in microseconds and in nanoseconds.
+    /// The values of `magic` in the file's byte order, for timestamps in microseconds and in nanoseconds.
     static let microsecondMagic: UInt32 = 0xA1B2_C3D4
     static let nanosecondMagic: UInt32 = 0xA1B2_3C4D
 
@@ -13,7 +13,7 @@ struct PcapFileHeader: WireStructure {
     var zoneOffset: Int32 = 0
     var accuracy: UInt32 = 0
     var snapLength: UInt32 = 0
-    /// The link type in the low 26 bits; above them how long the frames' check sequences are.
+    /// The link type in the low 26 bits, and above them the length of the frame check sequence.
     var linkTypeAndExtras: UInt32 = 0
 
     var linkType: LinkType { LinkType(number: Int32(linkTypeAndExtras & 0x03FF_FFFF)) }
@@ -29,7 +29,7 @@ struct PcapFileHeader: WireStructure {
     }
 }
 
-/// What stands before every packet of a pcap file (draft-ietf-opsawg-pcap section 5).
+/// The header of each packet in a pcap file (draft-ietf-opsawg-pcap section 5).
 struct PcapPacketHeader: WireStructure {
     static let size = 16
 
@@ -48,17 +48,17 @@ struct PcapPacketHeader: WireStructure {
     }
 }
 
-/// A pcap file, of either byte order, with microseconds or nanoseconds.
+/// A pcap file of either byte order, with microsecond or nanosecond timestamps.
 ///
-/// libpcap would read it too, at twice the cost: a packet through `pcap_next_ex` takes 70 ns and through this 33 ns, of which the read
-/// system calls are most.
+/// libpcap could read it too, but at twice the cost: `pcap_next_ex` takes 70 ns per packet, and this reader 33 ns,
+/// mostly in read system calls.
 struct PcapFormat {
     private let snapLength: Int
     private let byteOrder: ByteOrder
     private let nanosecondsPerUnit: Int64
     private let linkType: LinkType
 
-    /// The byte order of the pcap file that begins with `magic`; nil when it is none.
+    /// The byte order of a pcap file that begins with `magic`; nil if it is not a pcap file.
     static func byteOrder(of magic: UnsafeRawBufferPointer) -> ByteOrder? {
         for order in [ByteOrder.little, .big] {
             let number = CaptureNumber(magic, order).value
@@ -89,7 +89,7 @@ struct PcapFormat {
     /// The one interface of its packets.
     var interface: CaptureInterface { CaptureInterface(name: "", linkType: linkType, snapLength: snapLength) }
 
-    /// Whether the next packet is there without waiting for a pipe.
+    /// Whether the next packet can be read without blocking on a pipe.
     func hasNext(in stream: CaptureStream) -> Bool { headerOfWholePacket(in: stream.bytes(stream.held), at: 0) != nil }
 
     @inline(__always)
@@ -100,13 +100,13 @@ struct PcapFormat {
         return Int(header.capturedLength) <= room ? header : nil
     }
 
-    /// Hands the packets behind number `frame` to `body`, as long as all of one is held and nothing is wrong with it, and counts them. False
-    /// when `body` wants no more.
+    /// Passes the packets after number `frame` to `body` and counts them, as long as they are fully buffered and well
+    /// formed. Returns false if `body` stopped the iteration.
     @inline(__always)
     func takeHeld(behind frame: inout Int, from stream: CaptureStream, _ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
         let held = stream.bytes(stream.held)
         var place = 0
-        // One for all: each would have a comment to be destroyed.
+        // One value is reused for all packets, because each new one would need its comment list destroyed.
         var packet = CapturedPacket(frame: frame, time: 0, linkType: linkType, originalLength: 0, bytes: held)
         defer {
             frame = packet.frame
@@ -146,7 +146,7 @@ struct PcapFormat {
         return CapturedPacket(frame: frame, time: time(of: header), linkType: linkType, originalLength: original, bytes: bytes)
     }
 
-    /// In nanoseconds since 1970; two numbers of 32 bits cannot make too many.
+    /// In nanoseconds since 1970. Two 32-bit numbers cannot overflow the result.
     @inline(__always)
     private func time(of header: PcapPacketHeader) -> Int64 {
         Int64(header.seconds) &* 1_000_000_000 &+ Int64(header.fraction) &* nanosecondsPerUnit

@@ -13,10 +13,10 @@ enum PcapngBlockType {
     static let enhancedPacket: UInt32 = 6
 }
 
-/// What every block begins with (section 3.1). Its length counts the whole block and stands once more at its end.
+/// The header of every block (section 3.1). The length covers the whole block, and is repeated at its end.
 struct PcapngBlockHeader: WireStructure {
     static let size = 8
-    /// Bytes of a block around its body.
+    /// The size of a block without its body.
     static let overhead = 12
 
     var type: UInt32 = 0
@@ -32,13 +32,13 @@ struct PcapngBlockHeader: WireStructure {
 /// The body of a section header block (section 4.1).
 struct PcapngSectionHeader: WireStructure {
     static let size = 16
-    /// What `magic` is in the section's byte order.
+    /// The value of `magic` in the section's byte order.
     static let magic: UInt32 = 0x1A2B_3C4D
 
     var magic: UInt32 = 0
     var majorVersion: UInt16 = 0
     var minorVersion: UInt16 = 0
-    /// Bytes of the section, or -1; nobody needs it to read on.
+    /// The length of the section in bytes, or -1. The reader does not need it.
     var sectionLength: Int64 = 0
 
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
@@ -64,7 +64,7 @@ struct PcapngInterfaceDescription: WireStructure {
     }
 }
 
-/// What stands before every option (section 3.5).
+/// The header of every option (section 3.5).
 struct PcapngOptionHeader: WireStructure {
     static let size = 4
 
@@ -88,7 +88,7 @@ enum PcapngInterfaceOption {
     static let timeOffset: UInt16 = 14
 }
 
-/// What stands before the data of an enhanced packet block (section 4.3).
+/// The fields before the data of an enhanced packet block (section 4.3).
 struct PcapngEnhancedPacket: WireStructure {
     static let size = 20
 
@@ -108,7 +108,7 @@ struct PcapngEnhancedPacket: WireStructure {
     }
 }
 
-/// What stands before the data of an obsolete packet block (appendix A).
+/// The fields before the data of an obsolete packet block (appendix A).
 struct PcapngPacket: WireStructure {
     static let size = 20
 

@@ -1,22 +1,22 @@
 import WireFormat
 
-/// A pcapng file: sections of either byte order, and in each of them interfaces of any kind with packets (draft-ietf-opsawg-pcapng).
-/// What is in other blocks is not read.
+/// A pcapng file: sections of either byte order, each with interfaces of any kind and their packets
+/// (draft-ietf-opsawg-pcapng). Other blocks are skipped.
 final class PcapngFormat {
     /// An interface of the current section.
     private struct SectionInterface {
-        /// Its place in `interfaces`.
+        /// Its index in `interfaces`.
         var index: Int
         var linkType: LinkType
         var snapLength: Int
         var time: PcapngTime
     }
 
-    /// How many interfaces a section, and how many unlike ones a file may have.
+    /// The maximum number of interfaces in a section, and of distinct interfaces in a file.
     private static let interfaceLimit = 65_536
-    /// The longest name that is kept of an interface, in bytes.
+    /// The maximum length kept of an interface's name, in bytes.
     private static let nameLimit = 255
-    /// How many bytes of options are searched behind the longest packet.
+    /// The number of bytes of options that are searched after a packet of the maximum length.
     private static let optionsLimit = 65_536
 
     private(set) var interfaces: [CaptureInterface] = []
@@ -26,7 +26,7 @@ final class PcapngFormat {
 
     private let stream: CaptureStream
     private var byteOrder = ByteOrder.little
-    /// Bytes between the last packet and the end of its block, and the length that stands there.
+    /// The bytes between the last packet and the end of its block, and the length that the block's trailer must have.
     private var rest = 0
     private var blockLength: UInt32 = 0
     /// The time of the last packet; simple packets have none of their own.
@@ -85,7 +85,7 @@ final class PcapngFormat {
             case PcapngBlockType.simplePacket:
                 let original = try takeBody(CaptureNumber.self, size: CaptureNumber.size).value
                 let interface = try interface(0)
-                // It does not say how much of it was recorded: up to the interface's snap length (section 4.4).
+                // A simple packet block has no captured length; the interface's snap length limits it (section 4.4).
                 let captured = interface.snapLength > 0 ? min(Int(original), interface.snapLength) : Int(original)
                 return try self.packet(frame, interface, captured: UInt32(captured), original: original)
             default: break
@@ -94,12 +94,12 @@ final class PcapngFormat {
         }
     }
 
-    /// Hands the packets behind number `frame` to `body`, and counts them, as long as they are what most are: an enhanced packet block
-    /// without options, all of which is held, and with which nothing is wrong. False when `body` wants no more.
+    /// Passes the packets after number `frame` to `body` and counts them, as long as they are the common case: a fully
+    /// buffered, well-formed enhanced packet block without options. Returns false if `body` stopped the iteration.
     @inline(__always)
     func takeHeld(behind frame: inout Int, _ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
         let (held, byteOrder, section) = (stream.bytes(stream.held), byteOrder, section)
-        /// A structure that is held.
+        /// Reads a buffered structure.
         @inline(always)
         func read<S: WireStructure>(at place: Int, size: Int) -> S {
             S(UnsafeRawBufferPointer(start: held.baseAddress.map { $0 + place }, count: size), byteOrder)
@@ -110,7 +110,7 @@ final class PcapngFormat {
             guard place <= held.count, (read(at: rest, size: CaptureNumber.size) as CaptureNumber).value == blockLength else { return true }
             (rest, blockLength) = (0, 0)
         }
-        // One for all: each would have a comment to be destroyed.
+        // One value is reused for all packets, because each new one would need its comment list destroyed.
         var packet = CapturedPacket(frame: frame, time: lastTime, linkType: .ethernet, originalLength: 0, bytes: held)
         defer {
             (frame, lastTime) = (packet.frame, packet.time)
@@ -140,7 +140,7 @@ final class PcapngFormat {
 
     // MARK: Blocks
 
-    /// Begins the block with this header, whose body is then `rest`.
+    /// Begins the block with this header, and sets `rest` to the size of its body.
     private func beginBlock(_ header: PcapngBlockHeader) throws(CaptureError) {
         guard header.totalLength >= PcapngBlockHeader.overhead, header.totalLength % 4 == 0 else {
             throw error("a block has the impossible length \(header.totalLength)")
@@ -150,7 +150,7 @@ final class PcapngFormat {
         rest = Int(header.totalLength) - PcapngBlockHeader.overhead
     }
 
-    /// Takes a structure from the body of the block.
+    /// Reads a structure from the body of the block.
     private func takeBody<S: WireStructure>(_ type: S.Type, size: Int) throws(CaptureError) -> S {
         guard rest >= size else { throw error("a block of \(blockLength) bytes is too short for what it should hold") }
         let value = try take(type, size: size)
@@ -170,7 +170,7 @@ final class PcapngFormat {
     }
 
     private func beginSection() throws(CaptureError) {
-        // The byte order is known from what comes behind the length.
+        // The byte-order magic follows the length.
         let size = PcapngBlockHeader.size + CaptureNumber.size
         guard try hold(size) else { throw error("the file ends inside a section header") }
         let magic = UnsafeRawBufferPointer(rebasing: stream.bytes(size)[PcapngBlockHeader.size...])
@@ -201,7 +201,7 @@ final class PcapngFormat {
             let option = try takeBody(PcapngOptionHeader.self, size: PcapngOptionHeader.size)
             if option.code == PcapngInterfaceOption.end { break }
             let length = Int(option.length)
-            // Options are padded to four bytes; a writer may leave out the padding behind the last one.
+            // Options are padded to four bytes, but a writer may omit the padding of the last one.
             let padded = min((length + 3) & ~3, rest)
             guard length <= rest else { throw error("an option of \(length) bytes in a block that has \(rest) left") }
             let kept = min(length, Self.nameLimit)
@@ -278,7 +278,7 @@ final class PcapngFormat {
         return packet
     }
 
-    /// The comments among the options behind a packet of `length` bytes, all of which is held then.
+    /// The comments in the options after a packet of `length` bytes. Buffers the packet along with them.
     private func comments(behind length: Int) throws(CaptureError) -> [String] {
         guard rest <= PacketReader.frameLimit + Self.optionsLimit, try hold(rest) else { return [] }
         let block = stream.bytes(rest)

@@ -1,14 +1,14 @@
 /// How an interface of a pcapng file counts time (draft-ietf-opsawg-pcapng section 4.2, if_tsresol and if_tsoffset).
 struct PcapngTime {
-    /// How many units are a second, where that is no more than 64 bits tell; more is as good as no time at all.
+    /// The number of units per second, if 64 bits can express it. A finer resolution is useless.
     private var unitsPerSecond: UInt128 = 1_000_000
-    /// How many nanoseconds a unit is, where that is a whole number: the usual case, for which a multiplication is enough.
+    /// The nanoseconds per unit, if that is a whole number. This usual case needs only a multiplication.
     private var nanosecondsPerUnit: UInt64? = 1000
-    /// Seconds that are added.
+    /// The seconds to add to every timestamp.
     var offset: Int64 = 0
 
-    /// Takes the value of if_tsresol: a power of ten, or with the highest bit set of two. False when a unit would be too small for any
-    /// time of 64 bits to reach a nanosecond.
+    /// Applies the value of if_tsresol: an exponent of ten, or of two if the highest bit is set. Returns false if the
+    /// unit is so small that no 64-bit timestamp reaches a nanosecond.
     mutating func setResolution(_ value: UInt8) -> Bool {
         let exponent = Int(value & 0x7F)
         if value & 0x80 != 0 {
@@ -23,7 +23,7 @@ struct PcapngTime {
         return true
     }
 
-    /// A time in nanoseconds since 1970-01-01 00:00 UTC, at the ends of the range when it lies outside.
+    /// The time in nanoseconds since 1970-01-01 00:00 UTC, clamped to the range of `Int64`.
     func nanoseconds(high: UInt32, low: UInt32) -> Int64 {
         let units = UInt64(high) << 32 | UInt64(low)
         if let nanosecondsPerUnit, offset == 0 {

@@ -1,21 +1,20 @@
 import Glibc
 import WireFormat
 
-/// Writes packets of several interfaces into a pcapng file, which names the interface of each. What was written is in the file at once.
+/// Writes packets of several interfaces into a pcapng file, which names the interface of each. Writes are unbuffered.
 public final class PcapngWriter {
-    /// The file.
     public let path: String
 
     private let descriptor: Int32
     private var block: [UInt8] = []
     private var frame = DatagramFrame()
-    /// Interfaces that the file has been told of, and the number of each.
+    /// The interfaces already described in the file, with their numbers.
     private var numbers: [CaptureInterface: UInt32] = [:]
 
     /// Times are counted in nanoseconds: units of 10⁻⁹ s (if_tsresol, section 4.2).
     private static let resolution: [UInt8] = [9]
 
-    /// Creates the file `path`, or empties it.
+    /// Creates or truncates the file `path`.
     public init(path: String) throws(CaptureError) {
         self.path = path
         descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o644)
@@ -28,7 +27,7 @@ public final class PcapngWriter {
 
     deinit { close(descriptor) }
 
-    /// Writes a packet that came through `interface`; nil is an interface of which nothing is known.
+    /// Writes a packet that was captured on `interface`; nil means an unknown interface.
     public func write(_ packet: CapturedPacket, from interface: CaptureInterface?) throws(CaptureError) {
         var interface = interface ?? CaptureInterface(name: "", linkType: packet.linkType)
         interface.linkType = packet.linkType
@@ -98,7 +97,7 @@ public final class PcapngWriter {
         block.fillWord()
         let length = UInt32(block.count + CaptureNumber.size)
         block.append(CaptureNumber(value: length), CaptureNumber.size)
-        // The length also stands in front, where it was not known yet.
+        // Fill in the length in the block's header, which was not known when the header was written.
         for index in 0..<CaptureNumber.size { block[CaptureNumber.size + index] = UInt8(truncatingIfNeeded: length >> (8 * index)) }
         var written = 0
         while written < block.count {
@@ -120,7 +119,7 @@ extension [UInt8] {
         append(contentsOf: repeatElement(0, count: size))
         withUnsafeMutableBytes { buffer in
             var writer = WireWriter(buffer, offset: start, byteOrder: .little)
-            // There is room for it.
+            // This cannot fail, because the buffer is large enough.
             do throws(WireError) { try structure.visit(&writer) } catch {}
         }
     }

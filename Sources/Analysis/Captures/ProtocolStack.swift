@@ -3,7 +3,7 @@ public enum FrameProtocol: UInt8, Sendable, Hashable, CaseIterable {
     case ethernet = 1
     case vlan, linuxCooked, loopback, raw, arp, ipv4, ipv6, icmp, icmpv6, udp, tcp, igmp, gre, erspan, vxlan, geneve, mpls
 
-    /// Its name, as tshark has it.
+    /// Its name in tshark.
     public var name: StaticString {
         switch self {
         case .ethernet: "eth"
@@ -38,25 +38,22 @@ extension FrameProtocol {
     }
 }
 
-/// The protocols of a frame, outermost first, stored in line. It has room for 16; what is deeper inside VLAN tags and
-/// tunnels is not taken apart.
+/// The protocols of a frame, outermost first, stored inline. It holds up to 16; deeper nesting of VLAN tags and tunnels
+/// is not dissected.
 public struct ProtocolStack: Sendable, Hashable, Sequence {
     private var packed: UInt128 = 0
-    /// How many there are.
     public private(set) var count = 0
 
-    /// An empty stack.
     public init() {}
 
-    /// Whether there is room for one more.
     var isFull: Bool { count == 16 }
 
-    /// The last one; nil when there is none.
+    /// Nil if the stack is empty.
     public var innermost: FrameProtocol? {
         count == 0 ? nil : FrameProtocol(rawValue: UInt8(truncatingIfNeeded: packed >> UInt128(8 * (count - 1))))
     }
 
-    /// Ethernet, IPv4 and UDP, which most packets are.
+    /// Ethernet, IPv4 and UDP: the stack of most packets.
     static var ethernetDatagram: ProtocolStack {
         @inline(__always) get {
             var stack = ProtocolStack()

@@ -1,9 +1,11 @@
-/// Puts the user messages of SCTP associations together from their DATA chunks, and detects retransmissions, in tables of bounded size.
+/// Reassembles the user messages of SCTP associations from their DATA chunks, and detects retransmissions, in tables of
+/// bounded size.
 ///
-/// A message is complete as soon as its own chunks are there: it does not wait for earlier ones, which may have taken a network that was
-/// not captured. For the same reason a direction is identified by its ports and tag, and not by addresses.
+/// A message is complete as soon as its own chunks have arrived. It does not wait for earlier messages, which may have
+/// used a network that was not captured. For the same reason, a direction is identified by its ports and tag, and not
+/// by addresses.
 package struct SCTPMessages: Sendable {
-    /// What a chunk did.
+    /// The result of inserting a chunk.
     package enum Arrival: Sendable, Hashable {
         /// It is a complete message.
         case whole
@@ -26,22 +28,22 @@ package struct SCTPMessages: Sendable {
     }
 
     private struct Direction: Sendable {
-        /// The latest chunk numbers, each at its remainder.
+        /// The latest sequence numbers, indexed modulo `window`.
         var seen = [UInt32?](repeating: nil, count: SCTPMessages.window)
         var fragments: [UInt32: SCTPChunk] = [:]
         var bytes = 0
         var lastUse: UInt64 = 0
     }
 
-    /// A retransmission is detected within so many chunks.
+    /// A retransmission is detected within this many chunks.
     private static let window = 1024
     private static let directionLimit = 256
-    /// Fragments that wait in one direction, and their bytes.
+    /// The limits on the pending fragments of one direction, and on their bytes.
     private static let fragmentLimit = 64, byteLimit = 64 << 10
 
     private var directions: [Key: Direction] = [:]
     private var clock: UInt64 = 0
-    /// Fragments that were given up for want of room, in total.
+    /// The total number of fragments that were discarded for lack of space.
     package private(set) var abandoned = 0
 
     package init() {}
@@ -49,10 +51,10 @@ package struct SCTPMessages: Sendable {
     /// Whether chunks of the direction of `packet` were inserted.
     package func follows(_ packet: SCTPPacket) -> Bool { directions[Key(packet)] != nil }
 
-    /// Takes a DATA chunk of `packet`.
+    /// Inserts a DATA chunk of `packet`.
     package mutating func insert(_ chunk: SCTPChunk, of packet: SCTPPacket) -> Arrival {
         let key = Key(packet)
-        // Taken out, so that its tables are not copied.
+        // Removing the entry from the dictionary avoids copying its tables.
         var direction = directions.removeValue(forKey: key) ?? newDirection()
         defer { directions[key] = direction }
         clock += 1

@@ -24,19 +24,19 @@ package struct SCTPPacket: WireStructure {
     }
 }
 
-/// A chunk of an SCTP packet. Only DATA is taken apart (RFC 9260 sections 3.2 and 3.3.1).
+/// A chunk of an SCTP packet. Only DATA is dissected (RFC 9260 sections 3.2 and 3.3.1).
 package struct SCTPChunk: WireStructure {
     /// The name of the field that holds `value`.
     package static let valueName: StaticString = "value"
 
     package var type: UInt8 = 0
     var flags: UInt8 = 0
-    /// Of DATA: its number among those that the sender sends, modulo 2³².
+    /// For DATA: the transmission sequence number.
     package var sequence: UInt32 = 0
     var stream: UInt16 = 0
     var streamSequence: UInt16 = 0
     var payloadProtocol: UInt32 = 0
-    /// Of DATA: the user data. Otherwise everything behind the length.
+    /// For DATA: the user data. For other chunks: everything after the length.
     package var value: [UInt8] = []
     /// Where `value` begins in the packet.
     package var valueOffset = 0
@@ -45,7 +45,7 @@ package struct SCTPChunk: WireStructure {
     package init() {}
 
     package var isData: Bool { type == 0 }
-    /// Of DATA: whether a message begins with it, and whether one ends with it.
+    /// For DATA: whether the chunk begins a message, and whether it ends one.
     package var begins: Bool { flags & 2 != 0 }
     package var ends: Bool { flags & 1 != 0 }
 

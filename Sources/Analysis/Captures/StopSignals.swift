@@ -1,13 +1,13 @@
 import CPcap
 import Glibc
 
-/// Lets a program end what it does in its own time when SIGINT or SIGTERM comes: while this lives, the signals wait instead of ending
-/// the program. To be made before there are other threads.
+/// Blocks SIGINT and SIGTERM for its lifetime, so that the program can shut down cleanly. Create it before starting any
+/// thread.
 public final class StopSignals {
     private var signals = sigset_t()
     private var before = sigset_t()
 
-    /// Holds the signals back.
+    /// Blocks the signals.
     public init() {
         sigemptyset(&signals)
         sigaddset(&signals, SIGINT)
@@ -15,14 +15,14 @@ public final class StopSignals {
         pthread_sigmask(SIG_BLOCK, &signals, &before)
     }
 
-    /// Whether one of them has come.
+    /// Whether one of the signals has arrived.
     public var isPending: Bool {
         var pending = sigset_t()
         sigpending(&pending)
         return sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1
     }
 
-    /// Forgets those that have come, and lets the next one end the program.
+    /// Discards pending signals and unblocks them, so that the next one terminates the program.
     deinit {
         var none = timespec()
         while sigtimedwait(&signals, nil, &none) > 0 {}

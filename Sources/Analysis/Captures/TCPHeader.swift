@@ -8,15 +8,15 @@ public struct TCPFlags: OptionSet, Hashable, Sendable {
         self.rawValue = rawValue
     }
 
-    /// The sender has no more bytes.
+    /// FIN: the sender has no more data.
     public static let finish = TCPFlags(rawValue: 0x01)
-    /// The sender's bytes begin behind this sequence number.
+    /// SYN: the sender's data begins after this sequence number.
     public static let synchronise = TCPFlags(rawValue: 0x02)
-    /// The connection ends at once.
+    /// RST: the connection is aborted.
     public static let reset = TCPFlags(rawValue: 0x04)
-    /// To be given to the program without delay.
+    /// PSH: deliver the data to the application without delay.
     public static let push = TCPFlags(rawValue: 0x08)
-    /// The acknowledgement number counts.
+    /// ACK: the acknowledgement number is valid.
     public static let acknowledge = TCPFlags(rawValue: 0x10)
 }
 
@@ -34,7 +34,7 @@ struct TCPHeader: WireStructure {
     var checksum: UInt16 = 0
     var urgent: UInt16 = 0
 
-    /// Bytes of the header with its options.
+    /// The length of the header in bytes, including options.
     var length: Int { Int(lengthAndReserved >> 4) * 4 }
 
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {

@@ -2,7 +2,6 @@ import WireFormat
 
 /// One direction of a TCP connection.
 struct TCPStream: Sendable {
-    /// Who sends to whom.
     struct Key: Hashable, Sendable {
         var source: Endpoint
         var destination: Endpoint
@@ -20,20 +19,20 @@ struct TCPStream: Sendable {
         }
     }
 
-    /// Bounds of what is kept.
+    /// Limits on buffered data.
     struct Limits: Sendable {
-        /// Bytes of one stream, in order and behind gaps.
+        /// The bytes of one stream, both in order and after gaps.
         var bytes = 256 << 10
-        /// Runs of bytes behind gaps.
+        /// The runs of bytes after gaps.
         var runs = 256
-        /// How long a gap is waited for, in nanoseconds of capture time.
+        /// How long to wait for a gap to be filled, in nanoseconds of capture time.
         var gap: Int64 = 30_000_000_000
-        /// The same when the receiver has acknowledged what is behind the gap; not at once, for frames can be recorded in the wrong
-        /// order.
+        /// The wait if the receiver has acknowledged data after the gap. It is not zero, because frames can be captured
+        /// out of order.
         var acknowledgedGap: Int64 = 100_000_000
     }
 
-    /// Bytes behind a gap.
+    /// Contiguous bytes after a gap.
     private struct Run: Sendable {
         /// Distance from the first byte of the stream.
         var start: Int
@@ -42,7 +41,8 @@ struct TCPStream: Sendable {
         var end: Int { start + bytes.count }
     }
 
-    /// Bytes further behind than this are no repetition: it is what a sender may have on its way without special options, and more.
+    /// A segment that lags further behind is not a retransmission. This exceeds the data that a sender can have in
+    /// flight without special options.
     private static let repetitionLimit = 1 << 20
 
     let key: Key
@@ -50,17 +50,17 @@ struct TCPStream: Sendable {
     let opening: UInt32?
     /// Bytes that are in order and not consumed.
     var ready: [UInt8] = []
-    /// Whether its sender has ended it.
+    /// Whether the sender has closed the stream.
     var isFinished = false
-    /// Time of last use by the table's own count.
+    /// The time of the last use, on the table's logical clock.
     var lastUse: UInt64 = 0
 
-    /// Sequence number of the byte behind `ready`, and its distance from the first byte of the stream.
+    /// The sequence number of the byte after `ready`, and its offset in the stream.
     private var next: UInt32
     private var nextPosition = 0
     /// How far the receiver has acknowledged, as a distance from the first byte.
     private var acknowledged = 0
-    /// What came behind gaps, in order and apart from each other.
+    /// The data after gaps, sorted and disjoint.
     private var runs: [Run] = []
     private var runBytes = 0
     /// When the first gap was first seen.
@@ -72,7 +72,7 @@ struct TCPStream: Sendable {
         self.next = next
     }
 
-    /// Bytes that it keeps.
+    /// The number of buffered bytes.
     var held: Int { ready.count + runBytes }
 
     /// How far `sequence` is from the next byte in order.
@@ -104,7 +104,7 @@ struct TCPStream: Sendable {
             }
             arrival.isRepeated = !keep(payload, at: position)
         } else if -distance < payload.count {
-            // A reader that consumes nothing does not make it grow.
+            // Bounds the buffer even if the caller consumes nothing.
             guard ready.count <= limits.bytes else {
                 arrival.isRefused = true
                 return
@@ -122,8 +122,8 @@ struct TCPStream: Sendable {
         nextPosition += bytes.count
     }
 
-    /// Keeps what of `payload` is not there; false when all of it is. Runs stay apart even where they touch: putting them together would
-    /// copy them again and again.
+    /// Stores the new parts of `payload`, and returns false if there are none. Adjacent runs are not merged, because
+    /// that would copy them repeatedly.
     private mutating func keep(_ payload: UnsafeRawBufferPointer, at start: Int) -> Bool {
         let end = start + payload.count
         var index = 0
@@ -153,7 +153,7 @@ struct TCPStream: Sendable {
         return runBytes > before
     }
 
-    /// Moves runs that are no longer behind a gap.
+    /// Moves the runs that no longer follow a gap to `ready`.
     private mutating func closeGap(time: Int64) {
         guard let first = runs.first, first.start <= nextPosition else { return }
         var moved = 0

@@ -1,12 +1,12 @@
 import WireFormat
 
-/// What a segment did to the stream that it belongs to.
+/// The effect of a segment on its stream.
 public struct TCPArrival: Sendable, Hashable {
     /// How a stream begins.
     public enum Beginning: Sendable, Hashable {
         /// With the connection: the first byte of the stream is the first that was sent.
         case connection
-        /// Somewhere: the recording, or what can be used of it, starts inside the connection.
+        /// The capture, or its usable part, starts in the middle of the connection.
         case middle
     }
 
@@ -14,25 +14,26 @@ public struct TCPArrival: Sendable, Hashable {
     public var stream: Int
     /// Set for the first segment of a stream.
     public var beginning: Beginning?
-    /// Bytes that are missing before this segment; then it is kept until they come.
+    /// The number of bytes missing before this segment, which is buffered until they arrive.
     public var missing = 0
-    /// The segment brings nothing that was not there before.
+    /// The segment contains no new data.
     public var isRepeated = false
     /// The segment came out of order and there is no room to keep it.
     public var isRefused = false
-    /// Streams that were given up for want of room.
+    /// The number of streams that were discarded for lack of space.
     public var abandonedStreams = 0
 }
 
-/// Puts the bytes of TCP segments in order, for each direction of a connection apart, in tables of bounded size.
+/// Reassembles TCP streams, one for each direction of a connection, in tables of bounded size.
 ///
-/// Bytes are not compared where segments overlap: what came first stays. A gap is waited for until the receiver has acknowledged what
-/// is behind it (then the recording lacks it), until the connection ends, until it is too old, or until too much waits behind it.
-/// Whoever follows a stream calls `insert`, takes what it can use by `withBytes` and `consume`, and then asks `skipGap`.
+/// Overlapping segments are not compared: the first copy wins. A stream waits for a gap to be filled until the receiver
+/// has acknowledged later data (so the capture missed the segment), the connection ends, the gap is too old, or too
+/// much data is buffered after it. To follow a stream, call `insert`, read the usable bytes with `withBytes` and
+/// `consume`, and then call `skipGap`.
 public struct TCPStreams: Sendable {
     private var streams: [TCPStream?] = []
     private var numbers: [TCPStream.Key: Int] = [:]
-    /// A stream that has ended; it goes with the next segment, so that its last bytes can still be taken.
+    /// A stream that has ended. It is removed only with the next segment, so that its last bytes can still be read.
     private var ended: Int?
     private var clock: UInt64 = 0
     private var bytesHeld = 0
@@ -41,7 +42,7 @@ public struct TCPStreams: Sendable {
     private let byteLimit: Int
     private let limits: TCPStream.Limits
 
-    /// No stream yet, and the usual limits: 256 streams, 256 KiB each and 16 MiB together, 30 s for a gap.
+    /// Uses the default limits: 256 streams, 256 KiB each and 16 MiB in total, and 30 s for a gap.
     public init() {
         self.init(streamLimit: 256, byteLimit: 16 << 20, limits: TCPStream.Limits())
     }
@@ -52,7 +53,7 @@ public struct TCPStreams: Sendable {
         self.limits = limits
     }
 
-    /// Streams that are followed.
+    /// The number of streams being followed.
     public var count: Int { numbers.count }
 
     /// Whether `content`, a segment, belongs to a connection of which either direction is followed.
@@ -61,9 +62,9 @@ public struct TCPStreams: Sendable {
         return numbers[key] != nil || numbers[key.reversed] != nil
     }
 
-    /// Takes a segment with its payload. The first of a stream is the first with bytes, or the one that opens the connection.
+    /// Inserts a segment with its payload. A stream starts with the SYN, or else with the first segment that has data.
     ///
-    /// Returns nil for what is no segment and for segments without bytes of streams that are not followed.
+    /// Returns nil if the frame is not a segment, or is an empty segment of a stream that is not followed.
     public mutating func insert(_ content: Decapsulation, _ payload: UnsafeRawBufferPointer, time: Int64) -> TCPArrival? {
         if let number = ended { remove(number) }
         guard content.kind == .segment, let key = TCPStream.Key(content) else { return nil }
@@ -72,7 +73,7 @@ public struct TCPStreams: Sendable {
         }
         let opens = content.flags.contains(.synchronise)
         if opens, let known = numbers[key], streams[known]?.opening != content.sequence { remove(known) }
-        // Bytes so far behind that no repetition explains them are another connection between the same ports.
+        // A segment too far behind to be a retransmission belongs to another connection between the same ports.
         if let known = numbers[key], !payload.isEmpty, streams[known]?.isForeign(content.sequence) == true { remove(known) }
 
         let number: Int
@@ -88,7 +89,7 @@ public struct TCPStreams: Sendable {
         clock += 1
         let held = streams[number]?.held ?? 0
         var arrival = TCPArrival(stream: number, beginning: beginning, abandonedStreams: abandoned)
-        // The number that opens a connection counts as a byte of its own.
+        // The SYN consumes one sequence number.
         streams[number]?.insert(payload, at: opens ? content.sequence &+ 1 : content.sequence, time: time, limits, &arrival)
         streams[number]?.lastUse = clock
         if content.flags.contains(.finish) || content.flags.contains(.reset) {
@@ -111,7 +112,7 @@ public struct TCPStreams: Sendable {
         return try stream.ready.withUnsafeBytes(body)
     }
 
-    /// Takes the first `count` bytes off the stream.
+    /// Removes the first `count` bytes from the stream.
     public mutating func consume(_ count: Int, of stream: Int) {
         guard streams.indices.contains(stream), let ready = streams[stream]?.ready.count else { return }
         let count = min(max(0, count), ready)
@@ -119,8 +120,8 @@ public struct TCPStreams: Sendable {
         bytesHeld -= count
     }
 
-    /// Gives up the bytes that the stream waits for if they will not come, and makes those behind them ready. What is in order and not
-    /// consumed is given up too, for its continuation is missing. Returns how many bytes were missing and how many are given up.
+    /// Skips a gap that will not be filled, and makes the bytes after it ready. Unconsumed bytes before the gap are
+    /// discarded, because their continuation is missing. Returns the numbers of missing and of discarded bytes.
     public mutating func skipGap(of stream: Int, time: Int64) -> (missing: Int, unused: Int)? {
         guard streams.indices.contains(stream), let held = streams[stream]?.held else { return nil }
         let result = streams[stream]?.skipGap(time: time, limits)

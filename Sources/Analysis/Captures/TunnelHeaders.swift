@@ -1,6 +1,6 @@
 import WireFormat
 
-// The headers of tunnels: what switches and clouds put around traffic that they mirror or carry. `Decapsulator` goes over them.
+// The tunnel headers that switches and clouds put around mirrored or overlay traffic. `Decapsulator` skips them.
 
 /// A GRE header with what its flags announce (RFC 2784, RFC 2890).
 struct GREHeader: WireStructure {
@@ -12,7 +12,7 @@ struct GREHeader: WireStructure {
     var sequence: UInt32 = 0
 
     var hasSequence: Bool { flags & 0x1000 != 0 }
-    /// Version 1 is that of PPTP, which has another layout; routing was withdrawn.
+    /// Version 1 belongs to PPTP and has another layout. The routing field is deprecated.
     var isRead: Bool { flags & 0x4007 == 0 }
 
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
@@ -24,7 +24,7 @@ struct GREHeader: WireStructure {
     }
 }
 
-/// What ERSPAN of type II and III puts behind GRE (draft-foschiano-erspan). Type I has nothing there.
+/// The header that ERSPAN types II and III put after GRE (draft-foschiano-erspan). Type I has none.
 struct ERSPANHeader: WireStructure {
     /// The version in the upper four bits, and the VLAN.
     var versionAndVLAN: UInt16 = 0
@@ -49,7 +49,7 @@ struct ERSPANHeader: WireStructure {
 
 /// A VXLAN header (RFC 7348).
 struct VXLANHeader: WireStructure {
-    /// The highest bit but four says that there is a network.
+    /// The fifth-highest bit marks the network identifier as valid.
     var flags: UInt32 = 0
     /// The network in the upper 24 bits.
     var network: UInt32 = 0
@@ -96,10 +96,10 @@ struct MPLSEntry: WireStructure {
     }
 }
 
-/// UDP ports behind which there is a tunnel.
+/// The UDP ports of tunnels.
 enum TunnelPort {
     static let vxlan: UInt16 = 4789
-    /// Linux' own, older than the assigned one.
+    /// Linux's default, which predates the assigned port.
     static let vxlanOfLinux: UInt16 = 8472
     static let geneve: UInt16 = 6081
 

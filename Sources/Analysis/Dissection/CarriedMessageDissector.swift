@@ -2,16 +2,15 @@ import CmanWire
 import TotemWire
 import WireFormat
 
-/// Takes whole messages of the process groups apart.
+/// Dissects complete messages of the process groups.
 struct CarriedMessageDissector {
-    /// The messages that are known.
     let layouts: CarriedMessageLayouts
     private let inflater = PacemakerInflater()
 
     init(layouts: CarriedMessageLayouts) { self.layouts = layouts }
 
-    /// One message of the process groups, whose last byte is in message `index` of the packet at `position`. Of a message that the
-    /// recording cut, what there is.
+    /// Dissects a process-group message whose last byte is in message `index` of the packet at `position`. A truncated
+    /// message is dissected as far as it goes.
     func deliver(
         _ message: UnsafeRawBufferPointer,
         at position: McastPosition,
@@ -27,7 +26,7 @@ struct CarriedMessageDissector {
             contentNodes: first..<first
         )
         if position.generation == .totem2005 {
-            // No process groups yet: whatever is said is cman's, which alone has ids of nodes
+            // This generation has no process groups, so every message is cman's, and only cman has node ids
             // (docs/protocol/cman-on-totem.md#the-first-cman).
             dissect(message, in: .cman, position, &carried, into: result)
         } else if let (group, content) = dissectGroupHeader(of: message, position.byteOrder, into: result) {
@@ -39,7 +38,7 @@ struct CarriedMessageDissector {
         result.carries.append(consume carried)
     }
 
-    /// The group that a message is for, and where the rest of it is; nil for groups of programs.
+    /// The destination group of a message, and the location of its content; nil for application groups.
     private func dissectGroupHeader(
         of message: UnsafeRawBufferPointer,
         _ byteOrder: ByteOrder,
@@ -47,7 +46,7 @@ struct CarriedMessageDissector {
     ) -> (ServiceGroup, ByteRange)? {
         result.tree.beginBytes(message)
         result.tree.beginProtocol(GroupHeader.protocolName, at: 0)
-        // Taken out and put back, so that its memory is used again.
+        // Swapping the header out and back reuses its memory.
         var header = GroupHeader()
         swap(&header, &result.groupHeader)
         defer { swap(&header, &result.groupHeader) }
@@ -64,7 +63,7 @@ struct CarriedMessageDissector {
         return (group, header.message)
     }
 
-    /// What was said in `group`.
+    /// Dissects a message that was sent to `group`.
     private func dissect(
         _ content: UnsafeRawBufferPointer,
         in group: ServiceGroup,
@@ -80,7 +79,7 @@ struct CarriedMessageDissector {
         carried.message = group.unknownMessageName
         let row: Int?
         do throws(WireError) { row = try layouts.index.row(of: bytes, in: group) } catch {
-            // The message ends inside the header by which messages are told apart.
+            // The message ends inside the header that identifies it.
             result.tree.beginProtocol(group.protocolName, at: 0)
             var header = ServiceHeader(of: position.generation)
             try? dissector.structure("header", &header)
@@ -101,7 +100,7 @@ struct CarriedMessageDissector {
         }
     }
 
-    /// The id that cman of 2005 gives the sender, for whom Totem had an address only; nil while it has none.
+    /// The node id that the cman of 2005 gives the sender, which Totem knew only by address; nil until it has one.
     private func sender(of bytes: ServiceMessageBytes) throws(WireError) -> UInt32? {
         var header = CmanOnTotemHeader()
         var reader = WireReader(bytes.payload, byteOrder: bytes.byteOrder)
@@ -109,7 +108,7 @@ struct CarriedMessageDissector {
         return header.srcid > 0 ? UInt32(header.srcid) : nil
     }
 
-    /// The message of a row of the table.
+    /// Dissects a message that has a row in the table.
     private func dissect(
         _ bytes: ServiceMessageBytes,
         row index: Int,
@@ -134,7 +133,7 @@ struct CarriedMessageDissector {
         }
     }
 
-    /// The fields of a program's message, if `message`, which is of `kind`, carries one of a program that is known.
+    /// Dissects the payload of `message`, which is of `kind`, if it belongs to a known application.
     private func dissectProgram(
         in message: UnsafeRawBufferPointer,
         _ kind: ServiceMessageKind?,
@@ -157,7 +156,8 @@ struct CarriedMessageDissector {
         }
     }
 
-    /// A message of Pacemaker that begins at `start`. Compressed XML follows its other fields, as bytes of its own.
+    /// Dissects a Pacemaker message that begins at `start`. Compressed XML follows the other fields as a separate run
+    /// of bytes.
     private func dissectPacemaker(_ message: UnsafeRawBufferPointer, _ start: Int, _ byteOrder: ByteOrder, into result: Dissection) {
         guard result.wantsFields || result.interest.contains(.text) else { return }
         let tree = result.tree
@@ -197,10 +197,10 @@ struct CarriedMessageDissector {
         return name[0] == UInt8(ascii: "d") && generation >= .corosync2 && DLMControlMessage.isGroup(name)
     }
 
-    /// Where a `cpg.mcast` has the name of its group (docs/protocol/cpg.md).
+    /// The location of the group name in a `cpg.mcast` (docs/protocol/cpg.md).
     private static var groupName: Range<Int> { 24..<152 }
 
-    /// The fields of a program's message, which begins at `start`, and what it says.
+    /// Dissects and summarises an application's message that begins at `start`.
     private func dissect<Message: WireStructure>(
         _ empty: Message,
         _ protocolName: StaticString,
@@ -228,7 +228,7 @@ struct CarriedMessageDissector {
         try dissector.payload("trailing", &trailing)
     }
 
-    /// A message that its generation does not have.
+    /// Dissects a message that does not exist in its generation.
     private func dissectUnknown(
         _ bytes: ServiceMessageBytes,
         in group: ServiceGroup,
@@ -254,7 +254,7 @@ struct CarriedMessageDissector {
         }
     }
 
-    /// Which number it is that the generation does not have.
+    /// Adds a note with the number that the generation does not know.
     private func note(_ header: ServiceHeader, in group: ServiceGroup, into result: Dissection) {
         result.notes.add {
             $0.append(header.generation.name)

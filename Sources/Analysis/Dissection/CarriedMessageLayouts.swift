@@ -1,7 +1,7 @@
 import TotemWire
 import WireFormat
 
-/// A table of messages above totempg, prepared for dissecting them: every layout is compiled for the field tree.
+/// A table of the messages above totempg, with every layout specialised for the field tree.
 public final class CarriedMessageLayouts: Sendable {
     /// The messages that Ringbridge knows.
     public static let standard = CarriedMessageLayouts(ServiceMessages.self)
@@ -10,7 +10,6 @@ public final class CarriedMessageLayouts: Sendable {
     public let index: ServiceMessageIndex
     private let walks: [Collector.Walk]
 
-    /// The messages of `table`.
     public init<Table: ServiceMessageTable>(_ table: Table.Type) {
         index = ServiceMessageIndex(table)
         var collector = Collector()
@@ -18,13 +17,13 @@ public final class CarriedMessageLayouts: Sendable {
         walks = collector.walks
     }
 
-    /// Reads the fields of the message `bytes`, which is that of `row`, and reports them.
+    /// Reads and reports the fields of `bytes`, with the layout of `row`.
     func dissect(_ bytes: ServiceMessageBytes, row: Int, _ dissector: inout WireDissector<FieldTree>) throws(WireError) {
         if let error = walks[row](bytes, &dissector) { throw error }
     }
 
     private struct Collector: ServiceMessageVisitor {
-        /// What went wrong is returned: the compiler (6.3) crashes over such a closure that throws it.
+        /// The error is returned, because the Swift 6.3 compiler crashes on such a closure if it throws.
         typealias Walk = @Sendable (ServiceMessageBytes, inout WireDissector<FieldTree>) -> WireError?
 
         var walks: [Walk] = []

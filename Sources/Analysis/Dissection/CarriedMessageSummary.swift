@@ -2,8 +2,8 @@ import TotemWire
 import WireFormat
 
 extension TextBuffer {
-    /// What a carried message says, on one line, with its name. What numbers mean is taken from the fields' own labels; what the
-    /// recording cut off is left out.
+    /// Appends the name and a one-line summary of a carried message. Numbers are shown by the labels of their fields,
+    /// and truncated fields are omitted.
     mutating func append(_ carried: CarriedMessage, in tree: FieldTree) {
         append(carried.message)
         guard let parts = carried.row?.summary else { return }
@@ -12,7 +12,7 @@ extension TextBuffer {
     }
 }
 
-/// Says on one line what the fields of a carried message mean, as its row in the table wants it.
+/// Summarises a carried message on one line, as its row in the table specifies.
 private struct CarriedMessageSummary {
     let tree: FieldTree
     let nodes: Range<Int>

@@ -1,8 +1,8 @@
 import CmanWire
 import WireFormat
 
-/// The clusters whose packets were recognised. cman has no magic number: a packet that could be something else counts as cman's only
-/// when its cluster number was seen on its UDP port before.
+/// The clusters whose packets have been recognised. cman has no magic number, so an ambiguous packet counts as cman
+/// only if its cluster number has been seen on the same UDP port.
 struct CmanConversations {
     private struct Key: Hashable {
         var port: UInt16
@@ -10,18 +10,18 @@ struct CmanConversations {
         var hasShortHeader: Bool
     }
 
-    /// What is known of a cluster's generation.
+    /// The evidence about a cluster's generation.
     struct Memory: Equatable {
-        /// The generations that nothing has ruled out.
+        /// The generations that have not been ruled out.
         var possible: CmanGenerations
-        /// What a node that asked to join says, until it is refused.
+        /// The generations that a joining node claims, until its request is refused.
         var claim: CmanGenerations?
 
         /// The generations to choose from.
         var likely: CmanGenerations { claim ?? possible }
     }
 
-    /// A reliable message that may come again.
+    /// A reliable message that may be retransmitted.
     private struct Sent {
         var source: IPAddress
         var sequence: UInt16
@@ -35,11 +35,11 @@ struct CmanConversations {
     private var recent: [Sent] = []
     private var oldest = 0
 
-    /// Conversations remembered, and reliable messages remembered among all of them.
+    /// The limits on remembered conversations, and on the reliable messages of all conversations together.
     private static let conversationLimit = 1024
     private static let recentLimit = 512
 
-    /// What is known of the cluster; nil when nothing of it was seen.
+    /// Nil if the cluster has not been seen.
     func memory(port: UInt16, cluster: UInt16, hasShortHeader: Bool) -> Memory? {
         known[Key(port: port, cluster: cluster, hasShortHeader: hasShortHeader)]
     }
@@ -49,10 +49,11 @@ struct CmanConversations {
         if known.count < Self.conversationLimit || known[key] != nil { known[key] = memory }
     }
 
-    /// How long after a message the same one is its repetition, in nanoseconds; a node that restarts counts from 1 again.
+    /// The time within which an identical message is a retransmission, in nanoseconds. A restarted node counts from 1
+    /// again.
     private static let repetitionLimit: Int64 = 60_000_000_000
 
-    /// The frame that brought the same reliable message before; nil when it is new, and then it is remembered.
+    /// The earlier frame with the same reliable message. Remembers a new message, and returns nil for it.
     mutating func repeated(
         _ header: CmanHeader,
         body: UnsafeRawBufferPointer,

@@ -2,11 +2,11 @@ import Captures
 import CmanWire
 import WireFormat
 
-/// Recognises packets of legacy cman and says what they mean.
+/// Recognises and dissects packets of legacy cman.
 struct CmanDissector {
     private var conversations = CmanConversations()
 
-    /// Whether `payload` is cman's; then `result` holds what it means.
+    /// Dissects `payload` into `result`. Returns false if it is not a cman packet.
     mutating func dissect(_ payload: UnsafeRawBufferPointer, into result: Dissection) -> Bool {
         guard let source = result.content.sourceEndpoint, let destination = result.content.destinationEndpoint else { return false }
         guard let recognition = CmanRecognition(payload, from: source, to: destination, &conversations) else {
@@ -68,7 +68,7 @@ struct CmanDissector {
         }
     }
 
-    /// A packet that ends inside the header is cman's when what there is of it belongs to a known conversation.
+    /// A packet that ends inside the header counts as cman if it matches a known conversation.
     private func dissectShort(_ payload: UnsafeRawBufferPointer, port: UInt16, into result: Dissection) -> Bool {
         let generation = [CmanGeneration.cman5, .cman2b].first { generation in
             let offset = CmanHeader.clusterOffset(hasShortHeader: generation.hasShortHeader)
@@ -95,7 +95,7 @@ struct CmanDissector {
         return true
     }
 
-    /// Says what the generation is told by, where this packet tells something new.
+    /// Notes the evidence for the generation, if this packet adds any.
     private func explain(_ recognition: CmanRecognition, into result: Dissection) {
         if let reason = recognition.reason {
             result.notes.add {
@@ -112,7 +112,7 @@ struct CmanDissector {
         }
     }
 
-    /// Takes apart what a known program sends behind cman's header.
+    /// Dissects the payload of a known application after cman's header.
     private func dissectProgram(_ packet: CmanPacket, _ payload: UnsafeRawBufferPointer, into result: Dissection) {
         let bytes = UnsafeRawBufferPointer(rebasing: payload[packet.payload.range])
         switch packet.header.targetPort {
@@ -162,7 +162,7 @@ struct CmanDissector {
         }
     }
 
-    /// Bytes that were read and are odd all the same.
+    /// Reports anomalies in a packet that was parsed successfully.
     private func judge(_ packet: CmanPacket, into result: Dissection) {
         if packet.header.flags.areBigEndian {
             result.notes.add {

@@ -1,24 +1,24 @@
 import CmanWire
 import WireFormat
 
-/// Whether a datagram is cman's, and of which generation. The generations differ in little, so that most packets could be of several:
-/// then the one is taken that the conversation told before, or else the latest.
+/// Determines whether a datagram belongs to cman, and to which generation. The generations differ so little that most
+/// packets fit several. In that case, the one known from the conversation is chosen, or else the latest.
 struct CmanRecognition {
     /// The generation whose layouts the datagram is read with.
     var generation: CmanGeneration
-    /// Generations that have the very same bytes and that nothing has ruled out.
+    /// The other generations with identical bytes that have not been ruled out.
     var others: CmanGenerations
-    /// What the generation is told by, when this datagram tells it.
+    /// The evidence for the generation, if this datagram provides any.
     var reason: StaticString?
     /// Whether it is the first datagram of its conversation.
     var isFirst: Bool
 
     /// The highest node id (docs/protocol/cman.md#node-ids).
     private static let nodeIDLimit: Int32 = 4096
-    /// The port of cman unless another was configured.
+    /// cman's default port.
     private static let usualPort: UInt16 = 6809
 
-    /// Recognises `payload` and remembers what it tells; nil when it is not cman's, or no header is there.
+    /// Recognises `payload` and records its evidence; nil if it is not a cman packet or has no complete header.
     init?(
         _ payload: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -72,18 +72,19 @@ struct CmanRecognition {
         return nil
     }
 
-    /// The header's cluster number; `payload` has a whole header.
+    /// The cluster number. `payload` must contain a complete header.
     private static func cluster(of payload: UnsafeRawBufferPointer, hasShortHeader: Bool) -> UInt16 {
         let offset = CmanHeader.clusterOffset(hasShortHeader: hasShortHeader)
         return UInt16(payload[offset]) | UInt16(payload[offset + 1]) << 8
     }
 
-    /// Which header a packet of no known conversation can have. Where both fit, flags that nobody sets speak against the long one.
+    /// The header format that fits a packet of an unknown conversation. If both fit, flags that no sender sets count
+    /// against the long one.
     private static func plausible(_ payload: UnsafeRawBufferPointer, from source: Endpoint, to destination: Endpoint) -> Found? {
         let isUsual = source.port == usualPort && destination.port == usualPort
         let long = isPlausible(payload, of: longGeneration(payload), onUsualPorts: isUsual)
         if long == .fits { return Found(hasShortHeader: false) }
-        // A message of the short header has fewer bytes to be judged by.
+        // A message with the short header offers fewer bytes to check.
         if isUsual, isPlausible(payload, of: shortGeneration(payload), onUsualPorts: isUsual) == .fits {
             return Found(hasShortHeader: true)
         }
@@ -104,7 +105,7 @@ struct CmanRecognition {
         case fits
     }
 
-    /// Whether a packet of no known conversation can only be cman's, or can well be.
+    /// How likely it is that a packet of an unknown conversation belongs to cman.
     private static func isPlausible(_ payload: UnsafeRawBufferPointer, of generation: CmanGeneration, onUsualPorts: Bool) -> Plausibility {
         guard payload.count >= generation.headerSize, let packet = try? CmanPacket(reading: payload, of: generation) else { return .no }
         let header = packet.header
@@ -112,10 +113,10 @@ struct CmanRecognition {
         let hasKnownFlags = CmanFlags.known.isSuperset(of: header.flags.meant)
         switch packet.body {
         case .unknown: return .no
-        // Behind the header a program's message can hold anything, so the usual port must add to the evidence.
+        // An application's payload can hold anything, so the default port is required as further evidence.
         case .data: return header.sourceID > 0 && header.sequence > 0 && hasKnownFlags && onUsualPorts ? .fits : .no
         case .ack where header.sequence != 0: return .no
-        // The cluster's name is there, and its number is made of it.
+        // The cluster number is derived from the cluster name, which this message contains.
         case .joinReq(let request) where cmanClusterNumber(request.clusterName) != header.cluster: return .no
         default:
             guard packet.payload.count == 0 else { return .no }
@@ -123,7 +124,8 @@ struct CmanRecognition {
         }
     }
 
-    /// Messages without any field behind the command, and programs' messages: the header is all there is of cman in them.
+    /// Whether only the header identifies the packet as cman: it is an application's message, or has no field after the
+    /// command.
     private static func isBareHeader(_ payload: UnsafeRawBufferPointer, of generation: CmanGeneration) -> Bool {
         switch CmanPacket(shapeOf: payload, of: generation).body {
         case .kill, .joinRej, .transition, .confAck, .data: true
@@ -137,10 +139,10 @@ extension CmanConversations.Memory {
         self.init(possible: possible, claim: nil)
     }
 
-    /// Takes over what `evidence` tells, and what the answers to joiners tell of their claims.
+    /// Applies `evidence`, and confirms or drops a joining node's claim according to the reply.
     mutating func learn(_ evidence: CmanEvidence, from payload: UnsafeRawBufferPointer, hasShortHeader: Bool) {
         if evidence.isClaim {
-            // One generation left is more than a claim.
+            // A claim cannot override a generation that is already certain.
             if possible.latest.map({ CmanGenerations($0) }) != possible, possible.isSuperset(of: evidence.generations) {
                 claim = evidence.generations
             }
@@ -152,7 +154,7 @@ extension CmanConversations.Memory {
         guard !hasShortHeader, payload.count > CmanHeader.size + 1, payload[0] == CmanPort.membership else { return }
         switch payload[CmanHeader.size] {
         case CmanMessageKind.joinAck.command where payload[CmanHeader.size + 1] == CmanJoinAnswer.nak.rawValue: claim = nil
-        // Who refuses nobody has the same version.
+        // A cluster accepts only nodes with the same version.
         case CmanMessageKind.joinConf.command: possible = claim ?? possible
         default: break
         }

@@ -1,13 +1,13 @@
 import CmanWire
 import WireFormat
 
-/// Says on one line what a packet of cman means. What numbers mean is taken from the fields' own labels.
+/// Summarises a cman packet on one line. Numbers are shown by the labels of their fields.
 struct CmanSummary {
     let tree: FieldTree
-    /// The packet's first node.
+    /// The index of the packet's first node in the tree.
     let start: Int
 
-    /// What `packet` says; of an incomplete one only the header.
+    /// Appends the summary of `packet`, or only of its header if it is incomplete.
     func append(_ packet: CmanPacket, isComplete: Bool, to text: inout TextBuffer) {
         if isComplete { append(packet, to: &text) }
         appendTarget(packet, to: &text)
@@ -102,7 +102,7 @@ struct CmanSummary {
 
     private func append(_ message: CmanServiceManagerMessage, to text: inout TextBuffer) {
         switch message.kind {
-        // Nothing else of these is set.
+        // These messages set no other field.
         case .joinStopReply, .leaveReply, .leaveStopReply, .leaveStartDone: break
         // Only a node that has the group knows its id.
         case .joinReply:
@@ -130,7 +130,7 @@ struct CmanSummary {
         }
     }
 
-    /// Whom it is for and how it is told apart from others.
+    /// Appends the recipient, and the fields that identify the message.
     private func appendTarget(_ packet: CmanPacket, to text: inout TextBuffer) {
         let header = packet.header
         if text.count > 0 { text.append(" ") }

@@ -2,7 +2,7 @@ import CmanWire
 import WireFormat
 
 extension TextBuffer {
-    /// What dlm_controld says, on one line.
+    /// Appends a one-line summary of a dlm_controld message.
     mutating func append(_ message: DLMControlMessage) {
         append("dlm_controld: ")
         if let name = DLMControlMessage.typeLabel(UInt64(message.type)) { append(name) } else { append("type ", message.type) }

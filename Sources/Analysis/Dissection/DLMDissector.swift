@@ -2,30 +2,30 @@ import Captures
 import CmanWire
 import WireFormat
 
-/// Recognises TCP streams of the kernel DLM, takes the records off them and says what they mean. A record appears in the frame that brings
-/// its last missing byte.
+/// Recognises TCP streams of the kernel DLM, and dissects their records. A record appears in the frame that completes
+/// it.
 struct DLMDissector {
-    /// What is known of one direction of a connection.
+    /// The state of one direction of a connection.
     private struct Stream {
         /// The generation of its records; nil before the first one.
         var generation: DLMGeneration?
         /// Whether the next byte is the first of a record.
         var isSynchronised = false
-        /// Bytes passed over since the last record.
+        /// The number of bytes skipped since the last record.
         var passedOver = 0
-        /// It is another protocol's.
+        /// The stream belongs to another protocol.
         var isForeign = false
     }
 
-    /// A stream in which so many bytes hold no record is no DLM's.
+    /// A stream without a record in this many bytes does not belong to the DLM.
     private static let searchLimit = 64 << 10
-    /// What a packet is called that has bytes of the DLM and completes no record.
+    /// The message name of a packet that has DLM data but completes no record.
     static let segmentName: StaticString = "dlm.segment"
 
     private var connections = TCPStreams()
     private var streams: [Stream] = []
 
-    /// Whether the segment is the DLM's; then `result` holds what it means.
+    /// Dissects the segment into `result`. Returns false if it does not belong to the DLM.
     mutating func dissect(_ payload: UnsafeRawBufferPointer, into result: Dissection) -> Bool {
         let content = result.content
         guard
@@ -48,7 +48,7 @@ struct DLMDissector {
             takeRecords(of: arrival.stream, into: result)
             hasSkipped = true
         }
-        // A segment without bytes says nothing of the DLM, whichever way it goes, unless it ends the wait for a gap.
+        // An empty segment in either direction is irrelevant to the DLM, unless it ends the wait for a gap.
         guard streams[arrival.stream].generation != nil, content.length > 0 || hasSkipped else { return false }
         result.upperProtocols.append(DLMRecord.protocolName)
         if result.carries.isEmpty {
@@ -60,7 +60,7 @@ struct DLMDissector {
         return true
     }
 
-    /// Whether a segment of an unusual port begins with a record of a generation that has a version.
+    /// Whether a segment on a non-default port begins with a record of a generation that has a version field.
     static func beginsWithVersion(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard payload.count >= DLMFraming.longestHeader, case .record(let generation, _) = DLMFraming(startOf: payload) else {
             return false
@@ -68,7 +68,7 @@ struct DLMDissector {
         return generation.version != nil
     }
 
-    /// Takes what is whole off the stream.
+    /// Consumes the complete records of the stream.
     private mutating func takeRecords(of number: Int, into result: Dissection) {
         guard !streams[number].isForeign else {
             let ready = connections.withBytes(of: number) { $0.count }
@@ -123,7 +123,7 @@ struct DLMDissector {
         return DLMFraming(startOf: bytes)
     }
 
-    /// Adds one record to what the packet carries.
+    /// Adds one record to the packet's carried messages.
     static func dissect(_ bytes: UnsafeRawBufferPointer, _ generation: DLMGeneration, into result: Dissection) {
         let tree = result.tree
         let first = tree.nodes.count

@@ -1,9 +1,9 @@
 import CmanWire
 import WireFormat
 
-/// Says on one line what a record of the DLM means, from the fields that its sender sets.
+/// Summarises a DLM record on one line, from the fields that its sender sets.
 enum DLMSummary {
-    /// What `record` says; its name too when the packet takes its own from another.
+    /// Appends the summary of `record`, with its name unless the packet is already named after it.
     static func append(_ record: DLMRecord, isFirst: Bool, to text: inout TextBuffer) {
         if !isFirst {
             text.append(", ")

@@ -6,7 +6,7 @@ struct DecodedGreeting: WireMessage {
     static let protocolName: StaticString = "relay"
     static let messageName: StaticString = "greeting"
 
-    /// Bytes of a greeting of the first release, and of one with the later fields.
+    /// The size of a greeting in the first release, and with the fields added later.
     private static let shortSize = 17
     private static let longSize = 58
     private static let flagLabels = [FlagLabel(1, "recorded"), FlagLabel(2, "leaving"), FlagLabel(4, "answer")]
@@ -31,7 +31,7 @@ struct DecodedGreeting: WireMessage {
 
     init() {}
 
-    /// Whether a datagram without an envelope is one.
+    /// Whether a datagram without an envelope is a greeting.
     static func matches(_ datagram: UnsafeRawBufferPointer) -> Bool {
         datagram.count >= shortSize && RelayDatagram.isGreeting(datagram) && datagram[shortSize - 1] <= 3
     }
@@ -74,7 +74,7 @@ struct DecodedGreeting: WireMessage {
         "link-7"
     )
 
-    /// Says what the greeting in `bytes` means. Where fields are wanted, the tree has begun these bytes.
+    /// Dissects the greeting in `bytes`. If fields are wanted, the caller must have begun these bytes in the tree.
     @inline(never)
     static func dissect(_ bytes: UnsafeRawBufferPointer, into result: Dissection) {
         result.upperProtocols.append(protocolName)

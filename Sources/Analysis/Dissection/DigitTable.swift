@@ -1,10 +1,10 @@
-/// The decimal digits of the numbers below 1000 as text in a word, the first one lowest. A line has a dozen numbers, and to look three digits up
-/// takes a fifth of the instructions that compute them.
+/// The decimal digits of the numbers below 1000, each packed into a word with the first digit lowest. A line has a
+/// dozen numbers, and looking up three digits takes a fifth of the instructions needed to compute them.
 struct DigitTable: Sendable {
-    /// Asking for it is a call: who writes many numbers keeps a copy.
+    /// Each access costs a call, so code that writes many numbers keeps a copy.
     static let shared = DigitTable()
 
-    /// All numbers with zeros in front, then all without. Written once, and never given back.
+    /// All numbers with leading zeros, then all without. Written once and never freed.
     nonisolated(unsafe) private let words: UnsafePointer<UInt32>
 
     private init() {
@@ -25,7 +25,7 @@ struct DigitTable: Sendable {
         return words[Int(number)]
     }
 
-    /// The digits without zeros in front; the highest byte says how many they are.
+    /// The digits without leading zeros. The highest byte holds their count.
     @inline(__always)
     func firstGroup(_ number: UInt32) -> UInt32 {
         assert(number < 1000)

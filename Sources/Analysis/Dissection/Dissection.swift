@@ -32,7 +32,6 @@ public enum Dialect: UInt8, Sendable, Hashable, CaseIterable {
         }
     }
 
-    /// Its name.
     @inline(__always)
     public var name: StaticString {
         switch self {
@@ -50,9 +49,9 @@ public enum Dialect: UInt8, Sendable, Hashable, CaseIterable {
     }
 }
 
-/// The place of a message in the total order of all rings: the ring, the mcast that holds its last byte, and its number in that mcast.
+/// The position of a message in the total order of all rings: the ring, the mcast that holds its last byte, and its
+/// index in that mcast.
 public struct DeliveryOrder: Sendable, Hashable, Comparable {
-    /// The ring.
     public var ring: RingID
     /// Sequence number of the mcast.
     public var sequence: UInt32
@@ -69,15 +68,15 @@ public struct DeliveryOrder: Sendable, Hashable, Comparable {
 public struct CarriedMessage: Sendable {
     /// Its name, e.g. `cpg.mcast`.
     public var message: StaticString
-    /// What the table of messages above totempg says of it; nil for one of another protocol or of a group of programs, and for one that
-    /// its generation does not have.
+    /// Its row in the table of messages above totempg. Nil for messages of other protocols or of application groups,
+    /// and for those that do not exist in their generation.
     public internal(set) var row: ServiceMessageRow?
-    /// Which message above totempg it is; nil where there is no row, and for a message that only the table knows.
+    /// The kind of message above totempg; nil if there is no row, or if only the table knows the message.
     public var kind: ServiceMessageKind?
-    /// Node id of who sent it; 0 where the protocol does not say. In Totem of 2005 that is cman's id, or the IPv4 address as a number of
-    /// a node that has none yet.
+    /// The sender's node id; 0 if the protocol has none. In the Totem of 2005, this is cman's id, or the IPv4 address
+    /// as a number if the node has no id yet.
     public var sender: UInt32
-    /// Its place in the total order; nil for protocols without one.
+    /// Its position in the total order; nil for protocols without one.
     public var order: DeliveryOrder?
     /// Its fields in the tree, with those of the group header.
     public var nodes: Range<Int>
@@ -85,7 +84,8 @@ public struct CarriedMessage: Sendable {
     public var contentNodes: Range<Int>
 }
 
-/// What one packet means. It is filled again and again by `PacketDissector`; who wants to keep something copies it.
+/// The result of dissecting one packet. `PacketDissector` overwrites it for each packet, so copy any value that must
+/// last.
 public final class Dissection {
     /// Number of the frame in the file, from 1.
     public internal(set) var frame = 0
@@ -93,36 +93,36 @@ public final class Dissection {
     public internal(set) var time: Int64 = 0
     /// Time since the first frame, in nanoseconds.
     public internal(set) var relativeTime: Int64 = 0
-    /// Which of `inputNames` it is from.
+    /// An index into `inputNames`.
     public internal(set) var input = 0
-    /// Which of `interfaceNames` it came through, where the source tells.
+    /// An index into `interfaceNames`, if the source names interfaces.
     public internal(set) var interface: Int?
     /// The frame's comments in the file.
     public var comments: [String] { commentList ?? [] }
     /// The first of `comments`.
     public var comment: String? { commentList?.first }
-    /// Nil when there are none; every packet asks.
+    /// Nil if there are none, which is cheap to check for every packet.
     private(set) var commentList: [String]?
-    /// Time since the frame before, in nanoseconds; 0 for the first one.
+    /// The time since the previous frame, in nanoseconds; 0 for the first frame.
     public internal(set) var timeSincePrevious: Int64 = 0
     /// The files that were merged, or the one input.
     public internal(set) var inputNames: [String] = [] {
         didSet { inputCount = inputNames.count }
     }
-    /// How many files there are; every packet asks.
+    /// Cached, because it is read for every packet.
     private(set) var inputCount = 0
     /// The interfaces that the source has named so far.
     public internal(set) var interfaceNames: [String] = [] {
         didSet { interfaceCount = interfaceNames.count }
     }
-    /// How many they are; every packet asks.
+    /// Cached, because it is read for every packet.
     private(set) var interfaceCount = 0
     /// How many bytes of the frame were on the wire, and how many of them were recorded.
     public internal(set) var frameLength = (original: 0, recorded: 0)
-    /// What the frame is below UDP.
+    /// The frame's headers up to UDP.
     public internal(set) var content = Decapsulation()
-    /// The frame that has the same packet, recorded elsewhere; nil when this is the first one, and where nobody asks for text, fields or
-    /// carried messages.
+    /// The earlier frame with the same packet, captured elsewhere. Nil for the first copy, and unless text, fields or
+    /// carried messages are requested.
     public internal(set) var earlierRecording: EarlierRecording?
     /// The headers around the datagram with the bytes of the frame; empty unless `PacketDissector.keepsFrames`.
     public let headers = FieldTree()
@@ -130,56 +130,56 @@ public final class Dissection {
     public internal(set) var upperProtocols = ProtocolNames()
     /// The wire generation; nil when the packet belongs to none.
     public internal(set) var dialect: Dialect?
-    /// Generations that have the very same bytes; of a packet without a dialect those that it could be of.
+    /// The other generations with identical bytes. For a packet without a dialect, the candidates.
     public internal(set) var alternatives = DialectSequence()
-    /// Why a packet of Totem counts as one of its dialect.
+    /// The evidence for the dialect of a Totem packet.
     public var recognition: Recognition? { recognisedBy.map { Recognition(form: $0.form.text, choice: $0.evidence?.text) } }
-    /// The same in two bytes: every packet says it, and few are asked.
+    /// `recognition` in two bytes, because it is set for every packet but rarely read.
     var recognisedBy: (form: RecognisedForm, evidence: GenerationEvidence?)?
-    /// The security envelope that it was in.
+    /// The packet's security envelope.
     public internal(set) var envelope: TotemEnvelope?
-    /// What of the packet was looked at.
+    /// The parts of the packet that were dissected.
     public private(set) var interest = Interest.everything
-    /// Whether fields of the outer protocols are wanted, all or some. Without, the tree may have those only that the line of text needs.
+    /// Whether any fields of the outer protocols are requested. If not, the tree may hold only those that the summary
+    /// needs.
     public private(set) var wantsFields = true
-    /// What those two and the trees were set by.
+    /// The extent for which `interest`, `wantsFields` and the trees were configured.
     private(set) var extent: DissectionExtent?
     /// The message's name.
     public internal(set) var message: StaticString = "other"
-    /// The sender's node id, as the packet says it.
+    /// The sender's node id, according to the packet.
     public internal(set) var node: UInt32?
     /// The ring it names.
     public internal(set) var ring: RingID?
-    /// The fields, those of carried messages behind those of the packet itself.
+    /// The packet's own fields, followed by those of its carried messages.
     public let tree = FieldTree()
-    /// Whether its envelope is of a kind whose fields are not known, so that its bytes are shown as they are.
+    /// Whether the fields of its envelope are unknown, so that the raw bytes are shown.
     var isOpaque = false
     /// How many nodes of the tree belong to the packet itself.
     public internal(set) var ownNodes = 0
-    /// What it completes above the outer protocol.
+    /// The messages that it completes above the outer protocol.
     public internal(set) var carries: [CarriedMessage] = []
-    /// The group header that was read last, for its memory.
+    /// The most recent group header, kept to reuse its memory.
     var groupHeader = GroupHeader()
-    /// Endpoints as text; they stay from packet to packet.
+    /// A cache of formatted endpoints, which persists across packets.
     let endpointNames = EndpointNames()
-    /// What the packet means, on one line, without the message's name.
+    /// The one-line summary, without the message's name.
     public internal(set) var detail = TextBuffer()
-    /// What it says of rings, links and members, as numbers; empty unless `PacketDissector.interest` has them.
+    /// Numeric data about rings, links and members; empty unless `PacketDissector.interest` requests it.
     public internal(set) var facts = PacketFacts()
-    /// What is wrong with its bytes.
+    /// Errors in the packet's bytes.
     public internal(set) var problems = TextList()
-    /// What is remarkable about it.
+    /// Remarks on anything unusual.
     public internal(set) var notes = TextList()
 
-    /// An empty result.
     public init() {}
 
-    /// Appends what the packet means on one line: the message's name, in capitals where the protocol writes it so, and the detail.
+    /// Appends the one-line summary: the message's name, in capitals if the protocol writes it so, and the detail.
     public func appendSummary(to text: inout TextBuffer) {
         appendSummary(to: &text, escaped: false)
     }
 
-    /// The same, with everything that JSON wants escaped.
+    /// Appends the one-line summary, optionally escaped for JSON.
     func appendSummary(to text: inout TextBuffer, escaped isEscaped: Bool) {
         if dialect?.generation != nil || dialect == nil {
             text.append(message)
@@ -201,37 +201,37 @@ public final class Dissection {
     /// Whether files were merged.
     var isOfSeveralInputs: Bool { inputCount > 1 }
 
-    /// Whether a line has to say which interface it is from.
+    /// Whether a line must name its interface.
     var isOfSeveralInterfaces: Bool { interfaceCount > 1 }
 
-    /// The file that it is from, where there are several.
+    /// The packet's file, if there are several.
     var fileName: String? {
         isOfSeveralInputs && inputNames.indices.contains(input) ? inputNames[input] : nil
     }
 
-    /// The interface that it came through, where the source names it.
+    /// The packet's interface, if the source names it.
     var interfaceName: String? {
         guard let interface, interfaceNames.indices.contains(interface), !interfaceNames[interface].isEmpty else { return nil }
         return interfaceNames[interface]
     }
 
-    /// Whether a protocol above UDP or TCP has taken its bytes apart.
+    /// Whether a protocol above UDP or TCP has dissected the payload.
     var isTakenApart: Bool {
         content.kind == .segment ? !carries.isEmpty : !upperProtocols.isEmpty && !isOpaque
     }
 
-    /// Whether the recording lacks the end of the frame, and it is needed.
+    /// Whether the capture truncated the frame, and the missing bytes are needed.
     var isCut: Bool {
         if case .cut? = content.problem { true } else { false }
     }
 
-    /// Whether more is wanted of an outer message than which one it is.
+    /// Whether more than the type of the outer message is requested.
     var looksInside: Bool { wantsFields || !interest.isDisjoint(with: [.origin, .carried, .text]) }
 
-    /// Whether messages that are carried are looked at; only they tell what is remarkable about a packet.
+    /// Whether carried messages must be dissected. The notes about a packet depend on them.
     var looksForCarried: Bool { !interest.isDisjoint(with: [.carried, .text, .fields]) }
 
-    /// Prepares for the packets of a dissector that goes as far as `extent`.
+    /// Configures this result for a dissector with `extent`.
     @inline(never)
     func adopt(_ extent: DissectionExtent) {
         self.extent = extent
@@ -242,7 +242,7 @@ public final class Dissection {
         headers.keep(nodes: extent.keepsFrames, extent.selection)
     }
 
-    /// Forgets the packet before. `content` is that of `packet` already.
+    /// Clears the previous packet. `content` must already describe `packet`.
     @inline(__always)
     func begin(_ packet: CapturedPacket, firstTime: Int64) {
         timeSincePrevious = frame == 0 ? 0 : packet.time &- time

@@ -1,13 +1,13 @@
-/// What of packets a dissector looks at and keeps, worked out once for all of them. It never changes, so that its identity tells whether a
-/// result is prepared for it.
+/// The parts of a packet that a dissector examines and keeps, computed once for all packets. It is immutable, so its
+/// identity shows whether a result is configured for it.
 final class DissectionExtent {
-    /// What was asked for, and what the selection needs.
+    /// The requested parts, plus those that the selection needs.
     let interest: Interest
     let selection: FieldSelection?
-    /// Whether the list of all fields is kept: that of the frame's headers, and that of what is above.
+    /// Whether all fields are kept: those of the frame's headers, and those of the protocols above them.
     let keepsFrames: Bool
     let keepsNodes: Bool
-    /// Whether fields are wanted, all or some: those of the frame's headers, and those of the outer protocols.
+    /// Whether any fields are requested: of the frame's headers, and of the outer protocols.
     let readsHeaders: Bool
     let wantsFields: Bool
 

@@ -1,16 +1,17 @@
 import WireFormat
 
-/// Endpoints as text, ready to be copied: a recording has few of them, and every packet has two. A table of fixed size, in which the
-/// place of an endpoint depends on its address; who needs the place of another pushes it out.
+/// A cache of formatted endpoints, because a capture has few of them and every packet has two. The table has a fixed
+/// size and is indexed by a hash of the address; a collision evicts the older entry.
 final class EndpointNames {
-    /// The longest: an IPv6 address of 39 characters in brackets, a colon and a port. All of it is copied, however much of it counts.
+    /// The longest text: an IPv6 address of 39 characters in brackets, a colon and a port. This many bytes are always
+    /// copied.
     static let room = 48
 
     private struct Entry {
         var text = InlineArray<48, UInt8>(repeating: 0)
         /// Length of the text.
         var count = 0
-        /// All of an endpoint of IPv4; no such one has the number of an empty place, or of one of IPv6.
+        /// An IPv4 endpoint as one number. It never equals the value for an empty slot or for an IPv6 endpoint.
         var number = UInt64.max
         var ipv6: Endpoint?
     }
@@ -32,7 +33,7 @@ final class EndpointNames {
     @inline(__always)
     func append(_ endpoint: Endpoint, to writer: inout TextWriter) {
         let number = endpoint.address.bits ^ UInt64(endpoint.port) << 40
-        // A number below `size`: the upper eight bits of a product, which depend on all bits.
+        // An index below `size`: the upper eight bits of the product, which depend on all input bits.
         let entry = entries + Int((number &* 0x9E37_79B9_7F4A_7C15) >> 56)
         if _slowPath(endpoint.address.family != .ipv4 || entry.pointee.number != number) { fill(entry, endpoint, number) }
         withUnsafePointer(to: &entry.pointee.text) {

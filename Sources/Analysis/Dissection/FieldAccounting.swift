@@ -3,9 +3,9 @@ import WireFormat
 extension FieldTree {
     /// A byte that was read and belongs to no field.
     public struct UnaccountedByte: Sendable, Hashable {
-        /// The protocol that was read from the same bytes first.
+        /// The first protocol that was read from the same bytes.
         public var protocolName: String
-        /// Its place in those bytes.
+        /// Its offset in those bytes.
         public var offset: Int
         /// How many bytes there are.
         public var count: Int
@@ -37,7 +37,7 @@ extension FieldTree {
                 end = max(end, node.range.start + node.range.count)
             }
         }
-        // What an envelope holds is shown before the digest that stands behind it, and the other way about.
+        // An envelope's content and the digest after it can appear in the tree in either order.
         for range in later.sorted(by: { $0.start < $1.start }) {
             guard range.start <= end else { return end }
             end = max(end, range.start + range.count)

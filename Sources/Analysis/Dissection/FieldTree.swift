@@ -4,7 +4,6 @@ import WireFormat
 
 /// One entry of a field tree.
 public struct FieldNode: Sendable {
-    /// What an entry is.
     public enum Kind: Sendable {
         /// The fields of a protocol begin.
         case `protocol`
@@ -16,49 +15,47 @@ public struct FieldNode: Sendable {
         case end
     }
 
-    /// What it is.
     public var kind: Kind
     /// The name of the protocol, field, structure or list.
     public var name: StaticString
-    /// Its place, from the start of the bytes that it was read from. A protocol, structure or list has the place of all it holds.
+    /// Its byte range, relative to the bytes that it was read from. A protocol, structure or list spans all of its
+    /// contents.
     public var range: ByteRange
-    /// Which of the tree's formats a field is shown by.
+    /// The index of the field's format in the tree.
     var format: Int32 = 0
-    /// Which of the tree's runs its place counts in.
+    /// The index of the run to which `range` refers.
     var run: Int32 = 0
-    /// Of a beginning: the one around it; -1 when there is none.
+    /// For a beginning: the index of the enclosing entry, or -1.
     var enclosing: Int32 = -1
-    /// Whether its bytes are shown elsewhere, as the fields of what they hold.
+    /// Whether its bytes are dissected further, and shown as other fields.
     public var isTakenApart = false
 }
 
 /// A run of bytes that fields were read from.
 public struct ByteRun: Sendable {
-    /// Where bytes come from.
     public enum Origin: Sendable, Hashable {
         /// The frame as it was recorded.
         case frame
         /// The payload of a UDP datagram, or of a TCP segment.
         case datagram
-        /// What a security envelope held.
+        /// The content of a security envelope.
         case decrypted
-        /// What a compressed packet held.
+        /// The content of a compressed packet.
         case decompressed
-        /// A message that was put together from pieces of several packets.
+        /// A message that was reassembled from several packets.
         case reassembled
-        /// A part of another run of the tree: which one, and where it begins in it.
+        /// A part of another run of the tree, with that run's index and the offset in it.
         case part(run: Int, offset: Int)
     }
 
-    /// Where the bytes come from.
     public var origin: Origin
-    /// Its place among all the bytes of the tree.
+    /// Its range in the tree's byte storage.
     var range: Range<Int>
-    /// Where the bytes lay when they were copied; meaningful while the packet is dissected.
+    /// The original address of the bytes; meaningful only while the packet is being dissected.
     var memory: Range<UInt>
 }
 
-/// The entries of a tree, as long as the tree is not filled anew.
+/// The entries of a tree, valid until the tree is refilled.
 public struct FieldNodes: RandomAccessCollection {
     fileprivate let tree: FieldTree
 
@@ -76,42 +73,42 @@ public struct FieldNodes: RandomAccessCollection {
     }
 }
 
-/// The fields of a packet in wire order, as a flat list in which structures have a begin and an end. It is used again from packet to
-/// packet.
+/// The fields of a packet in wire order, as a flat list in which structures have a begin and an end. It is reused for
+/// each packet.
 ///
-/// It owns a copy of the bytes that the fields were read from, so that a tree outlives its packet.
+/// The tree owns a copy of the bytes that the fields were read from, so it can outlive its packet.
 public final class FieldTree: FieldSink {
-    /// The entries. They are nothing but plain bytes.
+    /// The entries are trivial values, without references.
     fileprivate private(set) var entries = ReusedList(filler: FieldNode(kind: .end, name: "", range: ByteRange()))
     /// The innermost entry that has begun and not ended; -1 when there is none.
     private var innermost = -1
-    /// All bytes that fields were read from, one run behind the other.
+    /// The concatenated runs of bytes that fields were read from.
     private var bytes = ReusedList<UInt8>(filler: 0)
     /// The runs that fields were read from, in the order in which they were begun.
     public private(set) var runs: [ByteRun] = []
-    /// The number of the last one, which every field and every packet asks for; -1 when there is none.
+    /// The index of the last run, or -1. Cached, because it is read for every field and packet.
     private var lastRun: Int32 = -1
-    /// How fields are shown. A format may be a function or a table, which is counted at every copy; entries name theirs by number.
+    /// The display formats. A format may hold a reference-counted function or table, so entries refer to theirs by
+    /// index.
     private var formats = ReusedList(filler: FieldFormat.decimal)
 
-    /// Whether the list of all fields is kept; without it there are the selected values only.
+    /// Whether all fields are kept. If not, only the selected values are.
     private var keepsNodes = true
-    /// A line of text says nothing of them.
+    /// The one-line summary does not need them.
     public internal(set) var wantsUnusedEntries = true
-    /// Which fields are wanted by name; their values are kept apart from the list.
+    /// The fields requested by name. Their values are stored separately from the entries.
     private var selection: FieldSelection?
-    /// The values that were found of them.
+    /// The values of the selected fields.
     private(set) var selected = SelectedValues(nil)
-    /// Whether there is one.
     private var hasSelection = false
-    /// What is being read, where it is not copied as a whole.
+    /// The bytes being read, if they are not copied as a whole.
     private var uncopied = UnsafeRawBufferPointer(start: nil, count: 0)
 
-    /// Formats that are nothing but a word, whose numbers are always the same.
+    /// The formats without associated values, which have fixed indices.
     private static let plainFormats: [FieldFormat] = [.decimal, .hexadecimal, .text, .ipAddress, .hardwareAddress, .padding]
     private static let plainFormatCount = 6
 
-    /// The numbers of plain formats.
+    /// The indices of the plain formats.
     enum FormatNumber {
         static let decimal: Int32 = 0
         static let hexadecimal: Int32 = 1
@@ -121,30 +118,28 @@ public final class FieldTree: FieldSink {
         static let padding: Int32 = 5
     }
 
-    /// An empty tree.
     public init() {
         for format in Self.plainFormats { formats.append(format) }
     }
 
-    /// The entry at `index`, in place; valid until the tree is filled anew.
+    /// A pointer to the entry at `index`, valid until the tree is refilled.
     @inline(__always)
     func entry(_ index: Int) -> UnsafePointer<FieldNode> {
         precondition(index >= 0 && index < entries.count)
         return UnsafePointer(entries.base + index)
     }
 
-    /// The first `count` entries, which lie one behind the other; valid until the tree is filled anew.
+    /// A pointer to the first `count` entries, which are contiguous; valid until the tree is refilled.
     @inline(__always)
     func firstEntries(_ count: Int) -> UnsafePointer<FieldNode> {
         precondition(count >= 0 && count <= entries.count)
         return UnsafePointer(entries.base)
     }
 
-    /// The entries.
     @inline(__always)
     public var nodes: FieldNodes { FieldNodes(tree: self) }
 
-    /// Says what is kept of the packets that follow: the list of all fields or not, and those of `selection`.
+    /// Sets whether all fields of the following packets are kept, and which are selected by name.
     func keep(nodes keepsNodes: Bool, _ selection: FieldSelection?) {
         self.keepsNodes = keepsNodes
         hasSelection = selection != nil
@@ -155,7 +150,7 @@ public final class FieldTree: FieldSink {
 
     @inline(__always)
     func removeAll() {
-        // Most packets that are shown as a line leave nothing here.
+        // Most packets leave the tree empty if only their summary is shown.
         if hasSelection || entries.count > 0 || lastRun >= 0 { forget() }
     }
 
@@ -165,13 +160,13 @@ public final class FieldTree: FieldSink {
         entries.truncate(to: 0)
         innermost = -1
         bytes.truncate(to: 0)
-        // One by one: there is seldom more than one, and removing a range takes longer.
+        // There is seldom more than one run, so this is faster than removing a range.
         while runs.popLast() != nil {}
         lastRun = -1
     }
 
-    /// Copies `run` into the tree; the fields that follow are read from it. Bytes of which nothing is said are a part of what is there
-    /// already when they lie in it, the datagram when they are the first ones, and otherwise put together from several packets.
+    /// Copies `run` into the tree as the source of the following fields. Without an `origin`, the first run is the
+    /// datagram, a run within an existing one is a part of it, and any other run is reassembled.
     func beginBytes(_ run: UnsafeRawBufferPointer, _ origin: ByteRun.Origin? = nil) {
         guard keepsNodes else {
             uncopied = run
@@ -185,7 +180,7 @@ public final class FieldTree: FieldSink {
         bytes.append(contentsOf: run)
     }
 
-    /// The innermost run in whose memory `memory` lies.
+    /// The innermost run that contains `memory`.
     private func part(at memory: Range<UInt>) -> ByteRun.Origin? {
         guard !memory.isEmpty else { return nil }
         for index in runs.indices.reversed() where runs[index].memory.contains(memory) {
@@ -194,7 +189,7 @@ public final class FieldTree: FieldSink {
         return nil
     }
 
-    /// The number of the run that the place of the node at `index` counts in.
+    /// The index of the run to which the range of the node at `index` refers.
     public func runIndex(ofNode index: Int) -> Int { Int(nodes[index].run) }
 
     /// Calls `body` with the bytes of a run.
@@ -209,7 +204,7 @@ public final class FieldTree: FieldSink {
         withBytes(ofRun: runIndex(ofNode: index), body)
     }
 
-    /// The bytes that the node at `index` was read from, by their place among all bytes of the tree.
+    /// The range, in the tree's byte storage, of the run that the node at `index` was read from.
     func run(ofNode index: Int) -> Range<Int> { runs[runIndex(ofNode: index)].range }
 
     /// How the field at `index` is shown.
@@ -259,7 +254,7 @@ public final class FieldTree: FieldSink {
     @inline(__always)
     public func wantsField(_ name: StaticString) -> Bool { keepsNodes || selected.mayWant(name) }
 
-    /// What a layout says of a field is known when this is compiled: only its number and its place are handed on.
+    /// The layout's description of a field is known at compile time, so only the number and its range are passed on.
     @inline(__always)
     public func field(_ name: StaticString, _ value: FieldValue, at range: ByteRange, _ format: FieldFormat) {
         let format = number(of: format)
@@ -271,7 +266,7 @@ public final class FieldTree: FieldSink {
         }
     }
 
-    /// What a number is on the wire, in one word.
+    /// The wire format of a number, packed into one word.
     private struct Shape {
         private let word: Int64
 
@@ -287,7 +282,8 @@ public final class FieldTree: FieldSink {
         func value(_ number: UInt64) -> FieldValue { isSigned ? .signed(Int64(bitPattern: number)) : .unsigned(number) }
     }
 
-    /// Whether an entry is all that has to be kept, and there is room for it. Then nothing is called, and no register has to be saved.
+    /// Whether it suffices to append an entry, and there is room for it. This path makes no call, and saves no
+    /// register.
     @inline(__always)
     private var onlyAppends: Bool { keepsNodes && !hasSelection && entries.hasRoom }
 
@@ -310,7 +306,7 @@ public final class FieldTree: FieldSink {
         if keepsNodes { append(.field(.bytes(bytes)), name, range, format: format) }
     }
 
-    /// Keeps a value if it is wanted, and its bytes where they are not kept with all others.
+    /// Stores a value if it is selected, along with its bytes unless the tree already has them.
     private func select(_ value: FieldValue, called name: StaticString, width: Int, _ format: Int32) {
         guard let field = selected.field(name) else { return }
         switch value {
@@ -349,16 +345,16 @@ public final class FieldTree: FieldSink {
         guard keepsNodes else { return }
         append(.end, "", ByteRange(start: offset, count: 0))
         guard innermost >= 0 else { return }
-        // What is innermost was appended, and entries go all at once.
+        // The index is valid, because the innermost entry was appended and entries are only removed all at once.
         let start = entries.base + innermost
         start.pointee.range.count = max(0, offset - start.pointee.range.start)
         innermost = Int(start.pointee.enclosing)
     }
 
-    /// Whether the protocol, structure or list with `number` is selected and there.
+    /// Whether the protocol, structure or list with `number` is selected and present.
     func hasSelected(_ number: Int32) -> Bool { selected.firstPlace(of: number) >= 0 }
 
-    /// Hands every value of the selected field with `number` to `body`, until `body` wants no more.
+    /// Passes each value of the selected field with `number` to `body`, until `body` returns false.
     @inline(__always)
     func forEachSelected(_ number: Int32, _ body: (FieldDatum, FieldReader.Style) -> Bool) {
         var place = selected.firstPlace(of: number)
@@ -386,7 +382,7 @@ public final class FieldTree: FieldSink {
         }
     }
 
-    /// Marks the last field: what it holds is shown taken apart.
+    /// Marks the last field as dissected further.
     func takeApartLastField() {
         for index in nodes.indices.reversed() {
             guard case .field = entries.base[index].kind else { continue }
@@ -402,7 +398,7 @@ public final class FieldTree: FieldSink {
         }
     }
 
-    /// The first field called `name` at or behind the node `start`.
+    /// The first field called `name` at or after the node `start`.
     func firstField(_ name: StaticString, from start: Int = 0) -> (value: FieldValue, format: FieldFormat)? {
         for index in nodes[start...].indices {
             if case .field(let value) = nodes[index].kind, nodes[index].name.isEqual(to: name) { return (value, format(ofNode: index)) }
@@ -420,14 +416,14 @@ extension FieldTree: HeaderSink {
 extension StaticString {
     @inline(__always)
     package func isEqual(to other: StaticString) -> Bool {
-        // There is a NUL behind the last letter: an empty name has a first byte too.
+        // The string is NUL-terminated, so even an empty name has a first byte.
         utf8CodeUnitCount == other.utf8CodeUnitCount && utf8Start[0] == other.utf8Start[0]
             && (utf8Start == other.utf8Start || memcmp(utf8Start, other.utf8Start, utf8CodeUnitCount) == 0)
     }
 }
 
 extension TextBuffer {
-    /// A field's number with its meaning: the label, the names of the flags, or the number.
+    /// Appends the meaning of a field's number: its label, the names of its flags, or else the number.
     mutating func append(meaningOf number: UInt64, _ format: FieldFormat) {
         switch format {
         case .labelled(let label):

@@ -2,7 +2,7 @@ import Captures
 import WireFormat
 
 extension TextBuffer {
-    /// What a message of ICMP says, on one line, and which packet it is about.
+    /// Appends a one-line summary of an ICMP message and of the packet that caused it.
     mutating func append(_ message: ICMPMessage) {
         if let name = message.name {
             append(name)

@@ -5,7 +5,7 @@ import CBzip2
 final class PacemakerInflater {
     enum Outcome {
         case text([UInt8])
-        /// It exceeds a limit, which the text names.
+        /// The message exceeds a limit, which the text names.
         case skipped(StaticString)
         case damaged
     }
@@ -19,7 +19,7 @@ final class PacemakerInflater {
 
     private var credit = creditLimit
 
-    /// The `size` bytes that `compressed` stands for.
+    /// Decompresses `compressed` to `size` bytes.
     func inflate(_ compressed: UnsafeRawBufferPointer, size: Int) -> Outcome {
         guard size <= Self.sizeLimit else { return .skipped("XML of more than 8 MiB is not decompressed") }
         guard size > 0, let source = compressed.baseAddress, let sourceCount = UInt32(exactly: compressed.count) else { return .damaged }

@@ -3,7 +3,8 @@ import TotemWire
 import WireFormat
 
 extension TextBuffer {
-    /// Attributes that say what a message of Pacemaker is about, in the order in which they are told: what is to be done, and to whom.
+    /// The attributes that summarise a Pacemaker message, in the order in which they are shown: the operation, and its
+    /// target.
     private static let attributes: [StaticString] = [
         " crm_task=\"", " cib_op=\"", " cib_section=\"", " st_op=\"", " st_target=\"", " st_device_action=\"", " st_delegate=\"",
         " task=\"",
@@ -13,7 +14,7 @@ extension TextBuffer {
     /// How much of the XML is searched for them: the most that Pacemaker sends uncompressed.
     private static let searchedBytes = 128 << 10
 
-    /// Who says what to whom.
+    /// Appends a one-line summary with the sender, the recipient and the message.
     mutating func append(_ message: PacemakerMessage) {
         append("Pacemaker: ")
         message.sender.name.withUnsafeBytes { append(foreign: $0) }

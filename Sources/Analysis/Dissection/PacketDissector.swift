@@ -3,8 +3,8 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// Says what packets mean, one after the other in the order of the file. It remembers what later packets refer to: conversations,
-/// rings, and messages of which parts came. All of that is bounded.
+/// Dissects packets one at a time, in file order. It keeps a bounded amount of state for later packets: conversations,
+/// rings and partial messages.
 public struct PacketDissector {
     private var decapsulator = Decapsulator()
     private var cman = CmanDissector()
@@ -17,17 +17,17 @@ public struct PacketDissector {
 
     private let source: (any PacketSource)?
 
-    /// A dissector that has seen nothing. It asks `source` for the names of the packets' files and interfaces, and tries `keys` on what is
-    /// encrypted; the empty key it tries unasked. Of messages above totempg it knows those of `layouts`.
+    /// `source` supplies the names of files and interfaces. `keys` are tried on encrypted packets, and the empty key
+    /// always is. `layouts` defines the known messages above totempg.
     public init(source: (any PacketSource)? = nil, keys: [SecurityKey] = [], layouts: CarriedMessageLayouts = .standard) {
         self.source = source
         totem = TotemDissector(keys: keys, layouts: layouts)
     }
 
-    /// What of packets is looked at.
+    /// The parts of each packet to dissect.
     public var interest = Interest.everything { didSet { settle() } }
-    /// Fields whose values results keep by name. What of packets they need is looked at too; without the interest in all fields, results
-    /// have these alone.
+    /// The fields whose values a result stores by name. The parts of a packet that they need are dissected too. Unless
+    /// `interest` includes all fields, a result has only these.
     public var selection: FieldSelection? { didSet { settle() } }
     /// Whether results have the frame's bytes and the fields of its headers too (`Dissection.headers`).
     public var keepsFrames = false { didSet { settle() } }
@@ -54,7 +54,7 @@ public struct PacketDissector {
         } else {
             dissectOther(packet, into: result)
         }
-        // Whatever else seems wrong with a cut packet follows from the cut, which is its first problem.
+        // In a truncated packet, the truncation is the first problem and causes all others.
         if result.problems.count > 1, result.isCut { result.problems.keepFirst() }
         if !result.isTakenApart { Self.appendUnclaimed(packet, decapsulator, into: result) }
     }
@@ -65,7 +65,7 @@ public struct PacketDissector {
         FrameHeaders.dissect(packet, result.content, into: result.headers)
     }
 
-    /// All but a datagram that came whole.
+    /// Dissects anything but an unfragmented datagram.
     @inline(never)
     private mutating func dissectOther(_ packet: CapturedPacket, into result: Dissection) {
         switch result.content.kind {
@@ -118,7 +118,7 @@ public struct PacketDissector {
         result.detail.append(" bytes")
     }
 
-    /// Finds out whether the datagram stands in the recording already.
+    /// Checks whether the capture already contains this datagram.
     @inline(always)
     private mutating func noteRecording(of payload: UnsafeRawBufferPointer, into result: Dissection) {
         guard let earlier = recorded.earlier(result, payload) else { return }
@@ -137,7 +137,7 @@ public struct PacketDissector {
         }
     }
 
-    /// What is wrong with the headers below cluster protocols, or remarkable about them.
+    /// Reports problems and notes for the headers below the cluster protocols.
     @inline(always)
     private func noteHeaders(of result: Dissection) {
         if result.commentList != nil { Self.noteComments(of: result) }
@@ -162,7 +162,7 @@ public struct PacketDissector {
         result.problems.add { $0.append(problem.description) }
     }
 
-    /// Shows what no protocol claims.
+    /// Adds the bytes that no protocol claims.
     @inline(never)
     private static func appendUnclaimed(_ packet: CapturedPacket, _ decapsulator: Decapsulator, into result: Dissection) {
         if result.content.kind == .datagram || result.content.kind == .segment {
@@ -172,7 +172,7 @@ public struct PacketDissector {
         }
     }
 
-    /// Asks for names, because a packet comes from where none came before.
+    /// Updates the names after a packet has arrived from a new file or interface.
     @inline(never)
     private static func nameOrigin(of result: Dissection, by source: (any PacketSource)?) {
         guard let source else { return }
@@ -193,6 +193,6 @@ public struct PacketDissector {
         result.ownNodes = result.tree.nodes.count
     }
 
-    /// What bytes are called that no protocol claims, as tshark does.
+    /// The protocol name for unclaimed bytes, as in tshark.
     static let dataProtocol: StaticString = "data"
 }

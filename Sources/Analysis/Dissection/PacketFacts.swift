@@ -1,22 +1,22 @@
 import CmanWire
 import TotemWire
 
-/// What a packet says of rings, links and members, as numbers: for those who follow a cluster over time. It is filled where
-/// `Interest.facts` asks for it; what the packet's message does not have keeps its zero.
+/// Numeric data about rings, links and members, for code that follows a cluster over time. It is filled only with
+/// `Interest.facts`. Properties that the message lacks stay zero.
 public struct PacketFacts: Sendable {
-    /// What a packet is another copy of, sent or received again.
+    /// The way in which a packet repeats an earlier one.
     public enum Repetition: Sendable, Hashable {
-        /// A token that its sender sends again, because the next one did not come.
+        /// A token that is retransmitted because the next one did not arrive.
         case token
-        /// A message that is sent again, because somebody lacks it.
+        /// A message that is retransmitted because a member lacks it.
         case retransmission
-        /// The same for another receiver, over another ring or another link.
+        /// A copy for another receiver, or over another ring or link.
         case copy
         /// A message of an old ring, inside a new one.
         case recovery
     }
 
-    /// Which packet it repeats: how, and the number of its frame.
+    /// The kind of repetition, and the frame number of the original.
     public internal(set) var repetition: (kind: Repetition, frame: Int)?
 
     // MARK: Totem
@@ -25,17 +25,18 @@ public struct PacketFacts: Sendable {
     public internal(set) var sequence: UInt32 = 0
     /// Token, commit token: number of this hop.
     public internal(set) var tokenSequence: UInt32 = 0
-    /// Token: everybody has every message up to this one.
+    /// Token: all members have received every message up to this one.
     public internal(set) var allReceivedUpTo: UInt32 = 0
-    /// Token: who lacks the next one; 0 when nobody does. In 2005 an IPv4 address as a number.
+    /// Token: the node that lacks the next message; 0 if none does. In 2005, an IPv4 address as a number.
     public internal(set) var loweredBy: UInt32 = 0
-    /// Token: the messages that members ask for.
+    /// Token: the messages whose retransmission is requested.
     public internal(set) var requested: [UInt32] = []
-    /// Join: everyone the sender knows of. Commit token: the members of the new ring. Node ids, in 2005 IPv4 addresses as numbers.
+    /// Join: all processors that the sender knows. Commit token: the members of the new ring. Node ids, or in 2005 IPv4
+    /// addresses as numbers.
     public internal(set) var processors: [UInt32] = []
-    /// Join: those of them that it holds to have failed.
+    /// Join: the processors that the sender considers failed.
     public internal(set) var failed: [UInt32] = []
-    /// Join: whether the sender goes in an orderly way.
+    /// Join: whether the sender is leaving cleanly.
     public internal(set) var isLeave = false
     /// Mcast: whether it carries a message of an old ring.
     public internal(set) var recovers = false
@@ -44,15 +45,14 @@ public struct PacketFacts: Sendable {
 
     /// Ping, pong, probe: number of the link.
     public internal(set) var link: UInt8 = 0
-    /// Ping and pong: the clock of the one who pinged, by which a pong is known to belong to its ping.
+    /// Ping and pong: the timestamp of the ping, which matches a pong to its ping.
     public internal(set) var pingTime: UInt64 = 0
 
     // MARK: legacy cman
 
-    /// The packet.
     public internal(set) var cman: CmanPacket?
 
-    /// Forgets everything; lists keep their memory.
+    /// Resets all properties. Lists keep their capacity.
     mutating func removeAll() {
         repetition = nil
         (sequence, tokenSequence, allReceivedUpTo, loweredBy) = (0, 0, 0, 0)
@@ -89,7 +89,7 @@ public struct PacketFacts: Sendable {
 }
 
 extension Dissection {
-    /// Keeps that the packet is another copy of that in `frame`, where somebody asks for facts.
+    /// Records that the packet repeats the one in `frame`, if facts are requested.
     func note(_ kind: PacketFacts.Repetition, of frame: Int) {
         if interest.contains(.facts) { facts.repetition = (kind, frame) }
     }

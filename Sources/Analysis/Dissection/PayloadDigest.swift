@@ -1,18 +1,17 @@
-/// Numbers by which payloads are told apart. They are different in every run, so that nobody can prepare payloads that have the same.
+/// Hashes payloads. The seeds are random for each run, so an attacker cannot prepare collisions.
 struct PayloadDigest: Sendable {
     private let seeds = (UInt64.random(in: .min ... .max), UInt64.random(in: .min ... .max), UInt64.random(in: .min ... .max))
 
-    /// The number of `bytes`.
     func digest(of bytes: UnsafeRawBufferPointer) -> UInt64 { digest(of: bytes, with: 0, 0, 0) }
 
-    /// The number of `bytes` together with three words.
+    /// The hash of `bytes` and three further words.
     @inline(__always)
     func digest(of bytes: UnsafeRawBufferPointer, with first: UInt64, _ second: UInt64, _ third: UInt64) -> UInt64 {
-        // Two at once, because each step waits for the one before.
+        // Two independent lanes, because each step depends on the previous one.
         var left = Self.mix(first ^ seeds.0, second ^ seeds.1)
         var right = Self.mix(third ^ seeds.1, UInt64(bytes.count) ^ seeds.2)
         if var place = bytes.baseAddress, bytes.count >= 32 {
-            // The last 32 bytes, some of which may be taken twice.
+            // The last 32 bytes may overlap the previous block.
             let last = place + (bytes.count &- 32)
             while place < last {
                 take(place, &left, &right)
@@ -25,7 +24,7 @@ struct PayloadDigest: Sendable {
         return Self.mix(left ^ seeds.2, right ^ seeds.0)
     }
 
-    /// 32 bytes at `place`, which are there.
+    /// Mixes in the 32 bytes at `place`, which must be readable.
     @inline(__always)
     private func take(_ place: UnsafeRawPointer, _ left: inout UInt64, _ right: inout UInt64) {
         let words = place.loadUnaligned(as: (UInt64, UInt64, UInt64, UInt64).self)
@@ -33,7 +32,7 @@ struct PayloadDigest: Sendable {
         right = Self.mix(words.2 ^ right, words.3 ^ seeds.1)
     }
 
-    /// Fewer than 32 bytes.
+    /// Mixes in fewer than 32 bytes.
     @inline(never)
     private func takingShort(_ bytes: UnsafeRawBufferPointer, _ start: UInt64) -> UInt64 {
         var state = start
@@ -50,7 +49,7 @@ struct PayloadDigest: Sendable {
         return Self.mix(rest ^ state, seeds.1)
     }
 
-    /// Both halves of the product.
+    /// Combines both halves of the full product.
     @inline(__always)
     private static func mix(_ left: UInt64, _ right: UInt64) -> UInt64 {
         let (high, low) = left.multipliedFullWidth(by: right)

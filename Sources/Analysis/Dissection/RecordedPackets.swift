@@ -1,32 +1,34 @@
 import Captures
 import WireFormat
 
-/// Another frame that holds the very same packet.
+/// An earlier frame that holds the same packet.
 public struct EarlierRecording: Sendable, Hashable {
     /// The number of that frame.
     public var frame: Int
-    /// Which of the recording's inputs it is from.
+    /// The index of that frame's input.
     public var input: Int
-    /// How much later this one was recorded, in nanoseconds; less than zero where the clocks of two hosts disagree.
+    /// How much later the current frame was captured, in nanoseconds. It can be negative if the clocks of two hosts
+    /// disagree.
     public var delay: Int64
 }
 
-/// The datagrams that were recorded last. A packet stands in a recording twice when it was taken on two interfaces of a host (`-i any`), or
-/// by two hosts whose files are merged. That is no retransmission: what is sent again is a packet of its own.
+/// The most recently captured datagrams. A packet appears twice if it was captured on two interfaces of a host (`-i
+/// any`), or on two hosts whose files are merged. Such a duplicate is not a retransmission, which is a packet of its
+/// own.
 ///
-/// Senders number their IPv4 packets, so that addresses, number and bytes tell a packet. Where there is no number (IPv6, and knet, which
-/// forbids fragments) bytes that cannot come again do the same, and of others only time tells.
+/// Addresses, IPv4 identification and payload identify a packet. Without an identification (IPv6, and knet, which
+/// forbids fragmentation), a payload that cannot recur identifies it too. Other packets are distinguished only by time.
 struct RecordedPackets {
     private struct Entry {
         var digest: UInt64 = 0
         var frame = 0
         var time: Int64 = 0
         var input: UInt32 = 0
-        /// How many entries before it the one before it in its chain stands; more than there are when it is the first.
+        /// The distance back to the previous entry of its chain. For the first entry, it exceeds the size of the table.
         var link: UInt32 = 0
     }
 
-    /// The entries that have one place, latest first.
+    /// The entries of one hash bucket, latest first.
     private struct Chain {
         private var word: UInt32 = 0
 
@@ -37,24 +39,27 @@ struct RecordedPackets {
             word = UInt32(truncatingIfNeeded: latest) << 8 | marks
         }
 
-        /// One of eight bits for each of its entries, and for some that it had: most packets are known to be new without a look at any.
+        /// An eight-bit Bloom filter of its current and some former entries. It shows most packets to be new without
+        /// reading any entry.
         var marks: UInt32 { word & 0xFF }
 
         /// The bit of an entry.
         static func mark(of digest: UInt64) -> UInt32 { 1 &<< UInt32(truncatingIfNeeded: digest >> 61) }
 
-        /// How many entries before the one with the number `next` its latest stands. After 2²⁴ entries without one of its own it leads to
-        /// those of another chain, whose digests do not fit.
+        /// The distance from the entry with the number `next` back to this chain's latest. After 2²⁴ entries of other
+        /// chains, it wraps and leads into another chain, whose digests do not match.
         func age(at next: Int) -> Int { (next &- Int(word >> 8)) & 0xFF_FFFF }
     }
 
     private static let entryCount = 16_384
     private static let chainCount = 32_768
-    /// How many entries of a chain are looked at before the senders' numbers count as useless.
+    /// The number of entries searched in a chain before IP identifications are abandoned as bucket keys.
     private static let longestSearch = 32
-    /// How far apart two recordings of a packet can be, in nanoseconds: what clocks of hosts differ by. Numbers of packets come again later.
+    /// The maximum time between two captures of one packet, in nanoseconds, which allows for clock skew between hosts.
+    /// IP identifications recur after longer times.
     private static let longestDelay: Int64 = 60_000_000_000
-    /// The same for packets that only time tells apart. A token is sent again after 30 ms at the earliest (docs/protocol/totem-ring.md).
+    /// The limit for packets that only time distinguishes. A token is retransmitted after 30 ms at the earliest
+    /// (docs/protocol/totem-ring.md).
     private static let longestDelayOfUnnumbered: Int64 = 5_000_000
 
     private let identity = PacketIdentity()
@@ -62,13 +67,13 @@ struct RecordedPackets {
     /// The running numbers of the first entry and of the next one. Empty chains are too old from the start.
     private static let first = entryCount + 1
     private var next = first
-    /// Whether a numbered packet has its chain by that number. Those of a sender are side by side then, in memory that the processor has at
-    /// hand, which saves a tenth of a packet's time; but a sender can put all into one.
+    /// Whether the IP identification selects a packet's chain. A sender's chains are then adjacent in the CPU cache,
+    /// which saves a tenth of the time per packet. However, a sender can force all packets into one chain.
     private var trustsNumbers = true
 
-    /// Both in one object, so that a packet asks once whether a copy of the dissector has them too.
+    /// One object holds both tables, so that each packet needs only one copy-on-write check.
     private final class Tables {
-        /// In the order of the packets, round and round: places all over the memory would each have to be waited for.
+        /// A ring buffer in packet order, because scattered entries would each cost a cache miss.
         let entries = UnsafeMutablePointer<Entry>.allocate(capacity: entryCount)
         let chains = UnsafeMutablePointer<Chain>.allocate(capacity: chainCount)
 
@@ -89,14 +94,14 @@ struct RecordedPackets {
         }
     }
 
-    /// The frame that had the same datagram before; nil when it is new, and then it is remembered.
+    /// The earlier frame with the same datagram. Remembers a new datagram, and returns nil for it.
     @inline(always)
     mutating func earlier(_ packet: Dissection, _ payload: UnsafeRawBufferPointer) -> EarlierRecording? {
         if !isKnownUniquelyReferenced(&tables) { tables = Tables(copying: tables) }
         guard packet.content.source != nil, !payload.isEmpty else { return nil }
         let digest = identity.digest(of: packet.content, payload)
         var chain = chain(of: packet.content, digest)
-        // Of one that was sent again only the latest counts: a later recording is one of that.
+        // If a packet was retransmitted, a later duplicate belongs to the latest transmission.
         var search = latest(with: digest, in: chain)
         if _slowPath(search.isTooLong) {
             chainByDigests()
@@ -152,7 +157,7 @@ struct RecordedPackets {
         next &+= 1
     }
 
-    /// From now on every packet has its chain by its digest, which no sender can foresee.
+    /// Switches to selecting chains by digest, which no sender can predict.
     @inline(never)
     private mutating func chainByDigests() {
         trustsNumbers = false

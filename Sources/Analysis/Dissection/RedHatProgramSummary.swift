@@ -1,10 +1,10 @@
 import TotemWire
 import WireFormat
 
-// What the programs of Red Hat's cluster suite say, on one line.
+// One-line summaries for the programs of Red Hat's cluster suite.
 
 extension TextBuffer {
-    /// Whose group has stopped or started, and for what.
+    /// The group that has stopped or started, and the reason.
     mutating func append(_ notice: GroupdNotice) {
         append("groupd: ")
         if notice.type == GroupdNotice.Kind.globalID.rawValue {
@@ -22,7 +22,7 @@ extension TextBuffer {
         append(notice.nodeID)
     }
 
-    /// What is to be done with which service, and the answer where it is none of success.
+    /// The operation and its service, and the result unless it is success.
     mutating func append(_ request: RgmanagerRequest) {
         append("rgmanager: ")
         append(meaningOf: UInt64(request.action), .labelled(RgmanagerRequest.actionLabel))

@@ -1,13 +1,13 @@
-/// Elements that are added one by one and forgotten all at once; their memory is used again. A place that was used before is overwritten,
-/// and nobody else can hold the memory, so that adding an element to plain bytes is storing them.
+/// A list that is filled one element at a time and cleared all at once, and that reuses its memory. The storage is
+/// never shared and old slots are overwritten, so appending a trivial element is a plain store.
 struct ReusedList<Element>: ~Copyable {
-    /// The elements, of which the first `count` are there.
+    /// The storage, of which the first `count` elements are valid.
     private(set) var base: UnsafeMutablePointer<Element>
     private(set) var count = 0
     private var capacity = 64
     private let filler: Element
 
-    /// An empty list. Memory that no element has taken yet holds `filler`.
+    /// Creates an empty list. Unused slots hold `filler`.
     init(filler: Element) {
         self.filler = filler
         base = .allocate(capacity: capacity)
@@ -42,14 +42,13 @@ struct ReusedList<Element>: ~Copyable {
         count &+= 1
     }
 
-    /// Forgets everything behind the first `count` elements.
+    /// Removes everything after the first `count` elements.
     @inline(__always)
     mutating func truncate(to count: Int) {
         assert(count <= self.count)
         self.count = count
     }
 
-    /// Takes the last element away; nil when there is none.
     @inline(__always)
     mutating func popLast() -> Element? {
         guard count > 0 else { return nil }

@@ -2,12 +2,11 @@ import Captures
 import CmanWire
 import WireFormat
 
-/// Takes SCTP packets apart, and the records of the kernel DLM in them. The DLM sends whole records in each message
-/// (docs/protocol/cman-services.md#sctp), so that a record appears in the frame that completes its message.
+/// Dissects SCTP packets and the kernel DLM records in them. Each message holds complete records
+/// (docs/protocol/cman-services.md#sctp), so a record appears in the frame that completes its message.
 struct SCTPDissector {
     private var messages = SCTPMessages()
 
-    /// Says in `result` what the packet `bytes` means.
     mutating func dissect(_ bytes: UnsafeRawBufferPointer, into result: Dissection) {
         let packet = Self.read(bytes, into: result)
         let data = packet.chunks.filter(\.isData)
@@ -45,7 +44,7 @@ struct SCTPDissector {
         do throws(WireError) {
             try packet.visit(&dissector)
         } catch {
-            // That the capture cut the frame has been said.
+            // The truncation of the frame has already been reported.
             if !result.isCut { result.problems.add { $0.append(error.description) } }
         }
         result.tree.endProtocol(at: dissector.offset)
@@ -59,7 +58,7 @@ struct SCTPDissector {
             || data.contains { $0.begins && $0.value.withUnsafeBytes(DLMDissector.beginsWithVersion) }
     }
 
-    /// Adds the records of `message` to what the packet carries; false if some of its bytes belong to none.
+    /// Adds the records of `message` to the packet's carried messages. Returns false if some bytes belong to no record.
     private static func takeRecords(of message: UnsafeRawBufferPointer, into result: Dissection) -> Bool {
         var rest = message
         while !rest.isEmpty {

@@ -1,9 +1,8 @@
-/// Names of protocols, outermost first, stored in line, so that a packet's are kept without memory of their own. No packet has more than
-/// an envelope, knet, Totem, process groups and one above them.
+/// Protocol names, outermost first, stored inline to avoid an allocation per packet. No packet has more than an
+/// envelope, knet, Totem, process groups and one protocol above them.
 public struct ProtocolNames: RandomAccessCollection, Sendable {
     private static let limit = 8
     private var names = InlineArray<8, StaticString>(repeating: "")
-    /// How many there are.
     public private(set) var endIndex = 0
 
     public var startIndex: Int { 0 }
@@ -23,22 +22,20 @@ public struct ProtocolNames: RandomAccessCollection, Sendable {
     }
 }
 
-/// Some dialects in an order, none of them twice, stored in line.
+/// An ordered list of distinct dialects, stored inline.
 public struct DialectSequence: RandomAccessCollection, Sendable, Equatable {
     /// Four bits each, the first one lowest; there are ten dialects.
     private var packed: UInt64 = 0
-    /// How many there are.
     public private(set) var endIndex = 0
 
     public var startIndex: Int { 0 }
 
     public subscript(index: Int) -> Dialect {
         precondition(index >= 0 && index < endIndex)
-        // Nothing but dialects is put in.
+        // Only valid dialects are stored, so the fallback is never used.
         return Dialect(rawValue: UInt8(truncatingIfNeeded: packed >> UInt64(4 * index) & 15)) ?? .cman2a
     }
 
-    /// Adds one behind the others.
     @inline(__always)
     mutating func append(_ dialect: Dialect) {
         assert(endIndex < Dialect.allCases.count)

@@ -1,15 +1,14 @@
 import WireFormat
 
-/// Text that is built piece by piece and thrown away as a whole. Building reuses the same memory, so that a renderer allocates nothing
-/// per packet.
+/// A text buffer that is filled incrementally and cleared as a whole. It reuses its memory, so a renderer allocates
+/// nothing per packet.
 public struct TextBuffer: Sendable {
-    /// Memory of the text and room for more of it.
+    /// The text, followed by spare capacity.
     private var storage: [UInt8] = []
     /// Number of bytes of UTF-8.
     public private(set) var count = 0
     private let digits = DigitTable.shared
 
-    /// An empty text.
     public init() {}
 
     /// The text as UTF-8.
@@ -25,12 +24,12 @@ public struct TextBuffer: Sendable {
         count = 0
     }
 
-    /// Takes the last byte away.
+    /// Removes the last byte.
     mutating func removeLast() {
         count -= 1
     }
 
-    /// Takes everything behind the first `count` bytes away.
+    /// Removes everything after the first `count` bytes.
     mutating func truncate(to count: Int) {
         self.count = min(count, self.count)
     }
@@ -40,7 +39,7 @@ public struct TextBuffer: Sendable {
         storage.append(contentsOf: repeatElement(0, count: max(count + room, 2 * storage.count, 256) - storage.count))
     }
 
-    /// Makes room for `room` bytes and calls `write` with it, which says how many it wrote.
+    /// Reserves `room` bytes and passes them to `write`, which returns the number that it wrote.
     @inline(__always)
     private mutating func extend(_ room: Int, _ write: (UnsafeMutablePointer<UInt8>) -> Int) {
         if storage.count &- count < room { grow(by: room) }
@@ -74,7 +73,7 @@ public struct TextBuffer: Sendable {
         append(UnsafeRawBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
 
-    // A literal would be a String rather than a StaticString by default, which is built anew every time.
+    // Disfavoured so that a literal becomes a StaticString, and not a String that is constructed on every call.
     @_disfavoredOverload
     package mutating func append(_ text: String) {
         append(bytes: text.utf8)
@@ -89,7 +88,7 @@ public struct TextBuffer: Sendable {
 
     // MARK: Room for many pieces at once
 
-    /// Makes room for `room` bytes, which `body` writes as far as it needs them.
+    /// Reserves `room` bytes, of which `body` writes as many as it needs.
     @inline(__always)
     mutating func write(atMost room: Int, _ body: (inout TextWriter) -> Void) {
         let digits = digits
@@ -106,7 +105,7 @@ public struct TextBuffer: Sendable {
         other.withBytes { append($0) }
     }
 
-    /// Calls `body` with the text where it lies.
+    /// Calls `body` with the text, without copying it.
     @inline(__always)
     package borrowing func withBytes(_ body: (UnsafeRawBufferPointer) -> Void) {
         let count = count
@@ -120,7 +119,7 @@ public struct TextBuffer: Sendable {
         append("", number)
     }
 
-    /// A constant text, and a number behind it.
+    /// Appends a constant text, followed by a number.
     @inline(__always)
     mutating func append(_ label: StaticString, _ number: some BinaryInteger) {
         let (isNegative, magnitude) = (number < 0, UInt64(number.magnitude))
@@ -145,7 +144,7 @@ public struct TextBuffer: Sendable {
         withUnsafeBytes(of: byte) { append(hexadecimal: $0) }
     }
 
-    /// Two hexadecimal digits a byte.
+    /// Two hexadecimal digits per byte.
     mutating func append(hexadecimal run: UnsafeRawBufferPointer) {
         write(atMost: 2 * run.count) { $0.append(hexadecimalOf: run) }
     }
@@ -185,8 +184,8 @@ public struct TextBuffer: Sendable {
 
     // MARK: Foreign text
 
-    /// Text of a protocol, which may hold anything: as it is when it is UTF-8 without control and format characters, otherwise with
-    /// `\xNN` for every byte that is not printable ASCII, and `\\` for a backslash.
+    /// Appends untrusted text from a packet. UTF-8 without control and format characters is copied unchanged. In any
+    /// other text, every byte that is not printable ASCII becomes `\xNN`, and a backslash becomes `\\`.
     package mutating func append(foreign text: UnsafeRawBufferPointer) {
         guard !isPlain(text) else { return append(text) }
         for byte in text {
@@ -200,7 +199,7 @@ public struct TextBuffer: Sendable {
         }
     }
 
-    /// The same for a name or comment from a file.
+    /// Appends an untrusted name or comment from a file, with the same escapes.
     mutating func append(foreign text: consuming String) {
         text.withUTF8 { append(foreign: UnsafeRawBufferPointer($0)) }
     }
@@ -214,7 +213,8 @@ public struct TextBuffer: Sendable {
         return ascii || Self.isPrintable(text)
     }
 
-    /// Whether `text` is UTF-8 that a terminal only shows. The format characters include those that change the direction of text.
+    /// Whether `text` is UTF-8 that a terminal displays without side effects. The format characters include those that
+    /// change the direction of text.
     @inline(never)
     private static func isPrintable(_ text: UnsafeRawBufferPointer) -> Bool {
         guard let string = String(validating: text, as: UTF8.self) else { return false }
@@ -229,7 +229,7 @@ public struct TextBuffer: Sendable {
 
     // MARK: JSON
 
-    /// A JSON string with everything that JSON wants escaped. `text` is UTF-8.
+    /// Appends an escaped JSON string. `text` is UTF-8.
     mutating func append(quoted text: some Collection<UInt8>) {
         let isContiguous: Void? = text.withContiguousStorageIfAvailable { append(quoted: UnsafeRawBufferPointer($0)) }
         if isContiguous == nil {
@@ -251,8 +251,8 @@ public struct TextBuffer: Sendable {
 
     /// Whether a byte below 0x20, a quote or a backslash is in `text`.
     private static func needsEscapes(_ text: UnsafeRawBufferPointer) -> Bool {
-        // Eight bytes at once. A byte is below a small `limit` when taking it away sets the upper bit that the byte itself has not; bytes
-        // behind the first such one may be marked too, which does not matter.
+        // Tests eight bytes at once. A byte is below a small `limit` if subtracting the limit sets its upper bit, which
+        // was clear before. Bytes after the first match may be marked too, which does not matter.
         @inline(always)
         func marks(at place: Int) -> UInt64 {
             let ones: UInt64 = 0x0101_0101_0101_0101
@@ -262,7 +262,7 @@ public struct TextBuffer: Sendable {
             return ((word &- (ones &* 0x20)) | (quotes &- ones) | (backslashes &- ones)) & ~word
         }
         guard text.count >= 8 else { return text.contains { $0 < 0x20 || $0 == UInt8(ascii: "\"") || $0 == UInt8(ascii: "\\") } }
-        // The last eight, some of which may be looked at twice.
+        // The last eight bytes may overlap the previous word.
         var found = marks(at: text.count &- 8)
         for word in 0..<text.count / 8 { found |= marks(at: 8 &* word) }
         return found & 0x8080_8080_8080_8080 != 0
@@ -292,18 +292,15 @@ public struct TextBuffer: Sendable {
     }
 }
 
-/// Texts that are built and thrown away together.
+/// A list of texts that share one buffer and are cleared together.
 public struct TextList: Sendable {
     private var buffer = TextBuffer()
-    /// Where each ends; what stands behind the first `count` is of earlier texts.
+    /// The end offset of each text. Entries after the first `count` are stale.
     private var ends: [Int] = []
-    /// Number of texts.
     public private(set) var count = 0
 
-    /// An empty list.
     public init() {}
 
-    /// Whether there is none.
     public var isEmpty: Bool { count == 0 }
 
     mutating func removeAll() {
@@ -349,7 +346,7 @@ public struct TextList: Sendable {
         return buffer.bytes[(index == 0 ? 0 : ends[index - 1])..<ends[index]]
     }
 
-    /// Calls `body` with the text at `index` where it lies.
+    /// Calls `body` with the text at `index`, without copying it.
     @inline(__always)
     borrowing func withBytes(at index: Int, _ body: (UnsafeRawBufferPointer) -> Void) {
         let range = (index == 0 ? 0 : ends[index - 1])..<ends[index]

@@ -2,24 +2,22 @@ import Captures
 import TotemWire
 import WireFormat
 
-/// Writes text into room that `TextBuffer.write(atMost:)` made for it. It does not look whether there is room left: whoever writes says
-/// before how much it is at most, from the greatest lengths of numbers and names. Debug builds look.
+/// Writes text into the room that `TextBuffer.write(atMost:)` has reserved. Only debug builds check bounds, so the
+/// caller must compute the room from the maximum lengths of numbers and names.
 struct TextWriter {
     /// Where the next byte goes.
     private(set) var place: UnsafeMutablePointer<UInt8>
-    /// Behind the last byte of the room.
+    /// The end of the reserved room.
     private let end: UnsafeMutablePointer<UInt8>
     private let table: DigitTable
 
-    /// Greatest lengths of what can be written.
+    /// The maximum lengths of formatted values.
     enum Limit {
         /// A number of 64 bits with its sign.
         static let number = 20
         /// A time or duration: sign, seconds, point, nine decimals.
         static let seconds = 31
-        /// A ring.
         static let ring = 32
-        /// An IP address.
         static let address = IPAddress.textLimit
         /// A protocol, dialect or message of Totem; longer names go through `TextBuffer.append`.
         static let name = 64
@@ -37,7 +35,7 @@ struct TextWriter {
     @inline(__always)
     var room: Int { end - place }
 
-    /// Goes on behind `count` bytes that were written at `place`.
+    /// Advances past `count` bytes that were written at `place`.
     @inline(__always)
     mutating func advance(_ count: Int) {
         assert(count <= room)
@@ -51,7 +49,7 @@ struct TextWriter {
         place += 1
     }
 
-    /// A constant text; of a literal the bytes are stored without a call.
+    /// Appends a constant text. A literal compiles to direct stores.
     @inline(__always)
     mutating func append(_ text: StaticString) {
         append(text.utf8Start, text.utf8CodeUnitCount)
@@ -65,13 +63,14 @@ struct TextWriter {
         place += bytes.count
     }
 
-    /// A name that is not known when this is compiled. Most are short: two words that may overlap are sooner copied than called for.
+    /// Appends a name that is not known at compile time. Most are short, and copying two overlapping words is faster
+    /// than a call.
     @inline(__always)
     mutating func append(name: StaticString) {
         append(short: name.utf8Start, name.utf8CodeUnitCount)
     }
 
-    /// `count` bytes, most often no more than 16.
+    /// Appends `count` bytes; optimised for up to 16.
     @inline(__always)
     mutating func append(short start: UnsafePointer<UInt8>, _ count: Int) {
         assert(count <= room)
@@ -88,7 +87,7 @@ struct TextWriter {
         place += count
     }
 
-    /// A text that is most often a part of a line: 16 to 64 bytes.
+    /// Appends a part of a line; optimised for 16 to 64 bytes.
     @inline(__always)
     mutating func append(phrase bytes: UnsafeRawBufferPointer) {
         guard let source = bytes.baseAddress, bytes.count >= 16, bytes.count <= 64 else { return append(bytes) }
@@ -101,7 +100,7 @@ struct TextWriter {
         place += bytes.count
     }
 
-    /// Copies the first and the last word of `count` bytes, which are no fewer than a word has and no more than two have.
+    /// Copies the first and the last word of `count` bytes, which must be between one and two words long.
     @inline(__always)
     private static func copyEnds<Word: BitwiseCopyable>(
         _: Word.Type,
@@ -132,10 +131,10 @@ struct TextWriter {
 
     // MARK: Numbers
 
-    /// Digits are stored as whole words: so many bytes behind the room may be overwritten.
+    /// Digits are stored as whole words, so this many bytes after the room may be overwritten.
     static let overrun = 8
 
-    /// The digits with which a number begins, below 1000.
+    /// The leading digits of a number, below 1000.
     @inline(__always)
     private mutating func append(firstGroup number: UInt32) {
         let text = table.firstGroup(number)
@@ -193,7 +192,7 @@ struct TextWriter {
         append(Int64(number))
     }
 
-    /// A number with spaces behind it, so that it takes at least `columns` bytes, of which there are no more than 8.
+    /// Appends a number, padded with spaces to `columns` bytes. `columns` must not exceed 8.
     @inline(__always)
     mutating func append(_ number: Int, columns: Int) {
         assert(columns <= 8 && room >= 8)
@@ -203,7 +202,8 @@ struct TextWriter {
         if place - start < columns { place = start + columns }
     }
 
-    /// Writes a number of more than nine digits, and says where it ends. A writer that is changed by a call could not stay in registers.
+    /// Writes a number of more than nine digits, and returns its end. A mutating call would force the writer out of
+    /// registers.
     @inline(never)
     private func appending(long number: UInt64) -> UnsafeMutablePointer<UInt8> {
         var writer = self
@@ -212,7 +212,7 @@ struct TextWriter {
         return writer.place
     }
 
-    /// A number with zeros in front, so that it has at least `width` digits.
+    /// Appends a number, padded with leading zeros to `width` digits.
     mutating func append(magnitude number: UInt64, width: Int) {
         var limit: UInt64 = 10
         var digits = 1
@@ -266,7 +266,7 @@ struct TextWriter {
         }
     }
 
-    /// Two hexadecimal digits a byte.
+    /// Two hexadecimal digits per byte.
     mutating func append(hexadecimalOf run: UnsafeRawBufferPointer) {
         assert(2 * run.count <= room)
         let pairs = UnsafeRawPointer(Self.hexadecimalPairs.utf8Start)
@@ -274,7 +274,7 @@ struct TextWriter {
         while done &+ 8 <= run.count {
             let bytes = SIMD8<UInt16>(truncatingIfNeeded: run.loadUnaligned(fromByteOffset: done, as: SIMD8<UInt8>.self))
             let nibbles = UInt16(1).littleEndian == 1 ? bytes &>> 4 | (bytes & 15) &<< 8 : (bytes &>> 4) &<< 8 | bytes & 15
-            // From ten on a nibble gets the fifth bit when six is added, and is a letter.
+            // Adding six sets the fifth bit of a nibble of ten or more, which becomes a letter.
             let letters = ((nibbles &+ 0x0606) &>> 4) & 0x0101
             UnsafeMutableRawPointer(place).storeBytes(of: nibbles &+ 0x3030 &+ letters &* 39, as: SIMD8<UInt16>.self)
             place += 16

@@ -1,19 +1,19 @@
 import WireFormat
 
-/// Gathers fields from layouts. What several messages and dialects have in common becomes one entry.
+/// Collects fields from layouts. A field that several messages or dialects share becomes one entry.
 struct CatalogueBuilder {
     private(set) var fields: [FieldCatalogue.Field] = []
     private(set) var groups: [FieldCatalogue.Group] = []
     private(set) var messages: [FieldCatalogue.Message] = []
     private(set) var protocols: [StaticString] = []
-    /// What fields mean that the table of a message describes, by full name.
+    /// The field descriptions from the table of messages, by full name.
     private(set) var descriptions: [String: String] = [:]
     private var fieldIndex: [String: Int] = [:]
     private var groupNames: Set<String> = []
 
     typealias Describer = WireDescriber<LayoutCollector>
 
-    /// Adds a message that a packet can be, or carry, and the fields that `describe` walks over.
+    /// Adds an outer or carried message, and the fields that `describe` visits.
     mutating func add(
         _ protocolName: StaticString,
         message: String,
@@ -29,7 +29,7 @@ struct CatalogueBuilder {
         add(protocolName, of: isCarried ? message : "\(protocolName).\(message)", dialects: dialects, describe)
     }
 
-    /// Adds fields that are no message of their own, such as headers; `owner` is the message that has them, if it is one only.
+    /// Adds fields that do not form a message, such as headers. `owner` is their message, if only one has them.
     mutating func add(
         _ protocolName: StaticString,
         of owner: String? = nil,
@@ -37,12 +37,12 @@ struct CatalogueBuilder {
         _ describe: (inout Describer) throws(WireError) -> Void
     ) {
         var describer = WireDescriber(LayoutCollector(protocolName))
-        // A describer reads nothing: a layout that throws says what no packet can have.
+        // A describer reads nothing, so a layout that throws describes an impossible packet.
         do throws(WireError) { try describe(&describer) } catch { assertionFailure("\(protocolName) \(owner ?? ""): \(error)") }
         add(describer.sink, of: owner, dialects: dialects)
     }
 
-    /// Notes what fields of the protocol mean.
+    /// Records descriptions for fields of the protocol.
     mutating func describe(_ fields: [(name: StaticString, meaning: StaticString)], of protocolName: StaticString) {
         for field in fields { descriptions["\(protocolName).\(field.name)"] = field.meaning.description }
     }
@@ -94,7 +94,7 @@ struct CatalogueBuilder {
     }
 }
 
-/// Takes down what a layout tells.
+/// Records the description of a layout.
 struct LayoutCollector: LayoutSink {
     struct Field {
         var path: [StaticString]

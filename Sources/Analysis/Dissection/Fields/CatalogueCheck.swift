@@ -1,17 +1,17 @@
 import WireFormat
 
 extension FieldCatalogue {
-    /// Fields without a description. What is a key too is described as that.
+    /// The fields without a description. A field that is also a packet key uses the key's description.
     package var undescribed: [String] {
         fields.filter { $0.description.isEmpty }.map(\.name).filter { PacketKey(rawValue: $0) == nil }
     }
 
-    /// Descriptions of no field.
+    /// The descriptions that match no field.
     package var unusedDescriptions: [String] {
         Set(FieldDescriptions.tables.keys).subtracting(fields.compactMap { FieldDescriptions.key(of: $0.name) }).sorted()
     }
 
-    /// What `packet` has and the catalogue does not tell, or tells otherwise; for tests, which ask it of every packet they have.
+    /// The differences between `packet` and the catalogue. The tests check this for all their packets.
     package func gaps(in packet: Dissection) -> [String] {
         var gaps: [String] = []
         if knownValues(of: .message)?.contains(packet.message.description) != true { gaps.append("message \(packet.message)") }
@@ -28,9 +28,9 @@ extension FieldCatalogue {
                     continue
                 }
                 let kind = FieldReader.withDatum(value, packet.tree.format(ofNode: index), packet.tree, index) { $0.kind }
-                // An address of a length that is none is shown as bytes.
+                // An address with an invalid length is shown as bytes.
                 if !field.kinds.contains(kind), !(kind == .bytes && field.kinds.contains(.address)) { gaps.append("\(name) as \(kind)") }
-                // A packet whose message is not known has the fields of its header alone, which dialects share.
+                // A packet with an unknown message has only the header fields, which dialects share.
                 if let dialect = packet.dialect, !field.dialects.isEmpty, !field.dialects.contains(dialect) {
                     gaps.append("\(name) in \(dialect.name)")
                 }

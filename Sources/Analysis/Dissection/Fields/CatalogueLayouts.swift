@@ -5,8 +5,8 @@ import TotemWire
 import WireFormat
 
 extension CatalogueBuilder {
-    /// Every layout that packets are dissected by, with the messages above totempg that `index` has. Kinds of messages are enumerated, so
-    /// that a new one is listed by itself.
+    /// Adds every layout of the dissector, including the messages above totempg in `index`. Message kinds are
+    /// enumerated, so a new one is listed automatically.
     mutating func addAllLayouts(_ index: ServiceMessageIndex) {
         addHeaders()
         addEnvelopes()

@@ -4,7 +4,7 @@ import WireFormat
 public struct DecodeSchema {
     private let catalogue: FieldCatalogue
 
-    /// What stands in an object: members by name, in order.
+    /// The members of an object, in order.
     private final class Node {
         var members: [(name: String, node: Node)] = []
         var kinds: Set<ValueKind> = []
@@ -19,12 +19,11 @@ public struct DecodeSchema {
         }
     }
 
-    /// The schema of what `catalogue` lists.
     public init(_ catalogue: FieldCatalogue) {
         self.catalogue = catalogue
     }
 
-    /// Appends the schema, one field a line.
+    /// Appends the schema, one field per line.
     public func append(to text: inout TextBuffer) {
         text.append(
             """
@@ -123,7 +122,7 @@ public struct DecodeSchema {
     private func append(value node: Node, to text: inout TextBuffer) {
         let values = types(of: node)
         guard node.isList else { return append(types: values, to: &text) }
-        // One name is written by itself; what is a list in one message can be a value in another.
+        // A single name is written without an array, and a list in one message can be a scalar in another.
         text.append("{\"type\":")
         text.append(quoted: ["array"] + values)
         text.append(",\"items\":")

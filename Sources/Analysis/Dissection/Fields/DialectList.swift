@@ -7,7 +7,7 @@ public struct DialectList {
         self.catalogue = catalogue
     }
 
-    /// Appends a paragraph a dialect, or one JSON array.
+    /// Appends one paragraph per dialect, or one JSON array.
     public func append(to text: inout TextBuffer, asJSON: Bool) {
         if asJSON { text.append("[") }
         let dialects = Dialect.allCases.filter { dialect in catalogue.messages.contains { $0.dialects.contains(dialect) } }
@@ -38,7 +38,8 @@ public struct DialectList {
 }
 
 extension Dialect {
-    /// Whether its layouts are proven by packets that its own daemons sent; otherwise packets were made from what the sources say.
+    /// Whether its layouts are confirmed by captures of real daemons. Otherwise, the test packets were constructed from
+    /// the source code.
     public var isRecorded: Bool {
         switch self {
         case .cman2a, .cman2b, .cman3, .cman4: false
@@ -46,7 +47,7 @@ extension Dialect {
         }
     }
 
-    /// What speaks it.
+    /// The software that uses this dialect.
     var speakers: StaticString {
         switch self {
         case .cman2a: "kernel cman 2.0.1, 2004-06-24 to 2004-08-24"
@@ -62,7 +63,7 @@ extension Dialect {
         }
     }
 
-    /// What of a packet says that it is of this dialect.
+    /// The features that identify a packet of this dialect.
     var recognition: StaticString {
         switch self {
         case .cman2a: "header of 16 bytes without an acknowledgement, command and length that fit; there is no magic number"

@@ -1,7 +1,7 @@
 import WireFormat
 
-/// Everything that packets can be asked for by name: what they say of themselves (`PacketKey`), the fields of every message of every
-/// dialect, as the layouts describe them, and the protocols and messages.
+/// Every name that can be looked up in a packet: the packet keys (`PacketKey`), the fields of every message of every
+/// dialect as the layouts describe them, and the protocols and messages.
 public struct FieldCatalogue: Sendable {
     /// A field of the protocols.
     public struct Field: Sendable {
@@ -9,7 +9,7 @@ public struct FieldCatalogue: Sendable {
         public internal(set) var name: String
         /// The parts of its name.
         let path: [StaticString]
-        /// What it is on the wire and how it is shown; more than one where dialects or messages differ.
+        /// Its wire type and display format; more than one if dialects or messages differ.
         let variants: [Variant]
         /// Whether a packet can have it more than once because it is in a list.
         public internal(set) var isRepeated: Bool
@@ -18,7 +18,7 @@ public struct FieldCatalogue: Sendable {
         /// The messages that have it, in the order of the protocol.
         public internal(set) var messages: [String]
 
-        /// What a field is in one message.
+        /// The type and format of a field in one message.
         struct Variant: Sendable {
             /// `u16`, `bytes[33]`, `text`, ...
             var type: String
@@ -32,13 +32,12 @@ public struct FieldCatalogue: Sendable {
             }
         }
 
-        /// What it says.
         public var description: String { ownDescription ?? FieldDescriptions.description(of: name) ?? "" }
-        /// What the table of messages says of it.
+        /// Its description from the table of messages.
         var ownDescription: String?
     }
 
-    /// A structure or a list of structures: it has no value of its own, and can be asked for.
+    /// A structure or a list of structures. It has no value of its own, but can be looked up by name.
     public struct Group: Sendable {
         /// Its full name.
         public internal(set) var name: String
@@ -59,11 +58,11 @@ public struct FieldCatalogue: Sendable {
         /// The dialects that have it.
         public internal(set) var dialects: [Dialect]
 
-        /// What it is asked for by: `cman.hello`, `cpg.mcast`.
+        /// The name by which it is looked up, such as `cman.hello` or `cpg.mcast`.
         public var qualifiedName: String { isCarried ? name : "\(`protocol`).\(name)" }
     }
 
-    /// The fields, by protocol and in the order of the wire.
+    /// The fields, by protocol and in wire order.
     public let fields: [Field]
     /// The structures.
     public let groups: [Group]
@@ -76,7 +75,7 @@ public struct FieldCatalogue: Sendable {
     private let groupIndex: [String: Int]
     private let messageIndex: [String: Int]
 
-    /// Asks every layout for its fields; of the messages above totempg those that `layouts` have.
+    /// Collects the fields of every layout. The messages above totempg come from `layouts`.
     public init(layouts: CarriedMessageLayouts = .standard) {
         var builder = CatalogueBuilder()
         builder.addAllLayouts(layouts.index)
@@ -90,17 +89,17 @@ public struct FieldCatalogue: Sendable {
         protocols = builder.protocols
         fieldIndex = Dictionary(uniqueKeysWithValues: builder.fields.enumerated().map { ($1.name, $0) })
         groupIndex = Dictionary(uniqueKeysWithValues: builder.groups.enumerated().map { ($1.name, $0) })
-        // A message of cman on Totem has the name of one of legacy cman: both are asked for by it.
+        // A message of cman on Totem can share its name with one of legacy cman. The name then matches both.
         messageIndex = Dictionary(builder.messages.enumerated().map { ($1.qualifiedName, $0) }, uniquingKeysWith: { first, _ in first })
     }
 
     /// The field called `name`.
     public func field(_ name: String) -> Field? { fieldIndex[name].map { fields[$0] } }
 
-    /// The number of the field called `name`, which no structure has.
+    /// The number of the field called `name`, distinct from the numbers of structures.
     func number(ofField name: String) -> Int32? { fieldIndex[name].map { Int32($0) } }
 
-    /// The number of the structure called `name`, which no field has.
+    /// The number of the structure called `name`, distinct from the numbers of fields.
     func number(ofGroup name: String) -> Int32? { groupIndex[name].map { Int32(fields.count + $0) } }
 
     /// The structure called `name`.

@@ -25,7 +25,7 @@ public struct FieldList {
                 description: key.description
             )
         }
-        // The headers have some of the keys as fields: what a name stands for is the key.
+        // Some header fields have the name of a packet key, which takes precedence.
         for field in catalogue.fields where PacketKey(rawValue: field.name) == nil {
             lines.append(
                 Line(
@@ -57,7 +57,7 @@ public struct FieldList {
         self.lines = lines
     }
 
-    /// Appends one line a field, with tabs between name, type, dialects and description; or one JSON array.
+    /// Appends one line per field, with tabs between name, type, dialects and description; or one JSON array.
     public func append(to text: inout TextBuffer, asJSON: Bool) {
         if asJSON { text.append("[") }
         for (index, line) in lines.enumerated() {
@@ -89,7 +89,7 @@ public struct FieldList {
 }
 
 extension FieldCatalogue.Field {
-    /// Its type for people: what it is on the wire, or what its bytes hold.
+    /// Its type for display: the wire type, or the kind of data in its bytes.
     var typeName: String {
         var names: [String] = []
         for variant in variants {
@@ -106,7 +106,7 @@ extension FieldCatalogue.Field {
 }
 
 extension TextBuffer {
-    /// A JSON array of texts.
+    /// Appends a JSON array of strings.
     mutating func append(quoted texts: [String]) {
         append("[")
         for (index, text) in texts.enumerated() {

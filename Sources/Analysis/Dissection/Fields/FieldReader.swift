@@ -1,7 +1,7 @@
 import Captures
 import WireFormat
 
-/// A value of a field or key in one packet. What it points to is valid while it is handed out.
+/// A value of a field or key in one packet. Its pointers are valid only during the callback.
 enum FieldDatum {
     case unsigned(UInt64)
     case signed(Int64)
@@ -11,12 +11,12 @@ enum FieldDatum {
     /// Text of a protocol up to its first NUL.
     case text(UnsafeRawBufferPointer)
     case bytes(UnsafeRawBufferPointer)
-    /// A structure, protocol or message that is there.
+    /// A structure, protocol or message that is present.
     case present
 }
 
 extension FieldDatum {
-    /// What a number is.
+    /// Interprets a number according to its format.
     init(_ number: UInt64, _ format: FieldFormat) {
         if case .ipAddress = format {
             self = .address(IPAddress(ipv4: UInt32(truncatingIfNeeded: number)))
@@ -25,7 +25,7 @@ extension FieldDatum {
         }
     }
 
-    /// What the bytes of a field are.
+    /// Interprets a field's bytes according to its format.
     init(_ run: UnsafeRawBufferPointer, _ format: FieldFormat) {
         switch format {
         case .text: self = .text(UnsafeRawBufferPointer(rebasing: run.prefix { $0 != 0 }))
@@ -35,33 +35,33 @@ extension FieldDatum {
     }
 }
 
-/// Looks up values in packets by name: fields in packets of a dissector whose `selection` has them. It allocates nothing in steady state.
+/// Looks up values in packets by name. A field is found only if it is in the dissector's `selection`. In steady state
+/// it allocates nothing.
 struct FieldReader {
-    /// What answers a value: whether it wants to see the next one.
+    /// Receives a value, and returns whether to continue with the next one.
     typealias Body = (FieldDatum, Style) -> Bool
 
     /// How a value is to be shown.
     struct Style {
         var format = FieldFormat.decimal
-        /// Bytes that it takes on the wire; 0 for what is not there as such.
+        /// Its width on the wire in bytes; 0 for a derived value.
         var width = 0
     }
 
     private var scratch = TextBuffer()
 
-    /// Where the values of a reference are: what is looked at for every packet, as plain words.
+    /// The location of a reference's values, in plain words of memory because it is read for every packet.
     enum Source {
         case key(PacketKey)
         /// A field or structure by its number.
         case number(Int32, isInHeaders: Bool)
         case `protocol`(StaticString, number: Int32)
-        /// A message by its place among `messages`.
+        /// A message by its index in `messages`.
         case message(Int32)
-        /// Nowhere.
         case nothing
     }
 
-    /// A message that is looked for: its protocol and name, and its full name as carried messages have it.
+    /// A message to look for: its protocol and name, and the full name that carried messages use.
     private struct MessageName {
         var protocolName: StaticString
         var name: String
@@ -82,7 +82,7 @@ struct FieldReader {
         }
     }
 
-    /// Hands every value of `source` in `packet` to `body`, in wire order, until `body` wants no more.
+    /// Passes each value of `source` in `packet` to `body`, in wire order, until `body` returns false.
     @inline(__always)
     mutating func forEachValue(of source: Source, in packet: Dissection, _ body: Body) {
         switch source {

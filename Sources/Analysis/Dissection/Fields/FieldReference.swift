@@ -16,17 +16,16 @@ public struct FieldReference: Sendable {
         case message(protocol: StaticString, name: String, qualifiedName: String)
     }
 
-    /// The name.
     public let name: String
-    /// What kinds of values it has; more than one where dialects differ.
+    /// The kinds of its values; more than one if dialects differ.
     public let kinds: Set<ValueKind>
     let target: Target
-    /// How values are shown, one for each way.
+    /// The distinct display formats of its values.
     let formats: [FieldFormat]
     /// Whether it is a field of the headers around the datagram.
     let isInHeaders: Bool
 
-    /// What of packets has to be looked at to find it.
+    /// The parts of a packet that must be dissected to find it.
     public let interest: Interest
     /// The number of the field, structure or protocol in the catalogue, by which field trees keep its values.
     let number: Int32?
@@ -55,7 +54,7 @@ public struct FieldReference: Sendable {
 }
 
 extension FieldCatalogue {
-    /// What `name` stands for: a key, a field, a structure, a protocol, or a message with its protocol; in this order.
+    /// Resolves `name` as a key, a field, a structure, a protocol, or a message with its protocol, in this order.
     public func reference(_ name: String) -> FieldReference? {
         if let key = PacketKey(rawValue: name) { return FieldReference(name, .key(key), kinds: [key.kind], interest: key.interest) }
         let (field, group) = (field(name), group(name))
@@ -91,7 +90,7 @@ extension FieldCatalogue {
             )
         }
         if let message = message(name) {
-            // A message of cman on Totem can have the name of one of legacy cman: both are asked for by it.
+            // A message of cman on Totem can share its name with one of legacy cman. The name then matches both.
             let isCarried = messages.contains { $0.isCarried && $0.qualifiedName == name }
             return FieldReference(
                 name,
@@ -103,10 +102,11 @@ extension FieldCatalogue {
         return nil
     }
 
-    /// What has to be looked at for a field or structure: no message that is carried where it cannot be in one.
+    /// The parts of a packet that a field or structure requires. Carried messages are left out if it cannot occur in
+    /// one.
     private func interest(inPath path: [StaticString], messages owners: [String]) -> Interest {
         if Self.isHeader(path[0]) { return [] }
-        // What a packet of the process groups holds is one thing, what the messages in it begin with another.
+        // The fields of a totempg packet are distinct from the headers of the messages in it.
         let isOuter =
             path[0].isEqual(to: ProcessGroupPacket.protocolName)
             ? !owners.isEmpty && owners.allSatisfy { message($0)?.isCarried == false } : Self.isOuter(path[0])
@@ -132,13 +132,13 @@ extension FieldCatalogue {
         FrameProtocol.allCases.contains { $0.name.isEqual(to: protocolName) }
     }
 
-    /// Every name that can be asked for.
+    /// Every name that can be looked up.
     public var allNames: [String] {
         PacketKey.allCases.map(\.rawValue) + fields.map(\.name) + groups.map(\.name) + protocols.map(\.description)
             + messages.map(\.qualifiedName)
     }
 
-    /// What to write instead of `name`, which is no field.
+    /// Suggests a replacement for the unknown field `name`.
     public func advice(for name: String) -> String {
         if let ours = WiresharkNames.ours(for: name) { return "that is Wireshark's name; here it is \(ours)" }
         let like = names(like: name)
@@ -152,7 +152,6 @@ extension FieldCatalogue {
 }
 
 extension FieldCatalogue.Field {
-    /// What kinds of values it has.
     var kinds: Set<ValueKind> {
         var kinds: Set<ValueKind> = []
         for variant in variants {

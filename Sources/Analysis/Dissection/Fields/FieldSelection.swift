@@ -1,41 +1,39 @@
 import WireFormat
 
-/// The fields that somebody asks for, compiled into a tree of the parts of their names. A field tree that has it keeps their values as
-/// they are read, each by its number, so that nobody has to look for them among all the others.
+/// The requested fields, compiled into a trie of their name components. A field tree with a selection stores their
+/// values by number as they are read, which avoids a search through all fields.
 public final class FieldSelection: Sendable {
-    /// Part of a name: what can follow it, and what is wanted where a name ends with it.
+    /// A name component, with its successors and with the field or structure whose name ends here.
     struct Part: Sendable {
-        /// The parts that can follow, by their place among all links.
+        /// The range of its successors in the list of all links.
         var links = 0..<0
-        /// Which field it is, by its number in the catalogue; nil when none with this name is wanted.
+        /// The field's number in the catalogue; nil if no field with this name is requested.
         var field: Int32?
-        /// Which structure or list it is.
+        /// The number of the structure or list.
         var group: Int32?
-        /// Its own name; nothing for the beginning of all names.
+        /// Empty for the root.
         var name: StaticString = ""
-        /// The bits of the names that are wanted in it: most others are told apart by theirs.
+        /// A bit mask of the requested names within it, which rules out most other names.
         var bits: UInt64 = 0
     }
 
-    /// Where a name goes on.
+    /// An edge of the trie.
     struct Link: Sendable {
         var name: StaticString
         var part: Int32
     }
 
-    /// Where every name begins.
     static let root: Int32 = 0
 
     let parts: [Part]
     let links: [Link]
-    /// How many numbers there are: one more than the greatest.
+    /// One more than the greatest number.
     let numberCount: Int
-    /// What else of packets is needed to find what is asked for.
+    /// The parts of a packet that must be dissected to find the requested fields.
     let interest: Interest
-    /// Whether some of the fields lie in the headers around the datagram, and whether some lie behind them.
+    /// Whether any of the fields are in the headers around the datagram, and whether any follow them.
     let hasHeaders: Bool, hasFields: Bool
 
-    /// What `references` stand for.
     public init(_ references: [FieldReference]) {
         var builder = Builder()
         var interest: Interest = []
@@ -60,14 +58,14 @@ public final class FieldSelection: Sendable {
         self.hasFields = hasFields
     }
 
-    /// The bit that stands for `name`: one of 64, by its length and its first letter. Names of one layout seldom share it.
+    /// One of 64 bits, chosen by the length and first letter of `name`. Names in one layout seldom share a bit.
     @inline(__always)
     static func bit(of name: StaticString) -> UInt64 {
-        // There is a NUL behind the last letter.
+        // The string is NUL-terminated, so the first byte always exists.
         1 << UInt64(truncatingIfNeeded: (Int(name.utf8Start[0]) &+ 11 &* name.utf8CodeUnitCount) & 63)
     }
 
-    /// The tree while it grows: every part has its own list of links.
+    /// The trie under construction, in which each part has its own list of links.
     private struct Builder {
         private var parts = [Part()]
         private var links: [[Link]] = [[]]
@@ -88,7 +86,7 @@ public final class FieldSelection: Sendable {
             if let group { parts[place].group = group }
         }
 
-        /// The parts with their links one behind the other.
+        /// The parts, and all their links in one array.
         func flattened() -> ([Part], [Link]) {
             var (parts, all) = (parts, [Link]())
             for index in parts.indices {

@@ -1,7 +1,7 @@
-/// Finds what somebody who mistyped a name may have meant.
+/// Suggests corrections for a mistyped name.
 enum NearestNames {
-    /// The names that need the fewest changes to become `name`, none that needs more than a third of its length; a name that ends like
-    /// `name` comes first.
+    /// The names with the smallest edit distance to `name`, up to a third of its length. A name that ends like `name`
+    /// comes first.
     static func of(_ name: String, among names: [String], limit: Int) -> [String] {
         let wanted = Array(name.lowercased().utf8)
         let bound = max(2, wanted.count / 3)
@@ -19,7 +19,7 @@ enum NearestNames {
             .prefix(limit).map(\.name)
     }
 
-    /// Insertions, removals, changes and swaps of neighbours that lead from one to the other; nil when they are more than `bound`.
+    /// The edit distance in insertions, deletions, substitutions and transpositions; nil if it exceeds `bound`.
     private static func distance(_ left: [UInt8], _ right: [UInt8], bound: Int) -> Int? {
         guard abs(left.count - right.count) <= bound else { return nil }
         var beforeLast: [Int] = []

@@ -1,5 +1,5 @@
-/// What a packet says of itself as a whole, by name: the keys of the ndjson contract, and the names that Wireshark has for frame, addresses
-/// and ports. They need no look into the packet's fields.
+/// The named properties of a whole packet: the keys of the ndjson format, and Wireshark's names for frame, addresses
+/// and ports. They do not require the packet's fields.
 public enum PacketKey: String, CaseIterable, Sendable {
     case frameNumber = "frame.number"
     case frameTime = "frame.time_epoch"
@@ -42,7 +42,6 @@ public enum PacketKey: String, CaseIterable, Sendable {
     case tcpDestinationPort = "tcp.dstport"
     case tcpPort = "tcp.port"
 
-    /// What kind of values it has.
     public var kind: ValueKind {
         switch self {
         case .frameNumber, .frameLength, .frameRecordedLength, .frame, .node, .length, .carriedSender: .unsigned
@@ -55,7 +54,7 @@ public enum PacketKey: String, CaseIterable, Sendable {
         }
     }
 
-    /// What of packets has to be looked at to know it.
+    /// The parts of a packet that must be dissected to determine it.
     var interest: Interest {
         switch self {
         case .frame, .frameNumber, .frameTime, .time, .frameRelativeTime, .frameLength, .frameRecordedLength, .length: []
@@ -69,7 +68,6 @@ public enum PacketKey: String, CaseIterable, Sendable {
         }
     }
 
-    /// What it says.
     public var description: String {
         switch self {
         case .frameNumber, .frame: "number of the frame, from 1"
@@ -122,7 +120,7 @@ public enum PacketKey: String, CaseIterable, Sendable {
     }
 }
 
-/// What kind of values a name has, for comparisons.
+/// The kind of a name's values, for comparisons.
 public enum ValueKind: String, Sendable, Hashable {
     case unsigned
     case signed
@@ -132,6 +130,6 @@ public enum ValueKind: String, Sendable, Hashable {
     /// An IPv4 or IPv6 address.
     case address
     case bytes
-    /// It is there or not.
+    /// Only present or absent.
     case presence
 }

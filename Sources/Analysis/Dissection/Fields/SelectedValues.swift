@@ -1,60 +1,58 @@
 import WireFormat
 
-/// The values of selected fields in one packet, in the order in which they were read.
+/// The values of the selected fields in one packet, in the order in which they were read.
 ///
-/// While a packet is read it follows the names of what is read through the selection. What is not wanted is told apart by one bit nearly
-/// always.
+/// While a packet is read, this follows its field names through the selection. A test of one bit rules out nearly all
+/// other fields.
 struct SelectedValues: ~Copyable {
-    /// What was found.
     enum Content {
-        /// A protocol, structure or list is there.
+        /// A protocol, structure or list is present.
         case present
         case unsigned(UInt64)
         case signed(Int64)
-        /// By place among the bytes of the field tree.
+        /// A range in the field tree's byte storage.
         case bytes(Range<Int>)
     }
 
     /// One value of a field.
     struct Value {
         var content: Content
-        /// How it is shown, by the number of the field tree's format.
+        /// The index of its format in the field tree.
         var format: Int32
-        /// Bytes that it takes on the wire.
+        /// Its width on the wire in bytes.
         var width: Int32
-        /// The field, and where its next value is; -1 behind the last.
+        /// The field's number, and the index of its next value; -1 after the last.
         var field: Int32
         var next: Int32
     }
 
-    /// Where the reader is.
+    /// The reader's position in the selection.
     private struct Scope {
-        /// The part of a wanted name that it is at.
+        /// The current name component.
         var part: Int32
         /// Whether the innermost structure has a name of its own; elements of lists have none.
         var isNamed: Bool
-        /// The bits of the names that are wanted in it.
+        /// A bit mask of the requested names within it.
         var bits: UInt64
     }
 
-    /// The values.
     private var values = ReusedList(filler: Value(content: .present, format: 0, width: 0, field: 0, next: -1))
     /// The first and last value of every field; -1 without one.
     private var first = ReusedList<Int32>(filler: -1)
     private var last = ReusedList<Int32>(filler: -1)
-    /// Where the reader is, while that can lead to what is wanted.
+    /// The innermost scope that can lead to a requested field.
     private var scope: Scope
     /// The scopes around it.
     private var outer: ReusedList<Scope>
-    /// How many scopes lead nowhere.
+    /// The depth of nested scopes that contain no requested field.
     private var strayed = 0
-    /// The bits of the names that are wanted here; none where the reader has strayed.
+    /// A bit mask of the names requested here; zero while `strayed` is positive.
     private var bits: UInt64 = 0
-    /// What is wanted: copies of the selection's own, which are looked at for every packet. Their numbers are those of the selection.
+    /// Copies of the selection's parts and links, with the same indices, because they are read for every packet.
     private var parts = ReusedList(filler: FieldSelection.Part())
     private var links = ReusedList(filler: FieldSelection.Link(name: "", part: 0))
 
-    /// The values of `selection`; nothing is wanted without.
+    /// Without a selection, no values are stored.
     init(_ selection: FieldSelection?) {
         let root = selection?.parts[Int(FieldSelection.root)] ?? FieldSelection.Part()
         scope = Scope(part: FieldSelection.root, isNamed: false, bits: root.bits)
@@ -72,14 +70,14 @@ struct SelectedValues: ~Copyable {
     @inline(__always)
     func mayWant(_ name: StaticString) -> Bool { bits & FieldSelection.bit(of: name) != 0 }
 
-    /// Forgets the packet before.
+    /// Clears the previous packet.
     @inline(__always)
     mutating func removeAll() {
         if strayed > 0 || outer.count > 0 { leaveAll() }
         while let value = values.popLast() { first[Int(value.field)] = -1 }
     }
 
-    /// A packet that could not be read to its end can leave scopes that have not ended.
+    /// A packet that could not be read to its end can leave scopes open.
     private mutating func leaveAll() {
         if outer.count > 0 { scope = outer[0] }
         outer.truncate(to: 0)
@@ -107,7 +105,7 @@ struct SelectedValues: ~Copyable {
         bits = scope.bits
     }
 
-    /// The part that follows the one at hand by `name`; nil when nothing that is wanted goes on so.
+    /// The successor of the current part for `name`; nil if no requested name continues with it.
     private func next(_ name: StaticString) -> Int32? {
         for index in parts.base[Int(scope.part)].links where links.base[index].name.isEqual(to: name) { return links.base[index].part }
         return nil
@@ -120,7 +118,7 @@ struct SelectedValues: ~Copyable {
         scope.isNamed = false
     }
 
-    /// The innermost of them ends.
+    /// The innermost protocol, structure, list or element ends.
     mutating func end() {
         if strayed > 0 {
             strayed -= 1
@@ -131,10 +129,10 @@ struct SelectedValues: ~Copyable {
         bits = scope.bits
     }
 
-    /// The number of the field called `name` at this place; nil when it is not wanted.
+    /// The number of the field called `name` in the current scope; nil if it is not requested.
     func field(_ name: StaticString) -> Int32? {
         if let part = next(name) { return parts.base[Int(part)].field }
-        // A list of plain values has fields of its own name.
+        // The items of a list of plain values have the list's name.
         guard scope.isNamed else { return nil }
         let list = parts.base + Int(scope.part)
         return list.pointee.field != nil && list.pointee.name.isEqual(to: name) ? list.pointee.field : nil
@@ -151,9 +149,9 @@ struct SelectedValues: ~Copyable {
         last[Int(field)] = place
     }
 
-    /// The place of the first value of `field`; -1 when there is none.
+    /// The index of the first value of `field`, or -1.
     func firstPlace(of field: Int32) -> Int32 { Int(field) < first.count ? first[Int(field)] : -1 }
 
-    /// The value at `place`, which `firstPlace` or the value before has told.
+    /// The value at `place`, an index from `firstPlace` or from the previous value.
     subscript(place: Int32) -> Value { values[Int(place)] }
 }

@@ -2,7 +2,7 @@ import WireFormat
 
 /// The full names of the nodes of a tree.
 struct TreePaths {
-    /// For every node the innermost node around it that has a name in the full name: protocol, structure or list; -1 for none.
+    /// For each node, the innermost enclosing protocol, structure or list that is part of its full name; -1 for none.
     private var parents: [Int] = []
 
     init(_ tree: FieldTree) {
@@ -16,7 +16,7 @@ struct TreePaths {
             parents.append(parent)
             switch node.kind {
             case .protocol, .begin(.structure), .begin(.list):
-                // A protocol begins a name anew, also where it lies inside another.
+                // A protocol starts a new name, even inside another protocol.
                 if case .protocol = node.kind { parents[index] = -1 }
                 parent = index
                 scopes.append((parent, true))

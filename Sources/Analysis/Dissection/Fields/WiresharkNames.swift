@@ -1,10 +1,10 @@
-/// Wireshark's names of what has another name here (docs/reference/wireshark-names.md). They are told to who asks for them, and stand for nothing:
-/// Wireshark has one name for several fields.
+/// Wireshark's names for fields that have another name here (docs/reference/wireshark-names.md). They serve only as
+/// hints and are not aliases, because Wireshark uses one name for several fields.
 package enum WiresharkNames {
-    /// What is called `name` there.
+    /// Our name for Wireshark's `name`.
     static func ours(for name: String) -> String? { names[name] }
 
-    /// Ours by Wireshark's; where it has one for several, they are told with `, or ` in between.
+    /// Our names by Wireshark's. Several alternatives are joined with `, or `.
     package static let names = [
         "_ws.col.Info": "summary",
         "_ws.col.Protocol": "dialect",

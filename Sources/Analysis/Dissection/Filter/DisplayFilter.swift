@@ -1,24 +1,25 @@
 import WireFormat
 
-/// A display filter: says which packets are shown. It is compiled once and evaluated without allocating. The language is a part of
-/// Wireshark's; docs/reference/filters.md tells which.
+/// A display filter, which selects the packets to show. It is compiled once and evaluated without allocating. The
+/// language is a subset of Wireshark's; see docs/reference/filters.md.
 public struct DisplayFilter: Sendable {
     enum Node: Sendable {
         case and(Int, Int)
         case or(Int, Int)
         case not(Int)
-        /// A test by its place among the tests.
+        /// An index into the tests.
         case test(Int)
     }
 
     private let nodes: [Node]
     private let tests: [FilterTest]
-    /// Where the values are that each test looks at.
+    /// The location of the values for each test.
     private let sources: [FieldReader.Source]
     private let root: Int
     private var reader: FieldReader
 
-    /// Compiles `text`. Every name is looked up in `catalogue`, and every value is checked against what the name stands for.
+    /// Compiles `text`. Every name is looked up in `catalogue`, and every value is checked against the type of its
+    /// field.
     public init(_ text: String, catalogue: FieldCatalogue) throws(FilterError) {
         var parser = FilterParser(text, catalogue: catalogue)
         root = try parser.parse()
@@ -29,10 +30,10 @@ public struct DisplayFilter: Sendable {
         self.reader = reader
     }
 
-    /// What the filter looks up. It sees fields only in packets of a dissector that has them in its `selection`.
+    /// The names that the filter looks up. A field is found only if it is in the dissector's `selection`.
     public var references: [FieldReference] { tests.map(\.field) }
 
-    /// Whether the filter lets `packet` through.
+    /// Whether `packet` matches the filter.
     public mutating func admits(_ packet: Dissection) -> Bool {
         evaluate(root, packet)
     }
@@ -49,17 +50,17 @@ public struct DisplayFilter: Sendable {
 
 /// Why a filter cannot be used, and where in its text.
 public struct FilterError: Error, Sendable, CustomStringConvertible {
-    /// What is wrong, and what to do.
+    /// The problem and its remedy.
     public var reason: String
     /// The filter.
     public var text: String
-    /// What of it is wrong, in bytes of UTF-8.
+    /// The offending part of the text, in UTF-8 bytes.
     public var range: Range<Int>
 
-    /// What is wrong, and below it the filter with the place marked.
+    /// The reason, followed by the filter with the offending part marked.
     public var description: String {
         let bytes = Array(text.utf8)
-        // Columns are characters, whatever the filter holds.
+        // Columns count characters, not bytes.
         let before = String(decoding: bytes[..<min(range.lowerBound, bytes.count)], as: UTF8.self).count
         let marked = String(decoding: bytes[min(range.lowerBound, bytes.count)..<min(range.upperBound, bytes.count)], as: UTF8.self).count
         let mark = "^" + String(repeating: "~", count: max(0, marked - 1))

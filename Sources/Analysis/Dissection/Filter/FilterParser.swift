@@ -12,7 +12,7 @@ struct FilterParser {
     private var depth = 0
     private let catalogue: FieldCatalogue
 
-    /// Bounds of what is compiled, far above what people write.
+    /// Limits on the size of a filter, far above any that is written by hand.
     private static let depthLimit = 100
     private static let nodeLimit = 2000
 
@@ -21,7 +21,7 @@ struct FilterParser {
         self.catalogue = catalogue
     }
 
-    /// The node that stands for the whole filter.
+    /// Returns the root node.
     mutating func parse() throws(FilterError) -> Int {
         let root = try expression()
         scanner.skipSpace()

@@ -1,5 +1,5 @@
-/// Cuts the text of a filter into tokens. What a token can be depends on where it stands: addresses and ranges have signs in them that are
-/// operators elsewhere.
+/// Splits the text of a filter into tokens. Tokens depend on the context, because addresses and ranges contain
+/// characters that are operators elsewhere.
 struct FilterScanner {
     let text: String
     private let bytes: [UInt8]
@@ -14,19 +14,18 @@ struct FilterScanner {
         FilterError(reason: reason, text: text, range: range)
     }
 
-    /// The place of the next token; behind the text when there is none.
+    /// The position of the next token, or the end of the text.
     var here: Range<Int> { position..<min(position + 1, max(bytes.count, position)) }
 
     mutating func skipSpace() {
         while position < bytes.count, [0x20, 0x09, 0x0A, 0x0D].contains(bytes[position]) { position += 1 }
     }
 
-    /// Goes back to `earlier`.
     mutating func rewind(to earlier: Int) { position = earlier }
 
     var isAtEnd: Bool { position >= bytes.count }
 
-    /// Takes `symbol` if it comes next.
+    /// Consumes `symbol` if it comes next.
     mutating func take(_ symbol: String) -> Bool {
         skipSpace()
         guard bytes[position...].starts(with: symbol.utf8) else { return false }
@@ -34,7 +33,7 @@ struct FilterScanner {
         return true
     }
 
-    /// Takes the first of `symbols` that comes next; longer ones have to stand before their beginnings.
+    /// Consumes the first of `symbols` that comes next. Longer symbols must precede their prefixes in the list.
     mutating func takeOne<Value>(of symbols: [(String, Value)]) -> Value? {
         symbols.first { take($0.0) }?.1
     }
@@ -47,7 +46,7 @@ struct FilterScanner {
         }
     }
 
-    /// The next word of letters, digits, dots, underscores and hyphens, without taking it.
+    /// The next word of letters, digits, dots, underscores and hyphens, without consuming it.
     mutating func peekName() -> (name: String, range: Range<Int>)? {
         skipSpace()
         var end = position
@@ -62,14 +61,14 @@ struct FilterScanner {
         return next
     }
 
-    /// Takes the word `word` if it comes next.
+    /// Consumes `word` if it comes next.
     mutating func take(word: String) -> Bool {
         guard let next = peekName(), next.name.lowercased() == word else { return false }
         position = next.range.upperBound
         return true
     }
 
-    /// A value as it stands there: in quotes, or everything up to a space, comma, bracket or range.
+    /// Reads a literal: quoted text, or everything up to a space, comma, bracket or range.
     mutating func takeValue() throws(FilterError) -> FilterLiteral {
         skipSpace()
         guard position < bytes.count else { throw failure("a value is missing at the end", here) }
@@ -96,7 +95,7 @@ struct FilterScanner {
             switch byte {
             case UInt8(ascii: "\""): return FilterLiteral(bytes: value, isQuoted: true, range: start..<position)
             case UInt8(ascii: "\\") where isRaw:
-                // Before a quotation mark a backslash keeps it from ending the text, and stays.
+                // A backslash keeps a quotation mark from ending the text, and is itself kept.
                 value.append(byte)
                 if position < bytes.count, bytes[position] == UInt8(ascii: "\"") {
                     value.append(bytes[position])
@@ -155,7 +154,7 @@ struct FilterScanner {
     }
 }
 
-/// A value as a filter's text has it.
+/// A value as written in a filter.
 struct FilterLiteral {
     var bytes: [UInt8]
     var isQuoted: Bool

@@ -1,7 +1,7 @@
 import Glibc
 import WireFormat
 
-/// One test of a filter: a name, and what is asked of its values.
+/// One test of a filter: a name, and a condition on its values.
 struct FilterTest: Sendable {
     enum Comparison: Sendable, Hashable {
         case equal, notEqual, less, lessOrEqual, greater, greaterOrEqual
@@ -13,18 +13,18 @@ struct FilterTest: Sendable {
         /// Between two constants, both included, one pair for each item.
         case isIn([(first: FilterConstant, last: FilterConstant)])
         case contains(SearchedBytes)
-        /// Some of the bits are set.
+        /// At least one of the bits is set.
         case hasBits(UInt64)
-        /// The flag of this name is set; which bit it is, depends on the dialect.
+        /// The flag with this name is set. Its bit depends on the dialect.
         case hasFlag([UInt8])
     }
 
     let field: FieldReference
-    /// Whether every value has to fit, and not just one.
+    /// Whether every value must match, and not just one.
     let isForAll: Bool
     let relation: Relation
 
-    /// Whether one value from `source`, or each, fits. What is not there never fits.
+    /// Whether any value from `source` matches, or all of them with `isForAll`. An absent field never matches.
     func holds(for packet: Dissection, from source: FieldReader.Source, _ reader: inout FieldReader) -> Bool {
         var fits = false
         reader.forEachValue(of: source, in: packet) { datum, style in
@@ -53,9 +53,9 @@ struct FilterTest: Sendable {
     }
 }
 
-/// A value that a filter compares with, as what each kind of field takes it for.
+/// A constant in a filter, with its interpretation for each kind of field.
 struct FilterConstant: Sendable {
-    /// A number of 64 bits with or without a sign.
+    /// A signed or unsigned 64-bit number.
     var number: Int128?
     /// Nanoseconds.
     var time: Int64?
@@ -117,7 +117,7 @@ extension FilterTest.Comparison {
 }
 
 extension FieldFormat {
-    /// Whether `text` is the name of `number`, or of flags that are set in it. Capitals do not matter.
+    /// Whether `text` is the name of `number`, or of flags that are set in it, ignoring case.
     func names(_ number: UInt64, as text: [UInt8]) -> Bool {
         switch self {
         case .labelled(let label): label(number)?.isEqualIgnoringCase(to: text) ?? false
@@ -133,7 +133,7 @@ extension FieldFormat {
     var allNames: [String] {
         switch self {
         case .labelled(let label):
-            // Labels are functions: numbers above the second byte have none in any protocol here.
+            // Labels are functions, so they must be probed. No supported protocol labels a number above 16 bits.
             var names: [String] = []
             for number in 0..<0x1_0000 as Range<UInt64> {
                 if let name = label(number)?.description, names.last != name { names.append(name) }
@@ -157,7 +157,7 @@ extension StaticString {
 }
 
 extension UnsafeRawBufferPointer {
-    /// -1, 0 or 1: how it stands to `other` in the order of the bytes.
+    /// Compares the bytes lexicographically with `other`, and returns -1, 0 or 1.
     fileprivate func order(to other: [UInt8]) -> Int {
         let common = Swift.min(count, other.count)
         let result = other.withUnsafeBytes { bytes in

@@ -1,14 +1,13 @@
 import CmanWire
 import WireFormat
 
-/// Turns the values of a filter's text into what one field is compared with, and says what does not fit.
+/// Converts the literals of a filter into constants for one field, and reports type errors.
 struct FilterValues {
     let field: FieldReference
     let nameRange: Range<Int>
     let scanner: FilterScanner
     let catalogue: FieldCatalogue
 
-    /// The constant that `literal` stands for.
     func constant(_ literal: FilterLiteral, _ comparison: FilterTest.Comparison) throws(FilterError) -> FilterConstant {
         try requireValues("is compared")
         var constant = FilterConstant()
@@ -35,7 +34,7 @@ struct FilterValues {
         return constant
     }
 
-    /// The bytes that `literal` looks for.
+    /// The bytes to search for.
     func searched(_ literal: FilterLiteral) throws(FilterError) -> [UInt8] {
         try requireValues("contains nothing")
         guard field.kinds.contains(.text) || field.kinds.contains(.bytes) else {
@@ -45,7 +44,7 @@ struct FilterValues {
         return Self.bytes(literal.string) ?? literal.bytes
     }
 
-    /// The bits that `literal` asks for.
+    /// The bit test that `literal` specifies.
     func bits(_ literal: FilterLiteral) throws(FilterError) -> FilterTest.Relation {
         guard field.kinds.contains(.unsigned) || field.kinds.contains(.signed) else {
             throw scanner.failure("& needs a numeric field; \(field.name) is not a number", nameRange)
@@ -82,7 +81,7 @@ struct FilterValues {
         return scanner.failure("\(field.name) takes \(Set(kinds).sorted().joined(separator: ", or "))\(advice)", literal.range)
     }
 
-    /// Of keys whose values are all known, an unknown one is a mistake.
+    /// Rejects an unknown value for a key whose values are all known.
     private func checkKnown(_ literal: FilterLiteral) throws(FilterError) {
         guard case .key(let key) = field.target, let known = catalogue.knownValues(of: key), !known.contains(literal.string) else { return }
         let like = NearestNames.of(literal.string, among: known, limit: 3)
@@ -128,7 +127,7 @@ struct FilterValues {
         return isNegative ? -(whole + fraction) : whole + fraction
     }
 
-    /// An address, or a network with the number of its leading bits behind a slash.
+    /// An address, or a network in CIDR notation.
     static func addresses(_ text: String) -> (first: IPAddress, last: IPAddress)? {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false)
         guard (1...2).contains(parts.count), let address = IPAddress(String(parts[0])) else { return nil }
@@ -146,7 +145,7 @@ struct FilterValues {
         return (lowest, highest)
     }
 
-    /// Two hexadecimal digits a byte, with colons, hyphens or dots in between, or nothing.
+    /// Two hexadecimal digits per byte, optionally separated by colons, hyphens or dots.
     static func bytes(_ text: String) -> [UInt8]? {
         let separator = text.first { ":-.".contains($0) }
         if let separator {
@@ -168,7 +167,7 @@ extension FieldCatalogue {
     func knownValues(of key: PacketKey) -> [String]? {
         switch key {
         case .message:
-            // A segment of the DLM or of the quorum device is called like the first message that it completes.
+            // A segment of the DLM or of the quorum device is named after the first message that it completes.
             Self.otherMessages
                 + messages.filter {
                     !$0.isCarried || $0.protocol.isEqual(to: DLMRecord.protocolName)
@@ -180,7 +179,7 @@ extension FieldCatalogue {
         }
     }
 
-    /// What packets are called that are no message of any dialect.
+    /// The names of packets that are not a message of any dialect.
     static let otherMessages = [
         "unknown", "encrypted", "icmp", "arp", "fragment", "other", "dlm.segment", "qdevice.segment", "qdevice.tcp", "qdevice.tls",
     ]

@@ -1,7 +1,7 @@
-/// Bytes to be looked for, in time that is linear in what is searched whatever both hold (Knuth, Morris and Pratt).
+/// A byte pattern that is searched for in linear time, whatever the input (Knuth-Morris-Pratt).
 struct SearchedBytes: Sendable {
     private let bytes: [UInt8]
-    /// For every length of what has matched, how much of it still matches when the next byte does not.
+    /// For each length of a partial match, the length that still matches after a mismatch.
     private let fallback: [Int]
 
     init(_ bytes: [UInt8]) {
@@ -16,7 +16,7 @@ struct SearchedBytes: Sendable {
         self.fallback = fallback
     }
 
-    /// Whether they occur in `run`; none at all occur everywhere.
+    /// Whether the pattern occurs in `run`. An empty pattern always does.
     func occur(in run: UnsafeRawBufferPointer) -> Bool {
         guard !bytes.isEmpty else { return true }
         var matched = 0

@@ -1,8 +1,8 @@
 import Captures
 import WireFormat
 
-/// Follows the connections between corosync-qdevice and corosync-qnetd (docs/protocol/qdevice.md): their TCP state, and their messages
-/// unless TLS hides them. A message appears in the frame that brings its last missing byte.
+/// Follows the connections between corosync-qdevice and corosync-qnetd (docs/protocol/qdevice.md): their TCP state, and
+/// their messages unless TLS hides them. A message appears in the frame that completes it.
 struct QuorumDeviceDissector {
     private struct Ends: Hashable {
         var client: Endpoint
@@ -25,7 +25,7 @@ struct QuorumDeviceDissector {
     /// The streams whose next byte is known to begin a message.
     private var synchronised: Set<Int> = []
 
-    /// Whether the segment is the quorum device's; then `result` holds what it means.
+    /// Dissects the segment into `result`. Returns false if it does not belong to the quorum device.
     mutating func dissect(_ payload: UnsafeRawBufferPointer, into result: Dissection) -> Bool {
         let content = result.content
         guard let (ends, isFromClient) = ends(of: content, payload) else { return false }
@@ -78,7 +78,7 @@ struct QuorumDeviceDissector {
         into result: Dissection
     ) {
         let content = result.content
-        // A cut segment takes up its whole length in the stream, or all that follows would wait for its end.
+        // Pad a truncated segment to its full length, or all later data would wait for the missing bytes.
         let missing = content.length - payload.count
         let whole = Array(payload) + repeatElement(0, count: max(0, missing))
         guard let arrival = whole.withUnsafeBytes({ streams.insert(content, $0, time: result.time) }) else { return }
@@ -100,7 +100,8 @@ struct QuorumDeviceDissector {
         }
     }
 
-    /// Takes the whole messages off a stream. Bytes that begin no message are dropped; the next segment usually begins with one.
+    /// Consumes the complete messages of a stream. Bytes that begin no message are dropped; the next segment usually
+    /// begins with one.
     private mutating func takeMessages(of stream: Int, _ connection: inout Connection, isFromClient: Bool, into result: Dissection) {
         var isSynchronised = synchronised.contains(stream)
         let taken = streams.withBytes(of: stream) { bytes in
@@ -135,7 +136,7 @@ struct QuorumDeviceDissector {
         streams.consume(taken, of: stream)
     }
 
-    /// Adds one message to what the packet carries.
+    /// Adds one message to the packet's carried messages.
     private static func dissect(
         message bytes: UnsafeRawBufferPointer,
         _ connection: inout Connection,
@@ -194,7 +195,7 @@ struct QuorumDeviceDissector {
         result.detail.append(" bytes")
     }
 
-    /// What the segment's flags do to the connection.
+    /// Describes the effect of the segment's flags on the connection.
     private static func describeState(isFromClient: Bool, wasConnecting: Bool, into result: Dissection) {
         let flags = result.content.flags
         let isBare = result.content.length == 0 && result.carries.isEmpty

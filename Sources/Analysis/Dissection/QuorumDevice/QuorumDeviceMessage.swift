@@ -27,7 +27,8 @@ struct QuorumDeviceMessage: WireStructure {
     /// Whether all that follows on the connection is TLS.
     var startsTLS: Bool { type == 2 }
 
-    /// The size of the message that `bytes` begin with, which are at least a header; nil if no message begins so.
+    /// The size of the message at the start of `bytes`, which must hold at least a header; nil if the header is
+    /// invalid.
     static func size(of bytes: UnsafeRawBufferPointer) -> Int? {
         let size = headerSize + Int(UInt32(bigEndian: bytes.loadUnaligned(fromByteOffset: 2, as: UInt32.self)))
         return bytes[0] == 0 && size <= sizeLimit ? size : nil

@@ -9,7 +9,7 @@ struct QuorumDeviceOption: WireStructure {
         case keepsActivePartition
     }
 
-    /// What a value consists of.
+    /// The structure of a value.
     enum Shape {
         case u8, u16, u32, u64, text, list, ring, tieBreaker, nodeInfo
 
@@ -70,7 +70,7 @@ struct QuorumDeviceOption: WireStructure {
             try visitNumber(UInt8.self, name, format, &visitor)
             try visitor.field("tie_breaker_node", &node)
         case .nodeInfo:
-            // Options of its own, always in this order.
+            // Nested options, always in this order.
             try visitHeader("info_node_id_header", .node, length: 4, &visitor)
             try visitor.field("info_node_id", &node)
             if visitor.includes(length >= 16) {

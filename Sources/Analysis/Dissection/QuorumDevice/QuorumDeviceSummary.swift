@@ -29,7 +29,7 @@ extension TextBuffer {
         separate()
         for (index, node) in nodes.enumerated() {
             append(index == 0 ? "{" : ",", node.node)
-            // Members and nodes without a state go without saying.
+            // The state is not shown for members and for nodes without one.
             guard node.number > 1 else { continue }
             append(" ")
             append(meaningOf: node.number, QuorumDeviceOption.Kind.nodeInfo.layout.format)

@@ -1,13 +1,15 @@
 import Captures
 
-/// What one end of a TCP connection has sent, and since when it has waited for an acknowledgement. This much can be told under TLS too.
+/// Tracks the data that one end of a TCP connection has sent, and its wait for an acknowledgement. This works under TLS
+/// too.
 struct TCPSender {
     /// How a segment relates to those before it.
     enum Novelty {
         case new
         /// The same packet, captured on another interface or host.
         case copy(EarlierRecording)
-        /// It was sent again; with the time in nanoseconds since the peer last acknowledged anything new, unless it has acknowledged all.
+        /// A retransmission, with the nanoseconds since the peer last acknowledged new data; nil if it has acknowledged
+        /// everything.
         case retransmission(unacknowledged: Int64?)
     }
 
@@ -35,7 +37,7 @@ struct TCPSender {
     /// Whether it has sent a SYN and nothing else, and no answer has come.
     var isConnecting: Bool { opening.map { $0 &+ 1 == next } == true && acknowledged == nil }
 
-    /// Takes a segment that it has sent.
+    /// Records a segment from this sender.
     mutating func take(_ packet: Dissection) -> Novelty {
         let content = packet.content
         let opens = content.flags.contains(.synchronise)

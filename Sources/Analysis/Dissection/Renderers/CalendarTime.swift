@@ -35,7 +35,7 @@ package struct CalendarTime {
         minute = Int(time / 60 % 60)
         second = Int(time % 60)
         nanosecond = Int(fraction)
-        // Years are counted from March, so that the day that comes and goes is the last one; 400 years have 146,097 days.
+        // Years are counted from March, so that the leap day comes last. 400 years have 146,097 days.
         let (era, dayOfEra) = floored(days + 719_468, 146_097)
         let yearOfEra = (dayOfEra - dayOfEra / 1460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
         let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)

@@ -1,26 +1,27 @@
 import Captures
 import WireFormat
 
-/// Two lines a packet for Elasticsearch's bulk interface, as tshark's `-T ek`: where the document goes, and the document.
+/// Two lines per packet for Elasticsearch's bulk API, like tshark's `-T ek`: the index action, and the document.
 ///
-/// A document has one layer a protocol; a field's key is the protocol and the full name with underscores. A field that a packet has
-/// several times is an array. Unlike tshark's, numbers are numbers, and the index line has no `_type`, which Elasticsearch 8 refuses.
+/// A document has one layer per protocol. A field's key is the protocol and the full name, with underscores. A repeated
+/// field is an array. Unlike in tshark's output, numbers are JSON numbers, and the index line has no `_type`, which
+/// Elasticsearch 8 rejects.
 public struct ElasticRenderer: PacketRenderer {
     private let fields = FlatFieldWriter()
-    /// The day of the packet before, in days since 1970, and its date as text: few packets begin another one.
+    /// The day of the previous packet, in days since 1970, and its formatted date. Cached, because the day rarely
+    /// changes.
     private var day: Int64?
     private var date = TextBuffer()
 
     private static let nanosecondsPerDay: Int64 = 86_400_000_000_000
 
-    /// A renderer.
     public init() {}
 
     public var needsFrames: Bool { true }
 
     public mutating func append(_ packet: Dissection, to text: inout TextBuffer) {
         let day = packet.time / Self.nanosecondsPerDay
-        // Before 1970 the division does not tell days apart.
+        // Before 1970, the truncating division does not distinguish days.
         if day != self.day || packet.time < 0 {
             self.day = day
             date.removeAll()
@@ -35,7 +36,7 @@ public struct ElasticRenderer: PacketRenderer {
         text.append("}}\n")
     }
 
-    /// What the packet is as a frame, from the end of the index line on.
+    /// Appends the end of the index line and the frame layer.
     private func appendFrame(of packet: Dissection, to text: inout TextBuffer) {
         let limits = TextWriter.Limit.self
         let protocolCount = packet.content.protocols.count + packet.upperProtocols.count
@@ -68,7 +69,7 @@ public struct ElasticRenderer: PacketRenderer {
         }
     }
 
-    /// What the packet means as a whole. Members without a value are left out.
+    /// Appends the `ringbridge` layer, which summarises the packet. Members without a value are omitted.
     private func appendMeaning(of packet: Dissection, to text: inout TextBuffer) {
         text.append(",\"ringbridge\":{")
         appendAddresses(of: packet, to: &text)
@@ -136,7 +137,7 @@ public struct ElasticRenderer: PacketRenderer {
         }
     }
 
-    /// One name by itself, several as an array.
+    /// Appends a single name as a string, and several as an array.
     private func append(_ dialects: DialectSequence, to line: inout TextWriter) {
         if dialects.count > 1 { line.append(byte: UInt8(ascii: "[")) }
         for (index, dialect) in dialects.enumerated() {

@@ -1,30 +1,28 @@
 import WireFormat
 
-/// Chosen fields, one line a packet: tshark's `-T fields`, and CSV.
+/// Selected fields, one line per packet: tshark's `-T fields`, and CSV.
 public struct FieldsRenderer: PacketRenderer {
-    /// How lines are written.
     public struct Options: Sendable {
         /// Which of several values are shown.
         public enum Occurrence: Sendable {
             case first, last, all
         }
 
-        /// Whether the names stand in the first line.
+        /// Whether the first line lists the field names.
         public var hasHeader = false
         /// Whether the output begins with the byte order mark of UTF-8.
         public var hasByteOrderMark = false
-        /// What stands between fields.
+        /// The separator between fields.
         public var separator = UInt8(ascii: "\t")
-        /// What stands between the values of one field.
+        /// The separator between the values of one field.
         public var aggregator = UInt8(ascii: ",")
-        /// Which values are shown.
         public var occurrence = Occurrence.all
-        /// What stands around every field.
+        /// The quote character around every field.
         public var quote: UInt8?
-        /// Whether fields are quoted where they have to be, and lines end, as RFC 4180 says.
+        /// Whether quoting and line endings follow RFC 4180.
         public var isCSV = false
 
-        /// tshark's own.
+        /// tshark's defaults.
         public init() {}
 
         /// Comma-separated values with a header (RFC 4180).
@@ -37,7 +35,7 @@ public struct FieldsRenderer: PacketRenderer {
         }
     }
 
-    /// What `-T csv` shows when no fields are chosen.
+    /// The fields of `-T csv` if none are selected.
     public static let defaultNames = [
         "frame.number", "frame.time_epoch", "source", "destination", "dialect", "message", "node", "ring", "length", "summary", "problems",
         "notes",
@@ -49,7 +47,6 @@ public struct FieldsRenderer: PacketRenderer {
     private var reader: FieldReader
     private var scratch = TextBuffer()
 
-    /// A renderer of `fields`.
     public init(_ fields: [FieldReference], options: Options = Options()) {
         self.fields = fields
         var reader = FieldReader()
@@ -73,7 +70,7 @@ public struct FieldsRenderer: PacketRenderer {
     }
 
     public mutating func append(_ packet: Dissection, to text: inout TextBuffer) {
-        // What is written as it is needs no detour.
+        // Values that need no quoting can bypass the scratch buffer.
         let isPlain = options.quote == nil && !options.isCSV && options.occurrence != .last
         var index = 0
         while index < sources.count {
@@ -98,7 +95,8 @@ public struct FieldsRenderer: PacketRenderer {
                 if index > 0 { line.append(byte: separator) }
                 var (isFirst, isShort) = (true, true)
                 reader.forEachValue(of: sources[index], in: packet) { datum, style in
-                    // A comma and the longest of short values: no column takes from the room of those behind it.
+                    // Leave room for a comma and the longest short value, so that no column uses the room of later
+                    // ones.
                     isShort = start.room - line.room + 1 + TextWriter.Limit.seconds <= Self.shortRoom
                     guard isShort else { return false }
                     if !isFirst { line.append(byte: aggregator) }
@@ -135,11 +133,11 @@ public struct FieldsRenderer: PacketRenderer {
             scratch.append(datum, style)
             return options.occurrence != .first
         }
-        // A field that is not there has no quotes either, as with tshark.
+        // As in tshark, an absent field has no quotes.
         if !isFirst { appendScratch(to: &text) }
     }
 
-    /// Whether spreadsheets would compute a cell with this text. An apostrophe in front makes it text for them.
+    /// Whether a spreadsheet would evaluate this text as a formula. A leading apostrophe prevents that.
     private static func isFormula(_ text: UnsafeRawBufferPointer) -> Bool {
         switch text.first {
         case UInt8(ascii: "="), UInt8(ascii: "+"), UInt8(ascii: "-"), UInt8(ascii: "@"): true
@@ -165,7 +163,8 @@ public struct FieldsRenderer: PacketRenderer {
 }
 
 extension TextWriter {
-    /// A value that takes no more than a time does, as `TextBuffer.append` writes it; false for others, of which nothing is written.
+    /// Writes a value that is no longer than a timestamp, as `TextBuffer.append` does. Returns false and writes nothing
+    /// for other values.
     @inline(__always)
     fileprivate mutating func append(short datum: FieldDatum, _ style: FieldReader.Style) -> Bool {
         switch datum {
@@ -186,7 +185,7 @@ extension TextWriter {
 }
 
 extension TextBuffer {
-    /// A value by itself, without any name for it: numbers in decimal, and with all digits in hexadecimal where the protocol has it so.
+    /// Appends a value without its label. Numbers are decimal, or zero-padded hexadecimal if the field has that format.
     mutating func append(_ datum: FieldDatum, _ style: FieldReader.Style) {
         switch datum {
         case .unsigned(let number):

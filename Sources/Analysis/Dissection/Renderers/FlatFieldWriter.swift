@@ -1,11 +1,11 @@
 import WireFormat
 
-/// Writes a field tree as JSON objects, one for each protocol, without any structure inside: a field that is there several times has an
-/// array of values. Bytes that are shown taken apart are left out.
+/// Writes a field tree as flat JSON objects, one per protocol. A repeated field becomes an array. Bytes that are
+/// dissected further are omitted.
 final class FlatFieldWriter {
-    /// What has begun and not ended.
+    /// An open protocol, structure or list.
     private struct Opened {
-        /// What to go back to.
+        /// The state to restore at its end.
         var scope: Int32
         var outer: Int32
         var layer: Int
@@ -20,7 +20,7 @@ final class FlatFieldWriter {
         var lastKey: Int32 = -1
     }
 
-    /// The fields that have a key, by their places in the tree, and the key that comes next in the protocol; -1 for none.
+    /// The tree indices of the fields with one key, and the protocol's next key; -1 for none.
     private struct Member {
         var first: Int32 = -1
         var last: Int32 = -1
@@ -34,7 +34,7 @@ final class FlatFieldWriter {
     private var followers = ReusedList<Int32>(filler: -1)
     private var opened = ReusedList(filler: Opened(scope: 0, outer: 0, layer: -1, listName: nil))
 
-    /// Bytes of a field that are written without looking for more room, and the room for such a value with quotes.
+    /// The longest byte field that is written without reserving more room, and the room for such a value with quotes.
     private static let byteLimit = 64
     private static let valueRoom = 2 * byteLimit + 8
 
@@ -75,7 +75,7 @@ final class FlatFieldWriter {
                 let isItem = around.listName.map { $0.isEqual(to: node.pointee.name) } ?? false
                 add(index, keys.key(node.pointee.name, in: isItem ? around.outer : around.scope), layer: around.layer)
             case .protocol:
-                // A protocol begins a name anew, also where it lies inside another.
+                // A protocol starts a new name, even inside another protocol.
                 opened.append(around)
                 let scope = keys.scope(node.pointee.name, in: FlatKeys.outermost)
                 around = Opened(scope: scope, outer: FlatKeys.outermost, layer: layer(node.pointee.name, scope), listName: nil)
@@ -97,7 +97,7 @@ final class FlatFieldWriter {
         }
     }
 
-    /// The place of a protocol among the layers; each is there once.
+    /// The index of a protocol's layer. Each protocol has only one.
     private func layer(_ name: StaticString, _ scope: Int32) -> Int {
         for index in 0..<layers.count where layers[index].scope == scope { return index }
         layers.append(Layer(name: name, scope: scope))
@@ -139,7 +139,8 @@ final class FlatFieldWriter {
         if isArray { text.append("]") }
     }
 
-    /// Writes the value of the field at `index`; false when it may need more than the usual room, and then nothing is written.
+    /// Writes the value of the field at `index`. Returns false and writes nothing if it may need more than the reserved
+    /// room.
     @inline(__always)
     private func write(_ index: Int, _ tree: FieldTree, to writer: inout TextWriter) -> Bool {
         let node = tree.entry(index)

@@ -1,24 +1,25 @@
 import WireFormat
 
-/// The keys of fields in a flat object a protocol, each with a number: layouts have few of them, and every packet has many. A table of fixed
-/// size finds them by the place of the field's name and by what is around it; who needs the place of another pushes it out.
+/// A cache of the numbered keys for flat JSON objects, because layouts have few keys and every packet uses many. The
+/// table has a fixed size and is indexed by the address of the field's name and by its scope; a collision evicts the
+/// older entry.
 final class FlatKeys {
-    /// Bytes that are copied of a key, however many of them count.
+    /// The number of bytes that are always copied for a key.
     static let room = 64
-    /// What is around protocols.
+    /// The scope that contains the protocols.
     static let outermost: Int32 = 0
 
     private struct Entry {
-        /// A name of a layout is a literal, which lies at one place as long as the program runs.
+        /// A name in a layout is a literal, so its address never changes.
         var name: UnsafePointer<UInt8>?
-        /// The number of what is around it.
+        /// The number of the enclosing scope.
         var scope: Int32 = 0
-        /// The number of the key when it is a field, and of the scope when it is a protocol, structure or list; -1 while nobody asked.
+        /// The number of the key for a field, and of the scope for a protocol, structure or list; -1 until first use.
         var key: Int32 = -1
         var inner: Int32 = -1
     }
 
-    /// A protocol, structure or list: what stands before the names in it.
+    /// A protocol, structure or list, with the prefix of the names in it.
     private struct Scope {
         var name: StaticString
         var outer: Int32
@@ -28,7 +29,8 @@ final class FlatKeys {
     private static let size = 1024
     private let entries: UnsafeMutablePointer<Entry>
     private var scopes = [Scope(name: "", outer: -1, prefix: [])]
-    /// All keys with comma, quotes and colon. Behind the beginning of each are one byte more than `room`, for who wants no comma.
+    /// All keys, with comma, quotes and colon. `room` + 1 bytes are readable from the start of each, so that a copy can
+    /// skip the comma.
     private var texts = ReusedList<UInt8>(filler: 0)
     /// Where each key begins and how long it is.
     private var places = ReusedList<(start: Int, count: Int)>(filler: (0, 0))
@@ -43,7 +45,7 @@ final class FlatKeys {
     @inline(__always)
     private func entry(_ name: StaticString, in scope: Int32) -> UnsafeMutablePointer<Entry> {
         let start = name.utf8Start
-        // A number below `size`: the upper ten bits of a product, which depend on all bits.
+        // An index below `size`: the upper ten bits of the product, which depend on all input bits.
         let mixed = (UInt64(UInt(bitPattern: start)) ^ UInt64(truncatingIfNeeded: scope) << 40) &* 0x9E37_79B9_7F4A_7C15
         let entry = entries + Int(truncatingIfNeeded: mixed >> 54)
         if entry.pointee.name != start || entry.pointee.scope != scope { entry.pointee = Entry(name: start, scope: scope) }
@@ -73,7 +75,7 @@ final class FlatKeys {
         text.append(bytes: scopes[Int(scope)].prefix)
         text.append(part: name)
         text.append("\":")
-        // Two literals may have the same letters.
+        // Two literals at different addresses may have the same text.
         let known = (0..<places.count).first { number in
             let place = places[number]
             return texts.bytes(place.start..<place.start + place.count).elementsEqual(text.bytes)
@@ -92,13 +94,13 @@ final class FlatKeys {
         prefix.append(bytes: scopes[Int(outer)].prefix)
         prefix.append(part: name)
         prefix.append("_")
-        // The name of a protocol stands twice: before the name of each field, of which it is the first part.
+        // The protocol's name appears twice: as the key's prefix, and as the first part of the field's full name.
         if outer == Self.outermost { prefix.append(bytes: Array(prefix.bytes)) }
         scopes.append(Scope(name: name, outer: outer, prefix: Array(prefix.bytes)))
         return Int32(scopes.count - 1)
     }
 
-    /// How many keys there are; their numbers are below.
+    /// The number of keys, which are numbered from 0.
     var count: Int { places.count }
 
     /// The length of the key with `number`, with comma, quotes and colon.
@@ -119,7 +121,7 @@ final class FlatKeys {
 }
 
 extension TextBuffer {
-    /// A part of a key. Some layouts have names with dots: they are taken for structures.
+    /// Appends a component of a key. Dots within a name are treated like those between structures.
     fileprivate mutating func append(part name: StaticString) {
         for index in 0..<name.utf8CodeUnitCount {
             let byte = name.utf8Start[index]

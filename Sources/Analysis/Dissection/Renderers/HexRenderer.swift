@@ -1,11 +1,11 @@
 import Captures
 
-/// The bytes of packets in hexadecimal and ASCII, as tshark's `-x`: the frame, and blocks of their own for what was put together from
-/// several frames, decrypted or inflated.
+/// The bytes of packets in hexadecimal and ASCII, like tshark's `-x`: the frame, and separate blocks for reassembled,
+/// decrypted or decompressed data.
 public struct HexRenderer: PacketRenderer {
     private var before: any PacketRenderer
 
-    /// A renderer that shows the bytes behind what `before` shows of each packet.
+    /// Shows the bytes of each packet after the output of `before`.
     public init(after before: any PacketRenderer) {
         self.before = before
     }
@@ -35,7 +35,7 @@ public struct HexRenderer: PacketRenderer {
         text.append("\n")
     }
 
-    /// The heading of bytes that the frame does not hold as they are; nil for those that it does.
+    /// The heading for derived bytes; nil for bytes that appear unchanged in the frame.
     private static func title(of origin: ByteRun.Origin, _ packet: Dissection) -> StaticString? {
         switch origin {
         case .datagram: packet.content.fragments > 1 ? "Payload reassembled from IP fragments" : nil

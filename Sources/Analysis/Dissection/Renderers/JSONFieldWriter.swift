@@ -2,14 +2,14 @@ import WireFormat
 
 /// Writes a run of a field tree as a JSON object.
 ///
-/// Keys are `<protocol>.<field>`, with the names of structures in between; a list is an array, of objects where its elements are
-/// structures, and inside those objects names begin with the element's own fields. Bytes that are shown taken apart are left out.
+/// Keys are `<protocol>.<field>`, with the names of structures in between. A list is an array. If its elements are
+/// structures, they are objects, whose keys are relative to the element. Bytes that are dissected further are omitted.
 final class JSONFieldWriter {
-    /// What has begun and not ended.
+    /// An open protocol, structure or list.
     private struct Opened {
-        /// What is written at its end; 0 for a protocol or structure, which is only a part of the names inside.
+        /// The closing character; 0 for a protocol or structure, which only contributes to the names inside.
         var end: UInt8
-        /// What to go back to at its end.
+        /// The state to restore at its end.
         var scope: Int32
         var isInArray: Bool
     }
@@ -20,12 +20,13 @@ final class JSONFieldWriter {
     private var isInArray = false
     private var needsComma = false
     private var opened = ReusedList(filler: Opened(end: 0, scope: 0, isInArray: false))
-    /// The last of several fields of one name in a row, which are one member; before the current entry when there are none.
+    /// The index of the last of several consecutive fields with one name, which form one member. Without such fields,
+    /// it precedes the current entry.
     private var lastOfSameName = -1
 
-    /// Room that is made for entries at once.
+    /// The number of bytes reserved at a time.
     private static let pieceSize = 4096
-    /// Bytes of a field that are written without looking for more room.
+    /// The longest byte field that is written without reserving more room.
     private static let byteLimit = 64
     /// The room for an entry: its key, and a number, or bytes in hexadecimal; quotes, a comma and brackets.
     private static let entryRoom = JSONKeys.room + 2 * byteLimit + 8
@@ -51,10 +52,10 @@ final class JSONFieldWriter {
         text.append("}")
     }
 
-    /// Writes entries as long as there is room. Says which one comes next, and whether it may need more than the usual room.
+    /// Writes entries while there is room. Returns the next entry, and whether it may need more than the usual room.
     @inline(never)
     private func write(_ nodes: Range<Int>, _ tree: FieldTree, to writer: inout TextWriter) -> (next: Int, isLong: Bool) {
-        // A copy that nobody else sees, so that its place needs no memory.
+        // A local copy lets the write position stay in a register.
         var line = writer
         defer { writer = line }
         let entries = tree.firstEntries(nodes.upperBound)
@@ -66,7 +67,7 @@ final class JSONFieldWriter {
         return (index, false)
     }
 
-    /// The entries of a tree, as many as the run at hand goes.
+    /// The entries of a tree, valid up to the end of the current run.
     private typealias Entries = UnsafePointer<FieldNode>
 
     /// Writes the entry at `index`; false when it may need more than the usual room.
@@ -113,7 +114,7 @@ final class JSONFieldWriter {
         return true
     }
 
-    /// Whether bytes are written as digits, and not many of them.
+    /// Whether the bytes are shown in hexadecimal, and are few enough for the usual room.
     @inline(__always)
     private func isShort(_ range: ByteRange, _ format: Int32) -> Bool {
         switch format {
@@ -168,7 +169,8 @@ final class JSONFieldWriter {
         needsComma = true
     }
 
-    /// The comma and the key of the next value, where it needs them; false when the key is longer than others.
+    /// Writes the comma and the key of the next value, if needed. Returns false if the key is too long for the usual
+    /// room.
     @inline(__always)
     private func writeKey(_ name: StaticString, to writer: inout TextWriter) -> Bool {
         if !isInArray { return keys.write(name, in: scope, needsComma: needsComma, to: &writer) }
@@ -176,7 +178,7 @@ final class JSONFieldWriter {
         return true
     }
 
-    /// What stands before a field's value; false when its key is longer than others.
+    /// Writes the text before a field's value. Returns false if the key is too long for the usual room.
     @inline(__always)
     private func beginField(_ index: Int, _ entries: Entries, _ nodes: Range<Int>, to writer: inout TextWriter) -> Bool {
         if index <= lastOfSameName {
@@ -188,8 +190,8 @@ final class JSONFieldWriter {
         return true
     }
 
-    /// Whether more fields of the same name follow. They are one member, so that keys stay unique; inside an array every one stands for
-    /// itself.
+    /// Whether more fields with the same name follow. They form one member, so that keys stay unique. Inside an array,
+    /// each is a separate element.
     @inline(__always)
     private func findSameNames(_ index: Int, _ entries: Entries, _ nodes: Range<Int>) -> Bool {
         let name = entries[index].name
@@ -214,7 +216,7 @@ final class JSONFieldWriter {
         if end != 0 { needsComma = false }
     }
 
-    /// Ends what is innermost, and says what is written then; 0 for nothing.
+    /// Closes the innermost open entry, and returns its closing character; 0 for none.
     @inline(__always)
     private func close() -> UInt8 {
         guard let last = opened.popLast() else { return 0 }

@@ -1,27 +1,27 @@
 import WireFormat
 
-/// The keys of fields as JSON, ready to be copied: layouts have few of them, and every packet has many. A table of fixed size, in which the
-/// place of a key depends on its name and on what is around it; who finds that taken has one of the next.
+/// A cache of formatted JSON keys, because layouts have few keys and every packet uses many. The table has a fixed
+/// size, is indexed by name and scope, and resolves collisions by linear probing.
 final class JSONKeys {
-    /// Bytes that are copied of a key, however many of them count. No key in the table is longer.
+    /// The number of bytes that are always copied for a key. No key in the table is longer.
     static let room = 64
-    /// Where names begin: inside an object.
+    /// The scope at the top of an object.
     static let outermost: Int32 = 0
 
     private struct Entry {
-        /// A name of a layout is a literal, which lies at one place as long as the program runs.
+        /// A name in a layout is a literal, so its address never changes.
         var name: UnsafePointer<UInt8>?
-        /// The number of what is around it.
+        /// The number of the enclosing scope.
         var scope: Int32 = 0
         /// Length of the text; 0 when it does not fit.
         var count: Int32 = 0
-        /// A comma, the full name in quotes, a colon. One byte more is there, for who wants no comma.
+        /// A comma, the quoted full name, and a colon. One extra byte lets a copy skip the comma.
         var text = InlineArray<65, UInt8>(repeating: 0)
-        /// The number of the protocol or structure with this name; -1 while none was asked for.
+        /// The number of the protocol or structure with this name; -1 until first use.
         var inner: Int32 = -1
     }
 
-    /// A protocol or structure, of which fields have the names in theirs. There are no more than layouts have.
+    /// A protocol or structure, whose name prefixes those of its fields. The layouts bound their number.
     private struct Scope {
         var name: StaticString
         var outer: Int32
@@ -30,7 +30,7 @@ final class JSONKeys {
     }
 
     private static let size = 1024
-    /// How many places are looked at for a key.
+    /// The number of slots probed for a key.
     private static let reach = 8
     private let entries: UnsafeMutablePointer<Entry>
     private var scopes = [Scope(name: "", outer: -1, path: [])]
@@ -47,13 +47,13 @@ final class JSONKeys {
     @inline(__always)
     private func entry(_ name: StaticString, in scope: Int32) -> UnsafeMutablePointer<Entry> {
         let start = name.utf8Start
-        // A number below `size`: the upper ten bits of a product, which depend on all bits.
+        // An index below `size`: the upper ten bits of the product, which depend on all input bits.
         let mixed = (UInt64(UInt(bitPattern: start)) ^ UInt64(truncatingIfNeeded: scope) << 40) &* 0x9E37_79B9_7F4A_7C15
         let entry = entries + Int(truncatingIfNeeded: mixed >> 54)
         return _fastPath(entry.pointee.name == start && entry.pointee.scope == scope) ? entry : self.entry(name, in: scope, near: entry)
     }
 
-    /// The entry among those from `first` on. Where they are all taken by others, the first one is pushed out.
+    /// Probes the slots from `first` on. If other keys occupy all of them, it evicts the first.
     @inline(never)
     private func entry(_ name: StaticString, in scope: Int32, near first: UnsafeMutablePointer<Entry>) -> UnsafeMutablePointer<Entry> {
         let places = first..<first + Self.reach
@@ -74,15 +74,15 @@ final class JSONKeys {
         for (index, byte) in text.bytes.enumerated() { entry.pointee.text[index] = byte }
     }
 
-    /// Writes the key of the field or list called `name` in the structure with the number `scope`; false when it is longer than `room`. The
-    /// writer has that much.
+    /// Writes the key of the field or list `name` in the structure `scope`. Returns false if the key is longer than
+    /// `room`. The writer must have that much room.
     @inline(__always)
     func write(_ name: StaticString, in scope: Int32, needsComma: Bool, to writer: inout TextWriter) -> Bool {
         let entry = entry(name, in: scope)
         guard entry.pointee.count > 0 else { return false }
         let skipped = needsComma ? 0 : 1
         withUnsafeBytes(of: &entry.pointee.text) { text in
-            // The text has one byte more than are copied.
+            // The text is one byte longer than the copy.
             guard let start = text.baseAddress else { return }
             UnsafeMutableRawPointer(writer.place).copyMemory(from: start + skipped, byteCount: Self.room)
         }

@@ -3,7 +3,6 @@ public struct JSONRenderer: PacketRenderer {
     private var objects = NDJSONRenderer()
     private var isFirst = true
 
-    /// A renderer.
     public init() {}
 
     public mutating func begin(to text: inout TextBuffer) {

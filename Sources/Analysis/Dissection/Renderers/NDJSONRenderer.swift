@@ -1,11 +1,11 @@
 import Captures
 import WireFormat
 
-/// One JSON object a packet, on one line. The keys, their order and their meaning are a contract: docs/analysis/decoding.md.
+/// One JSON object per packet, on one line. The keys, their order and their meaning are a stable interface:
+/// docs/analysis/decoding.md.
 public struct NDJSONRenderer {
     private let fields = JSONFieldWriter()
 
-    /// A renderer.
     public init() {}
 
     /// Appends the packet's object and a newline to `text`.
@@ -18,7 +18,7 @@ public struct NDJSONRenderer {
         if !packet.isOfSeveralInputs, packet.interface == nil, let source = packet.content.sourceEndpoint,
             let destination = packet.content.destinationEndpoint
         {
-            // What most packets are is written at once.
+            // The common case is written in one step.
             @inline(always)
             func write(_ line: inout TextWriter) {
                 appendPlace(of: packet, to: &line)
@@ -55,7 +55,7 @@ public struct NDJSONRenderer {
         line.append(seconds: packet.time)
     }
 
-    /// Source and destination of what has ports.
+    /// Appends the source and destination of a packet with ports.
     @inline(__always)
     private func append(_ source: Endpoint, _ destination: Endpoint, _ names: EndpointNames, to line: inout TextWriter) {
         line.append(",\"source\":\"")
@@ -65,7 +65,7 @@ public struct NDJSONRenderer {
         line.append("\"")
     }
 
-    /// Source and destination as far as there are any.
+    /// Appends the source and destination, if there are any.
     private func appendAddresses(of packet: Dissection, to text: inout TextBuffer) {
         if let source = packet.content.sourceEndpoint, let destination = packet.content.destinationEndpoint {
             text.write(atMost: 2 * EndpointNames.room + 64) { append(source, destination, packet.endpointNames, to: &$0) }
@@ -77,7 +77,7 @@ public struct NDJSONRenderer {
         }
     }
 
-    /// What the packet completes above the outer protocol.
+    /// Appends the messages that the packet completes above the outer protocol.
     private func appendCarried(by packet: Dissection, to text: inout TextBuffer) {
         for (index, carried) in packet.carries.enumerated() {
             if index > 0 { text.append(",") }
@@ -91,7 +91,7 @@ public struct NDJSONRenderer {
         }
     }
 
-    /// What the packet is: protocols, dialect, message, node, ring, length. Behind it stands what it carries.
+    /// Appends protocols, dialect, message, node, ring and length. The carried messages follow them.
     @inline(__always)
     private func appendIdentity(of packet: Dissection, to line: inout TextWriter) {
         line.append(",\"protocols\":[")
@@ -132,7 +132,7 @@ public struct NDJSONRenderer {
         line.append(",\"carries\":[")
     }
 
-    /// A member that is there only where its value is. Names may hold anything.
+    /// Appends a member unless its value is nil. Names may contain any character.
     private func append(_ key: StaticString, _ name: String?, to text: inout TextBuffer) {
         guard var name else { return }
         text.append(key)

@@ -1,15 +1,15 @@
 import Captures
 import WireFormat
 
-/// Packets as PDML, the XML that Wireshark's `-T pdml` writes. Places of fields count in the frame; where a packet was put together,
-/// decrypted or inflated, they count in the result, as Wireshark's do.
+/// Packets as PDML, the XML of Wireshark's `-T pdml`. As in Wireshark, field offsets are relative to the frame, or to
+/// the reassembled, decrypted or decompressed data.
 public struct PDMLRenderer: PacketRenderer {
     private let captureFile: String
     private var path: [StaticString] = []
     private struct Scope {
         var isProtocol = false
         var isList = false
-        /// How long the name was around it.
+        /// The length of the path before this scope began.
         var pathCount: Int
     }
     private var opened: [Scope] = []
@@ -95,7 +95,7 @@ public struct PDMLRenderer: PacketRenderer {
         append(Self.frameKeys, packet, title: "Frame", name: "frame", size: packet.frameLength.recorded, to: &text)
     }
 
-    /// A protocol that is made up of what the packet says of itself; its fields have no place.
+    /// Appends a pseudo-protocol made of packet keys. Its fields have no offsets.
     private mutating func append(
         _ keys: [PacketKey],
         _ packet: Dissection,
@@ -146,7 +146,7 @@ public struct PDMLRenderer: PacketRenderer {
                 appendPlace(index, tree, packet, to: &text)
                 text.append(">\n")
             case .begin(let group):
-                // The elements of a list stand inside the list's own element.
+                // The elements of a list are nested in the list's own XML element.
                 var number: Int?
                 var scope = Scope(pathCount: path.count)
                 switch group {
@@ -250,7 +250,7 @@ public struct PDMLRenderer: PacketRenderer {
 }
 
 extension Dissection {
-    /// Where in the frame a run begins; for one that is no part of the frame, where in the bytes that it is a part of.
+    /// The offset of a run in the frame, or else in the derived bytes that contain it.
     func offset(ofRun index: Int, in tree: FieldTree) -> Int {
         switch tree.runs[index].origin {
         case .frame, .decrypted, .decompressed, .reassembled: return 0
@@ -263,7 +263,7 @@ extension Dissection {
 }
 
 extension TextBuffer {
-    /// A number in hexadecimal, without any mark of it.
+    /// Appends a hexadecimal number without a prefix.
     fileprivate mutating func append(digits number: Int) {
         append(String(number, radix: 16))
     }
@@ -277,7 +277,7 @@ extension TextBuffer {
             case UInt8(ascii: "<"): append("&lt;")
             case UInt8(ascii: ">"): append("&gt;")
             case UInt8(ascii: "\""): append("&quot;")
-            // U+FFFE and U+FFFF are no characters of XML (its section 2.2): they become U+FFFD.
+            // XML forbids U+FFFE and U+FFFF (section 2.2 of its specification), so they become U+FFFD.
             case 0xBE, 0xBF:
                 let isNoCharacter = index - text.startIndex >= 2 && text[index - 2] == 0xEF && text[index - 1] == 0xBF
                 append(byte: isNoCharacter ? 0xBD : byte)

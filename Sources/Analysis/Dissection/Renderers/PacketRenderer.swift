@@ -1,18 +1,17 @@
-/// Turns what packets mean into text, one after the other.
+/// Formats dissected packets as text, one at a time.
 public protocol PacketRenderer {
-    /// Appends what stands before the first packet.
+    /// Appends the text before the first packet.
     mutating func begin(to text: inout TextBuffer)
-    /// Appends a packet.
     mutating func append(_ packet: Dissection, to text: inout TextBuffer)
-    /// Appends what it holds back, because nothing may come for a while.
+    /// Flushes any pending text, because the next packet may not arrive soon.
     mutating func pause(to text: inout TextBuffer)
-    /// Appends what stands behind the last packet.
+    /// Appends the text after the last packet.
     mutating func end(to text: inout TextBuffer)
-    /// Whether it shows the frame's own bytes or all its headers, which `PacketDissector.keepsFrames` is needed for.
+    /// Whether it shows the frame's bytes or all its headers, which requires `PacketDissector.keepsFrames`.
     var needsFrames: Bool { get }
-    /// What of packets it shows, apart from `references`.
+    /// The parts of a packet that it shows, apart from `references`.
     var interest: Interest { get }
-    /// What it looks up by name. It sees fields only in packets of a dissector that has them in its `selection`.
+    /// The names that it looks up. A field is found only if it is in the dissector's `selection`.
     var references: [FieldReference] { get }
 }
 

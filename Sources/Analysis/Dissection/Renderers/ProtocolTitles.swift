@@ -1,4 +1,4 @@
-/// What protocols are called in headings.
+/// The names of protocols in headings.
 enum ProtocolTitles {
     /// The title of the protocol `name`; the name itself where there is no other.
     static func title(of name: StaticString) -> StaticString {

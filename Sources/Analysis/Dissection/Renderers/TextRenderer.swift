@@ -1,15 +1,15 @@
 import Captures
 import WireFormat
 
-/// One line a packet.
+/// One line per packet.
 public struct TextRenderer {
-    /// What the second column says, by the letters of tshark's `-t`.
+    /// The format of the second column, with the letters of tshark's `-t`.
     public enum TimeColumn: String, CaseIterable, Sendable {
         /// Seconds since the first frame.
         case relative = "r"
-        /// Time of day, and with the date. They are in UTC, unless the renderer has `isLocal` for the first two.
+        /// The time of day, without and with the date. All are in UTC, except that `isLocal` makes the first two local.
         case absolute = "a", absoluteWithDate = "ad", utc = "u", utcWithDate = "ud"
-        /// Seconds since the frame before, and since the one that was shown before.
+        /// Seconds since the previous frame, and since the previous displayed frame.
         case delta = "d", deltaDisplayed = "dd"
         /// Seconds since 1970-01-01 00:00 UTC.
         case epoch = "e"
@@ -24,7 +24,6 @@ public struct TextRenderer {
     private let isLocal: Bool
     private let memory = Memory()
 
-    /// A renderer.
     public init(times: TimeColumn = .relative) {
         self.init(times: times, isLocal: false)
     }
@@ -63,10 +62,10 @@ public struct TextRenderer {
         return line
     }
 
-    /// Bytes of frame and time at most, with what stands between them and the addresses.
+    /// The maximum length of frame number and time, including the separator before the addresses.
     private static var placeRoom: Int { TextWriter.Limit.number + TextWriter.Limit.seconds + 32 }
 
-    /// Bytes that `appendMessage` writes at most.
+    /// The maximum number of bytes that `appendMessage` writes.
     @inline(__always)
     private func messageRoom(of packet: Dissection) -> Int {
         let remarks = packet.problems.byteCount &+ packet.notes.byteCount &+ 5 &* (packet.problems.count &+ packet.notes.count)
@@ -137,7 +136,7 @@ public struct TextRenderer {
         text.append("\n")
     }
 
-    /// Where the packet is from.
+    /// Appends the packet's file or interface.
     private func append(_ origin: String?, to text: inout TextBuffer) {
         guard let origin else { return }
         text.append("  <")

@@ -1,18 +1,18 @@
 import TotemSecurity
 import WireFormat
 
-/// All fields of a packet, one a line, indented, each with its place in the datagram (or, for a carried message, in the message).
+/// All fields of a packet, indented and one per line, each with its offset in the datagram or in the carried message.
 public struct TreeRenderer {
     private let line: TextRenderer
     /// The protocols whose fields are shown; nil shows all.
     private let opened: Set<String>?
 
-    /// A renderer of all fields, or of those of the protocols `opened`; of the others the name is shown.
+    /// Shows all fields, or only those of the protocols in `opened`. Other protocols then appear by name only.
     public init(times: TextRenderer.TimeColumn = .relative, opened: Set<String>? = nil) {
         self.init(line: TextRenderer(times: times), opened: opened)
     }
 
-    /// The same, with `line` for each packet's first line.
+    /// Like the other initialiser, with `line` as the renderer of each packet's first line.
     public init(line: TextRenderer, opened: Set<String>?) {
         self.line = line
         self.opened = opened
@@ -34,7 +34,7 @@ public struct TreeRenderer {
         text.append("\n")
     }
 
-    /// Why the packet is what it is, and how it was protected.
+    /// Appends the evidence for the packet's dialect, and its security envelope.
     private func append(_ recognition: Recognition?, _ envelope: TotemEnvelope?, to text: inout TextBuffer) {
         guard let recognition else { return }
         text.append("    recognised by: ")
@@ -122,7 +122,7 @@ public struct TreeRenderer {
         return nodes.upperBound
     }
 
-    /// Says of bytes that the datagram does not hold as they are what they are: places count in them.
+    /// Labels derived bytes with their origin, because the offsets of their fields are relative to them.
     private func appendOrigin(of run: ByteRun, to text: inout TextBuffer) {
         switch run.origin {
         case .decrypted: text.append("  (decrypted, ")
@@ -189,7 +189,7 @@ public struct TreeRenderer {
 }
 
 extension TextBuffer {
-    /// A value with what it means, for people.
+    /// Appends a value with its meaning.
     mutating func append(described value: FieldValue, _ format: FieldFormat, _ tree: FieldTree, _ index: Int) {
         switch value {
         case .unsigned(let number):
@@ -213,7 +213,7 @@ extension TextBuffer {
             tree.withBytes(ofNode: index) { bytes in
                 append(UnsafeRawBufferPointer(rebasing: bytes[range.range]), format, limit: 64)
             }
-            // A label of bytes says something about all of them, such as that they are not set.
+            // A label on a byte field describes all its bytes, for example that they are not set.
             if case .labelled(let label) = format, let text = label(0) {
                 append(" (")
                 append(text)
@@ -222,7 +222,7 @@ extension TextBuffer {
         }
     }
 
-    /// Bytes as the format wants them; no more than `limit` in hexadecimal.
+    /// Appends bytes in their format, at most `limit` of them in hexadecimal.
     mutating func append(_ run: UnsafeRawBufferPointer, _ format: FieldFormat, limit: Int = .max) {
         switch format {
         case .text: append(foreign: UnsafeRawBufferPointer(rebasing: run.prefix { $0 != 0 }))

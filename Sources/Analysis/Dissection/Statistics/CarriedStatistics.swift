@@ -9,7 +9,6 @@ public struct CarriedStatistics: PacketStatistics {
 
     private var table = BoundedTable<Key, Int>(limit: 65_536)
 
-    /// Counters at zero.
     public init() {}
 
     public var interest: Interest { [.message, .carried] }

@@ -1,7 +1,8 @@
 import Captures
 import WireFormat
 
-/// Packets and bytes between two endpoints, each way, and when they came (`-z conversations`). Frames without IP are not counted.
+/// Packets and bytes between two endpoints in each direction, with their times (`-z conversations`). Frames without IP
+/// are not counted.
 public struct ConversationStatistics: PacketStatistics {
     private struct Key: CountingKey {
         var low: Endpoint
@@ -24,7 +25,6 @@ public struct ConversationStatistics: PacketStatistics {
     private var table = BoundedTable<Key, Conversation>(limit: 16_384)
     private var start: Int64?
 
-    /// Counters at zero.
     public init() {}
 
     public var interest: Interest { [] }
@@ -88,6 +88,6 @@ public struct ConversationStatistics: PacketStatistics {
 }
 
 extension IPAddress {
-    /// The number of an IPv4 address, the last eight bytes of another.
+    /// An IPv4 address as a number, or the last eight bytes of an IPv6 address.
     fileprivate var lowBits: UInt64 { ipv4Number.map { UInt64($0) } ?? ipv6Numbers?.low ?? 0 }
 }

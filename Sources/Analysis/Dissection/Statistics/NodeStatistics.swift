@@ -1,4 +1,4 @@
-/// Packets and bytes by the node that says it sent them, and by its messages (`-z nodes`). Packets without a node id are not counted.
+/// Packets and bytes by sender's node id and by message (`-z nodes`). Packets without a node id are not counted.
 public struct NodeStatistics: PacketStatistics {
     private struct Key: CountingKey {
         var node: UInt32
@@ -9,7 +9,6 @@ public struct NodeStatistics: PacketStatistics {
 
     private var table = BoundedTable<Key, PacketCount>(limit: 65_536)
 
-    /// Counters at zero.
     public init() {}
 
     public var interest: Interest { [.message, .origin] }

@@ -1,10 +1,9 @@
-/// Counts packets and tells the counts at the end. Tables are bounded; what no longer found room is told too.
+/// Counts packets and reports the counts at the end. Tables are bounded, and any overflow is reported too.
 public protocol PacketStatistics {
-    /// Counts a packet.
     mutating func count(_ packet: Dissection)
     /// Appends the table to `text`.
     func append(to text: inout TextBuffer)
-    /// What of packets it looks at.
+    /// The parts of a packet that it needs.
     var interest: Interest { get }
 }
 
@@ -30,20 +29,20 @@ protocol CountingKey: Hashable, Sendable {
 }
 
 extension UInt64 {
-    /// Spreads what differs in any bit over the upper ones (Fibonacci hashing).
+    /// Spreads every input bit over the upper bits (Fibonacci hashing).
     var mixed: UInt64 { (self ^ self >> 32) &* 0x9E37_79B9_7F4A_7C15 }
 }
 
-/// Counters by key, as many as there is room for; the rest is counted together.
+/// Counters by key, up to a limit. Further keys share one overflow counter.
 struct BoundedTable<Key: CountingKey, Value: Sendable>: Sendable {
     private(set) var values: [Value] = []
     private(set) var keys: [Key] = []
-    /// Where every key is. Its hash is seeded: a recording made for it cannot make it slow.
+    /// The index of each key. The hash is seeded, so a crafted capture cannot slow it down.
     private var places: [Key: Int] = [:]
-    /// Where keys were found last, by their mixed bits; few recordings have more kinds of packets than this has places.
+    /// A cache of recent lookups, indexed by the mixed bits. Few captures have more kinds of packets than it has slots.
     private var recent = [Int32](repeating: -1, count: recentCount)
     private let limit: Int
-    /// Packets whose key found no room.
+    /// The packets whose key did not fit in the table.
     private(set) var refused = PacketCount()
 
     private static var recentBits: UInt64 { 9 }
@@ -53,7 +52,8 @@ struct BoundedTable<Key: CountingKey, Value: Sendable>: Sendable {
         self.limit = limit
     }
 
-    /// Changes the entry of `key`, which `empty` begins; `packet` is what is counted when there is no room for it.
+    /// Updates the entry of `key`, which starts as `empty`. If the table is full, `packet` is counted in `refused`
+    /// instead.
     mutating func update(_ key: Key, empty: @autoclosure () -> Value, for packet: Dissection, _ change: (inout Value) -> Void) {
         let shortcut = Int(truncatingIfNeeded: key.mixedBits.mixed >> (64 - Self.recentBits))
         let place = Int(recent[shortcut])
@@ -75,7 +75,7 @@ struct BoundedTable<Key: CountingKey, Value: Sendable>: Sendable {
     }
 }
 
-/// A message of a dialect, told apart by the place of its name in the program: names are constants.
+/// A message of a dialect, identified by the address of its name, which is a literal.
 struct MessageKey: CountingKey {
     let dialect: Dialect?
     let message: StaticString
@@ -91,7 +91,6 @@ struct MessageKey: CountingKey {
         self.message = message
     }
 
-    /// The message's name.
     var name: String { message.description }
 
     var mixedBits: UInt64 { UInt64(UInt(bitPattern: message.utf8Start)) }
@@ -114,12 +113,12 @@ struct MessageKey: CountingKey {
 
 /// Lines of columns that are as wide as their widest entry.
 package struct TextTable {
-    /// The headings, and behind them the lines.
+    /// The headings, followed by the rows.
     package private(set) var rows: [[String]] = []
-    /// The columns that are set flush right.
+    /// The right-aligned columns.
     package let numbers: Set<Int>
 
-    /// A table with `headings`; the columns in `numbers` are set flush right.
+    /// A table with `headings`, in which the columns in `numbers` are right-aligned.
     package init(_ headings: [String], numbers: Set<Int>) {
         rows = [headings]
         self.numbers = numbers
@@ -143,7 +142,7 @@ package struct TextTable {
 }
 
 extension TextBuffer {
-    /// What found no room in a table.
+    /// Appends the count of packets that did not fit in a table.
     mutating func append(refused: PacketCount) {
         guard refused.packets > 0 else { return }
         append("and ")

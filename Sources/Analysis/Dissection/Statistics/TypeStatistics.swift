@@ -3,7 +3,6 @@ public struct TypeStatistics: PacketStatistics {
     private var table = BoundedTable<MessageKey, PacketCount>(limit: 1024)
     private var total = PacketCount()
 
-    /// Counters at zero.
     public init() {}
 
     public var interest: Interest { [.message] }

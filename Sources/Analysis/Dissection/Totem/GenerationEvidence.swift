@@ -1,19 +1,22 @@
 import TotemWire
 import WireFormat
 
-/// What tells openais 0.80 and corosync 1 apart, whose messages have the very same bytes (docs/protocol/totem.md#telling-dialects-apart).
-/// Nothing here makes a packet Totem's; that was found from its content before.
+/// Evidence that distinguishes openais 0.80 from corosync 1, whose messages have identical bytes
+/// (docs/protocol/totem.md#telling-dialects-apart). It applies only to packets that are already recognised as Totem by
+/// their content.
 enum GenerationEvidence {
-    /// openais swaps the port before it takes one off, corosync 1 does not (docs/protocol/totem.md#source-ports).
+    /// openais byte-swaps the port before it subtracts one, and corosync 1 does not
+    /// (docs/protocol/totem.md#source-ports).
     case portOfOpenais, portOfCorosync1
-    /// Only corosync has `udpu`: tokens from the port that they go to, everything else to single receivers too.
+    /// Only corosync has `udpu`, in which tokens have equal source and destination ports and all other messages are
+    /// unicast too.
     case unicast
-    /// openais leaves the version of a totempg packet as the memory was.
+    /// openais leaves the version of a totempg packet uninitialised.
     case versionNotSet
     /// Only corosync 1 has the group `syncv2`, and tests rings.
     case groupSyncV2, ringTest
 
-    /// The generation it speaks for.
+    /// The generation that it indicates.
     @inline(always)
     var generation: TotemGeneration {
         switch self {
@@ -22,7 +25,6 @@ enum GenerationEvidence {
         }
     }
 
-    /// How it is told.
     var text: StaticString {
         switch self {
         case .portOfOpenais: "source port of openais 0.80"
@@ -34,7 +36,7 @@ enum GenerationEvidence {
         }
     }
 
-    /// What an ordinary packet of `kind` tells by itself; nil when nothing.
+    /// The evidence in a single ordinary packet of `kind`; nil if it has none.
     @inline(always)
     init?(
         _ bytes: UnsafeRawBufferPointer,
@@ -43,7 +45,7 @@ enum GenerationEvidence {
         from source: Endpoint,
         to destination: Endpoint
     ) {
-        // A host whose byte order is the network's has nothing to swap, and both generations send from the same port.
+        // A big-endian host has nothing to swap, so both generations send from the same port.
         if byteOrder == .little, source.port == (destination.port.byteSwapped &- 1).byteSwapped {
             self = .portOfOpenais
         } else if byteOrder == .little, source.port == destination.port &- 1 {

@@ -2,7 +2,7 @@ import Captures
 import TotemWire
 import WireFormat
 
-// A packet of knet, and the message of corosync 3 that becomes whole with it.
+// Dissects a knet packet, and the corosync 3 message that it completes.
 extension TotemDissector {
     /// The longest message of corosync over knet (KNET_MAX_PACKET_SIZE).
     static let knetMessageLimit = 65_536
@@ -64,7 +64,7 @@ extension TotemDissector {
     ) {
         let payload = UnsafeRawBufferPointer(rebasing: bytes[data.payload.range])
         guard result.content.problem == nil else {
-            // The end is missing: only what a message begins with can be said.
+            // The packet is truncated, so only the start of a message can be dissected.
             if data.isFragment || data.compression != 0 {
                 append(data, into: result)
             } else {
@@ -73,7 +73,7 @@ extension TotemDissector {
             return
         }
         guard result.earlierRecording == nil else {
-            // Its receiver got it once, and so does what puts fragments together here.
+            // The receiver got this packet only once, so the defragmenter must also see it only once.
             return data.isFragment ? append(data, into: result) : dissectMessage(payload, data, isCopy: true, into: result)
         }
         let abandoned = knet.abandoned
@@ -122,7 +122,7 @@ extension TotemDissector {
         }
     }
 
-    /// A part of a message.
+    /// Summarises a fragment of a message.
     private func append(_ data: KnetData, into result: Dissection) {
         result.detail.append("seq ")
         result.detail.append(data.sequence)
@@ -133,7 +133,7 @@ extension TotemDissector {
         result.detail.append(data.fragmentCount)
     }
 
-    /// A whole message. Receivers drop copies, so they carry nothing.
+    /// Dissects a complete message. Receivers drop duplicates, so these carry nothing.
     private mutating func dissectMessage(
         _ message: UnsafeRawBufferPointer,
         _ data: KnetData,

@@ -1,18 +1,18 @@
 import TotemWire
 import WireFormat
 
-/// Puts messages together that totempg split over packets (docs/protocol/process-groups.md), by sequence number, in whatever order the
-/// packets come and wherever a recording starts.
+/// Reassembles messages that totempg has split over packets (docs/protocol/process-groups.md). It uses sequence
+/// numbers, so packets may arrive in any order and the capture may start anywhere.
 ///
-/// What belongs together is known from the packets themselves: a piece continues the last piece of the sender's previous packet. Which
-/// packet that is, is certain when every sequence number between the two was seen, or when the sender's own counter says so.
+/// A piece continues the last piece of the sender's previous packet. That packet is known for certain if every sequence
+/// number between the two was seen, or if the sender's own counter confirms it.
 struct MessageAssembler {
-    /// Pieces of one message that belong together without a gap. Their bytes lie apart, so that looking through all runs counts nobody's
-    /// references.
+    /// Contiguous pieces of one message. Their bytes are stored separately, so that scanning the runs needs no
+    /// reference counting.
     private struct Run {
         var first: McastPosition
         var last: McastPosition
-        /// What the first piece says of the one before it, and the last one of the one behind it.
+        /// The `continuation` field of the first piece, and the `fragmented` field of the last.
         var continuation: UInt8
         var fragmented: UInt8
         var hasStart: Bool
@@ -22,24 +22,24 @@ struct MessageAssembler {
     }
 
     private var runs: [Run] = []
-    /// The bytes of each.
+    /// The bytes of each run.
     private var contents: [[UInt8]] = []
     private var spareBuffers: [[UInt8]] = []
     private var bytesHeld = 0
-    /// Runs that wait for what comes before them; in a recording without loss there are none.
+    /// The number of runs whose start is missing; zero in a capture without loss.
     private var orphans = 0
-    /// Whole messages that were not taken out yet.
+    /// The number of complete messages that have not been removed yet.
     private var wholeRuns = 0
-    /// The number of the fragment that was added since the last `join`, if a message goes on behind it.
+    /// The number of the fragment that was added since the last `join`, if its message continues.
     private var openedFragment: UInt8?
 
     private static let runLimit = 128
     private static let byteLimit = 64 << 20
 
-    /// Messages given up for want of room.
+    /// The number of messages that were discarded for lack of space.
     private(set) var abandoned = 0
 
-    /// Adds a piece. `startsHere` says that a message begins with it, `endsHere` that it is the message's last.
+    /// Adds a piece. `startsHere` marks the first piece of a message, and `endsHere` the last.
     mutating func add(
         _ piece: UnsafeRawBufferPointer,
         at position: McastPosition,
@@ -80,11 +80,11 @@ struct MessageAssembler {
         }
     }
 
-    /// Joins runs whose neighbours have come with the mcast at `position`.
+    /// Joins the runs that the mcast at `position` has made adjacent.
     mutating func join(after position: McastPosition, rings: RingHistories) {
         let opened = openedFragment.take()
         guard orphans > 0 else { return }
-        // A message of recovery has turned the histories to its old ring.
+        // A recovery message has switched the current history to its old ring.
         let isLate = rings.current.ring != position.ring || rings.current.lastWasMissing
         guard isLate || opened != nil else { return }
         while let (before, index) = neighbours(after: position, isLate: isLate, opened: opened, rings: rings) {
@@ -99,7 +99,7 @@ struct MessageAssembler {
         }
     }
 
-    /// Two runs that belong together since the mcast at `position` has come.
+    /// Two runs that the mcast at `position` has made adjacent.
     @inline(never)
     private func neighbours(after position: McastPosition, isLate: Bool, opened: UInt8?, rings: RingHistories) -> (Int, Int)? {
         for index in runs.indices where Self.canHaveChanged(runs[index], by: position, isLate: isLate, opened: opened) {
@@ -110,8 +110,8 @@ struct MessageAssembler {
         return nil
     }
 
-    /// Whether `run` waits for what comes before it, and the mcast at `position` can be that, because it has `opened` that fragment, or close
-    /// the gap to that, because it came behind later ones.
+    /// Whether `run` lacks its start, and the mcast at `position` may supply it: the mcast has `opened` the matching
+    /// fragment, or it arrived late and may close the gap.
     @inline(__always)
     private static func canHaveChanged(_ run: Run, by position: McastPosition, isLate: Bool, opened: UInt8?) -> Bool {
         guard !run.hasStart else { return false }
@@ -119,7 +119,7 @@ struct MessageAssembler {
         return isLate && run.first.ring == position.ring && run.first.sequence &- position.sequence < RingHistory.adjacencyLimit
     }
 
-    /// Takes out a whole message, if there is one, and hands its bytes to `body`.
+    /// Removes a complete message, if there is one, and passes its bytes to `body`.
     mutating func takeWhole(_ body: (McastPosition, UnsafeRawBufferPointer) -> Void) -> Bool {
         guard wholeRuns > 0, let index = runs.firstIndex(where: \.isWhole) else { return false }
         contents[index].withUnsafeBytes { body(runs[index].last, $0) }
@@ -136,7 +136,7 @@ struct MessageAssembler {
         if spareBuffers.count < 8 { spareBuffers.append(bytes) }
     }
 
-    /// The run that ends where the piece at `position` goes on.
+    /// The run that the piece at `position` continues.
     private func predecessor(of position: McastPosition, continuation: UInt8, rings: RingHistories) -> Int? {
         var nearest: Int?
         var older: Int?
@@ -147,7 +147,7 @@ struct MessageAssembler {
                 let distance = Int32(bitPattern: position.sequence &- last.sequence)
                 guard distance > 0 else { continue }
                 if last.counter &+ 1 == position.counter { return index }
-                // Between the others and the piece lies the nearest one, so that they cannot be adjacent.
+                // Only the nearest run can be adjacent, because it lies between the piece and all other runs.
                 if nearest.map({ Int32(bitPattern: last.sequence &- runs[$0].last.sequence) > 0 }) ?? true { nearest = index }
             } else if older == nil, last.ring.layout == position.ring.layout, last.ring.id.sequence < position.ring.id.sequence {
                 older = index
@@ -159,22 +159,23 @@ struct MessageAssembler {
         return nil
     }
 
-    /// Whether a message that was begun on an older ring goes on at `position`: a sender that stays keeps what it had begun, sends what the
-    /// services need for their synchronisation on the new ring, and then goes on (docs/protocol/totem-ring.md#entering-operational).
+    /// Whether a message that was begun on an older ring can continue at `position`. A surviving sender keeps its
+    /// partial message, sends the services' synchronisation messages on the new ring, and then resumes
+    /// (docs/protocol/totem-ring.md#entering-operational).
     private func canContinueOlder(_ position: McastPosition, _ history: RingHistory) -> Bool {
         guard position.sequence < RingHistory.adjacencyLimit else { return false }
         let begunHere = runs.contains { other in
             !other.hasEnd && other.last.sender == position.sender && other.last.ring == position.ring
                 && Int32(bitPattern: position.sequence &- other.last.sequence) > 0
         }
-        // Nothing of the ring may be missing before it: the message's next piece could be in what is.
+        // No earlier mcast of the ring may be missing, because it could hold the message's next piece.
         return !begunHere && (1..<max(1, position.sequence)).allSatisfy { history.record($0) != nil }
     }
 }
 
-/// The rings of a recording, the ones used last kept.
+/// The most recently used rings of a capture.
 struct RingHistories {
-    /// The ring that was turned to last, apart from the others: most packets are of the ring of the one before.
+    /// Stored separately, because most packets belong to the same ring as the previous one.
     var current = RingHistory(RingKey(RingID(), in: .corosync3))
     private var others: [RingHistory] = []
     private var uses = 0
@@ -184,7 +185,7 @@ struct RingHistories {
         current.ring == ring ? current : others.first { $0.ring == ring }
     }
 
-    /// Makes `ring` the current one. When it is new, the one that was used longest ago may go.
+    /// Makes `ring` the current one. A new ring may evict the least recently used.
     @inline(__always)
     mutating func turn(to ring: RingKey) {
         uses += 1
@@ -195,7 +196,7 @@ struct RingHistories {
     @inline(never)
     private mutating func find(_ ring: RingKey) {
         if let index = others.firstIndex(where: { $0.ring == ring }) { return swap(&current, &others[index]) }
-        // The first one takes the place of none.
+        // The first ring replaces only the placeholder.
         if uses > 1 {
             if others.count + 1 >= Self.limit, let oldest = others.indices.min(by: { others[$0].lastUse < others[$1].lastUse }) {
                 others.remove(at: oldest)

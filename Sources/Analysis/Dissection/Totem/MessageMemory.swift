@@ -1,14 +1,14 @@
 import TotemWire
 
-/// The messages of a dialect that were read last, kept for the memory of their lists: to make and destroy one for each packet takes as long as
-/// to read it.
+/// The most recent messages of a dialect, kept to reuse the memory of their lists. Creating and destroying a message
+/// for each packet takes as long as reading it.
 struct LastMessages<Dialect: TotemDialect> {
     var token = OrfToken<Dialect>()
     var join = MemberJoin<Dialect>()
     var commitToken = CommitToken<Dialect>()
 }
 
-/// Who has the place of the messages needs no reference to this, which would be counted for every packet.
+/// Callers use the raw pointer, which avoids retaining this object for every packet.
 final class MessageMemory<Dialect: TotemDialect> {
     let place = UnsafeMutablePointer<LastMessages<Dialect>>.allocate(capacity: 1)
 

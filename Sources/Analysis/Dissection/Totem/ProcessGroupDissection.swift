@@ -2,7 +2,7 @@ import Captures
 import TotemWire
 import WireFormat
 
-// What an mcast carries: a packet of totempg, and the messages that become whole with it.
+// Dissects the totempg packet in an mcast, and the messages that it completes.
 extension TotemDissector {
     /// The process-group packet that starts at `start`, inside the mcast at `position`.
     mutating func dissectPieces(
@@ -14,7 +14,7 @@ extension TotemDissector {
     ) {
         result.upperProtocols.append(ProcessGroupPacket.protocolName)
         guard result.wantsFields || result.looksForCarried else { return }
-        // Taken out, because what is delivered goes through here again.
+        // Swapped out, because delivering a message can re-enter this function.
         var packet = ProcessGroupPacket()
         swap(&packet, &pieces)
         defer { swap(&packet, &pieces) }
@@ -40,10 +40,10 @@ extension TotemDissector {
                 $0.append(packet.data.count)
                 $0.append(" bytes")
             }
-            // Daemons drop such a packet, or go on with what lies behind it (docs/protocol/process-groups.md#reassembly).
+            // Daemons drop such a packet, or read past its end (docs/protocol/process-groups.md#reassembly).
             return
         }
-        // Pieces may never become a whole message: their bytes are shown.
+        // The bytes of fragments stay visible, because they may never form a complete message.
         if result.wantsFields, packet.continuation == 0, packet.fragmented == 0 { result.tree.takeApartLastField() }
         deliver(packet, position, bytes, isNew: isNew, into: result)
     }
@@ -61,7 +61,7 @@ extension TotemDissector {
             let startsHere = index > 0 || packet.continuation == 0
             let endsHere = index < packet.messageLengths.count - 1 || packet.fragmented == 0
             guard end <= bytes.count else {
-                // Of a message that the recording cut, what there is.
+                // Dissect a truncated message as far as it goes.
                 if startsHere, endsHere, start < bytes.count, result.content.problem != nil {
                     let part = UnsafeRawBufferPointer(rebasing: bytes[start...])
                     carried.deliver(part, at: position, index: index, into: result)
@@ -90,7 +90,7 @@ extension TotemDissector {
         if isNew { deliverWhole(after: position, into: result) }
     }
 
-    /// Messages that have become whole with the mcast at `position`.
+    /// Delivers the messages that the mcast at `position` has completed.
     mutating func deliverWhole(after position: McastPosition, into result: Dissection) {
         assembler.join(after: position, rings: rings)
         while assembler.takeWhole({ position, message in

@@ -1,11 +1,10 @@
 import TotemSecurity
 
-/// What the bytes of a packet showed, so that it counts as one of Totem.
+/// The feature by which a packet was recognised as Totem.
 enum RecognisedForm {
     case magicNumber, layoutOf2005, addressFamily, endianDetector, knetHeader
     case envelope(SecurityEnvelope)
 
-    /// How it is told.
     var text: StaticString {
         switch self {
         case .magicNumber: "magic number C070"

@@ -1,10 +1,10 @@
 import TotemWire
 import WireFormat
 
-/// Where an mcast stands in the stream of process-group packets of its sender, and what it looked like.
+/// The position of an mcast in its sender's stream of process-group packets, and the data that identifies it.
 struct McastRecord {
     var sequence: UInt32 = 0
-    /// The frame that brought it first; 0 when the entry is empty.
+    /// The first frame that contained it; 0 if the entry is empty.
     var frame = 0
     var sender: UInt32 = 0
     var digest: UInt64 = 0
@@ -13,27 +13,27 @@ struct McastRecord {
     var destination = Endpoint(IPAddress(ipv4: 0), 0)
 }
 
-/// A token that was seen: its frame, who sent it to whom, and its number.
+/// A captured token: its frame, sender, destination and sequence number.
 struct TokenRecord {
-    /// The frame that brought it first; 0 when the entry is empty.
+    /// The first frame that contained it; 0 if the entry is empty.
     var frame = 0
     var sender: UInt32 = 0
     var sequence: UInt32 = 0
     var destination = IPAddress(ipv4: 0)
 }
 
-/// The mcasts of one ring that were seen, and its last tokens.
+/// The captured mcasts of one ring, and its latest tokens.
 ///
-/// They lie in a table indexed by the low bits of the sequence number. It grows while messages of the window fall on each other, so that
-/// a ring of which little is seen takes little.
+/// The table is indexed by the low bits of the sequence number. It grows only when messages within the window collide,
+/// so a ring with little traffic uses little memory.
 struct RingHistory {
-    /// How far back sequence numbers are remembered. Daemons keep 16384; a few hundred are under way at any time.
+    /// How far back sequence numbers are remembered. Daemons keep 16384, and a few hundred are in flight at any time.
     static let window: UInt32 = 4096
-    /// How many messages of others can lie between two of one sender: far more than any flow control lets through.
+    /// The maximum number of other nodes' messages between two of one sender; far more than flow control allows.
     static let adjacencyLimit: UInt32 = 1024
 
     let ring: RingKey
-    /// For the choice of what is forgotten first.
+    /// For evicting the least recently used ring.
     var lastUse = 0
     /// The last tokens by the low bits of their numbers; empty before the first one. When a token is lost every member sends its last one
     /// again, and a ring has at most 384.
@@ -41,7 +41,7 @@ struct RingHistory {
     private static let tokenCount = 512
     private var records = [McastRecord](repeating: McastRecord(), count: 64)
     private(set) var highest: UInt32?
-    /// Whether the mcast that was inserted last had been missing before a later one.
+    /// Whether the most recently inserted mcast filled a gap.
     private(set) var lastWasMissing = false
 
     init(_ ring: RingKey) {
@@ -77,7 +77,7 @@ struct RingHistory {
         for record in old where record.frame > 0 { records[index(of: record.sequence)] = record }
     }
 
-    /// The token that `token` repeats; nil when it is new, and then it is remembered.
+    /// The token that `token` repeats. Remembers a new token, and returns nil for it.
     @inline(__always)
     mutating func repeated(_ token: TokenRecord) -> TokenRecord? {
         if tokens.isEmpty { tokens = [TokenRecord](repeating: TokenRecord(), count: Self.tokenCount) }
@@ -88,8 +88,8 @@ struct RingHistory {
         return nil
     }
 
-    /// Whether every mcast between two was seen and none of them belongs to the stream of `sender`: then nothing of that stream lies
-    /// between them.
+    /// Whether `first` and `second` are consecutive in the stream of `sender`: every mcast between them was seen, and
+    /// none belongs to that stream.
     func areAdjacent(_ first: UInt32, _ second: UInt32, in sender: UInt32) -> Bool {
         let gap = second &- first
         guard gap > 0, gap < Self.adjacencyLimit else { return false }

@@ -1,9 +1,10 @@
 import TotemWire
 import WireFormat
 
-/// A ring of any generation. Rings of openais 0.80 and of corosync 1 are one when their ids are: both generations can be in one ring.
+/// A ring of any generation. Rings of openais 0.80 and corosync 1 with equal ids are the same ring, because these
+/// generations can share one.
 struct RingKey: Hashable {
-    /// The generation, and openais 0.80 for corosync 1.
+    /// The generation, with corosync 1 mapped to openais 0.80.
     var layout: TotemGeneration
     /// Representative and sequence number.
     var id: RingID
@@ -15,13 +16,13 @@ struct RingKey: Hashable {
 }
 
 extension RingID {
-    /// What rings of all generations have in common.
+    /// Converts the ring id of any generation.
     init(_ ring: some TotemRing) {
         self.init(representative: ring.representativeNodeID, sequence: ring.sequence)
     }
 }
 
-/// Where an mcast stands, whatever its generation.
+/// The position of an mcast, in any generation.
 struct McastPosition {
     var generation: TotemGeneration
     var ring: RingKey

@@ -2,9 +2,9 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// What is known of the senders of Totem in a recording: that they are some, which of two generations with the same bytes they are, and
-/// what was said of them already. A table of fixed size, in which a sender's place depends on its address: who needs the place of another
-/// pushes it out.
+/// The state of each Totem sender in a capture: its generation, where two have identical bytes, and the notes already
+/// shown for it. The table has a fixed size and is indexed by a hash of the address; a collision evicts the older
+/// entry.
 struct TotemConversations {
     /// A sender, and the port that it sends to.
     private struct Entry {
@@ -13,24 +13,24 @@ struct TotemConversations {
         var conversation = Conversation()
     }
 
-    /// What is known of one.
+    /// The state of one sender.
     struct Conversation {
-        /// The generation it was found to be last; nil in an empty place.
+        /// Its most recently recognised generation; nil in an empty slot.
         var generation: TotemGeneration?
-        /// Why it is that one and not another with the same bytes; nil when nothing has told.
+        /// The evidence against another generation with identical bytes; nil if there is none.
         var evidence: GenerationEvidence?
-        /// What stands behind packets that are not encrypted and that no key fits; nil when nothing has told.
+        /// The digest that follows unencrypted packets which no key verifies; nil if unknown.
         var unverifiedHash: SecurityHash?
     }
 
     private var entries = [Entry](repeating: Entry(), count: size)
-    /// The envelope of each that was noted last; apart from the rest, which is copied for every packet.
+    /// The last envelope noted for each sender. It is stored separately, because the entry is copied for every packet.
     private var notedEnvelopes = [TotemEnvelope?](repeating: nil, count: size)
     /// One bit for every port that Totem was sent to.
     private var ports = [UInt64](repeating: 0, count: 1024)
     private static let size = 1024
 
-    /// The place of a sender, which is emptied of others.
+    /// The state of a sender. Evicts any other sender from its slot.
     subscript(source: Endpoint, destination: Endpoint) -> Conversation {
         @inline(always)
         get {
@@ -48,7 +48,7 @@ struct TotemConversations {
     /// Whether Totem was sent to the port.
     func isKnown(port: UInt16) -> Bool { ports[Int(port >> 6)] & 1 << UInt64(port & 63) != 0 }
 
-    /// The envelope that was noted last of a sender that has a place.
+    /// The last envelope noted for a sender, which must be in the table.
     subscript(envelopeOf source: Endpoint, destination: Endpoint) -> TotemEnvelope? {
         get { notedEnvelopes[Self.index(source.address, destination.port)] }
         set { notedEnvelopes[Self.index(source.address, destination.port)] = newValue }

@@ -3,19 +3,19 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// Recognises packets of Totem, of every generation and in every envelope, and says what they mean and carry.
+/// Recognises and dissects Totem packets of every generation and in every envelope, along with the messages that they
+/// carry.
 struct TotemDissector {
-    /// What became of a datagram.
     enum Outcome {
-        /// It is Totem's or a relay's, and the result says what it means.
+        /// A Totem or relay packet, which has been dissected into the result.
         case recognised
-        /// It is not Totem's.
+        /// Not a Totem packet.
         case foreign
-        /// It looks encrypted, and no key fits. Others may know better.
+        /// The packet looks encrypted, and no key fits. Another dissector may still recognise it.
         case encrypted(EnvelopeSuspicion)
     }
 
-    /// Between whom a datagram goes, and what is known of its sender.
+    /// The endpoints of a datagram, and the state of its sender.
     private struct Arrival {
         var source: Endpoint
         var destination: Endpoint
@@ -25,25 +25,24 @@ struct TotemDissector {
     var rings = RingHistories()
     var assembler = MessageAssembler()
     let digest = PayloadDigest()
-    /// The pieces of the packet at hand; kept for its memory.
+    /// The pieces of the current packet, kept to reuse their memory.
     var pieces = ProcessGroupPacket()
     /// Fragments and copies of knet's messages.
     var knet = KnetDefragmenter()
     let inflater = MessageInflater(limit: knetMessageLimit)
-    /// Whether the packet at hand is a copy that its receiver drops, or was recorded before.
+    /// Whether the current packet is a duplicate that its receiver drops, or was already captured.
     var isCopy = false
     let messages = MessageMemories()
     let carried: CarriedMessageDissector
     private var conversations = TotemConversations()
     private var opener: SecurityOpener
 
-    /// A dissector that tries `keys` on what is encrypted, and knows the messages of `layouts`.
+    /// `keys` are tried on encrypted packets, and `layouts` defines the known messages.
     init(keys: [SecurityKey], layouts: CarriedMessageLayouts) {
         carried = CarriedMessageDissector(layouts: layouts)
         opener = SecurityOpener(keys: keys)
     }
 
-    /// Looks at the payload of a datagram.
     mutating func dissect(_ payload: UnsafeRawBufferPointer, into result: Dissection) -> Outcome {
         let count = payload.count
         guard count >= 4, let arrival = arrival(of: result) else { return .foreign }
@@ -58,7 +57,7 @@ struct TotemDissector {
             beginBytes(payload, into: result)
             dissect(messages.openais2005.place, payload, into: result)
         case .addressed(let kind, let byteOrder):
-            // Of a header that is cut nothing is concluded.
+            // A truncated header is not trusted.
             dissectPlain(payload, identity: count >= EndianDetectorHeader.size ? (kind, byteOrder) : nil, arrival, into: result)
         case .ringTest(let kind, let byteOrder):
             recognise(.corosync1, .endianDetector, arrival.conversation, by: .ringTest, into: result)
@@ -70,15 +69,15 @@ struct TotemDissector {
         return .recognised
     }
 
-    /// To look this up again is quicker than to hand it to a call: then it stays in registers.
+    /// Looking this up again is faster than passing it to a call, because it then stays in registers.
     @inline(__always)
     private func arrival(of result: Dissection) -> Arrival? {
         guard let source = result.content.sourceEndpoint, let destination = result.content.destinationEndpoint else { return nil }
         return Arrival(source: source, destination: destination, conversation: conversations[source, destination])
     }
 
-    /// Says what became of a datagram that nobody can read. False when nothing but its mixed bytes speaks for a cluster: QUIC, RTP or
-    /// WireGuard have them too.
+    /// Describes a datagram that cannot be decrypted. Returns false if random-looking bytes are the only evidence of a
+    /// cluster, because QUIC, RTP and WireGuard have them too.
     mutating func describe(_ suspicion: EnvelopeSuspicion, into result: Dissection) -> Bool {
         guard suspicion.isToldByHeader || isClusterPort(result.content.sourcePort) || isClusterPort(result.content.destinationPort) else {
             return false
@@ -94,7 +93,7 @@ struct TotemDissector {
         return true
     }
 
-    /// Whether clusters use the port, or one did in this recording.
+    /// Whether the port is a default cluster port, or has carried Totem in this capture.
     private func isClusterPort(_ port: UInt16) -> Bool {
         ClusterPorts.totem.contains(port) || port == ClusterPorts.cman || conversations.isKnown(port: port)
     }
@@ -103,7 +102,7 @@ struct TotemDissector {
 
     // MARK: in the open
 
-    /// A packet that openais 0.80 and corosync 1 write alike.
+    /// Dissects a packet in the layout that openais 0.80 and corosync 1 share.
     @inline(always)
     private mutating func dissectPlain(
         _ payload: UnsafeRawBufferPointer,
@@ -115,7 +114,7 @@ struct TotemDissector {
         if let (kind, byteOrder) = identity {
             evidence = GenerationEvidence(payload, kind, byteOrder, from: arrival.source, to: arrival.destination) ?? evidence
         }
-        // Of two that nothing tells apart, the latest.
+        // Without evidence, assume the later generation.
         let generation = evidence?.generation ?? .corosync1
         recognise(generation, .addressFamily, arrival.conversation, by: evidence, into: result)
         beginBytes(payload, into: result)
@@ -128,7 +127,7 @@ struct TotemDissector {
         }
     }
 
-    /// A packet that begins as those of knet do without encryption.
+    /// Dissects a packet that begins like unencrypted knet.
     @inline(never)
     private mutating func dissectPlainKnet(_ payload: UnsafeRawBufferPointer, into result: Dissection) {
         // A digest may follow, or the packet may be the ciphertext of another one.
@@ -203,7 +202,7 @@ struct TotemDissector {
         return .recognised
     }
 
-    /// A packet of corosync 2 that is in the open may have a digest behind it all the same.
+    /// An unencrypted packet of corosync 2 may still end with a digest.
     private func takeDigestApart(_ content: EnvelopeContent, _ arrival: inout Arrival, into result: Dissection) -> EnvelopeContent {
         guard content.scheme == .corosync2Plain, arrival.conversation.unverifiedHash != SecurityHash.none, result.content.problem == nil,
             let hash = UnverifiedDigest.hash(behind: content.plaintext) ?? arrival.conversation.unverifiedHash
@@ -290,7 +289,7 @@ struct TotemDissector {
         result.ownNodes = tree.nodes.count
     }
 
-    /// Says once for every sender which key opens its packets.
+    /// Notes once per sender which key opens its packets.
     private mutating func note(
         _ content: EnvelopeContent,
         _ arrival: Arrival,
@@ -300,7 +299,7 @@ struct TotemDissector {
         let noted = conversations[envelopeOf: arrival.source, arrival.destination]
         guard arrival.conversation.generation != generation || noted != result.envelope else { return }
         if let keyName = content.keyName, !content.isAuthentic {
-            // Of a cut packet nothing tells which digest it had.
+            // The digest of a truncated packet cannot be identified.
             result.notes.add {
                 $0.append("decrypted with the key ")
                 $0.append(foreign: keyName)
@@ -331,7 +330,7 @@ extension EnvelopeSuspicion {
 }
 
 extension SecurityEnvelope {
-    /// Generations that protect their packets so, the likelier last.
+    /// The generations that use this envelope, the likelier last.
     fileprivate var dialects: [Dialect] {
         switch self {
         case .openais: [.totem2005, .openais080]
@@ -341,7 +340,7 @@ extension SecurityEnvelope {
         }
     }
 
-    /// The generation whose packets are in it; of two the one that has more of a header.
+    /// The generation of the packets inside; if there are two, the one with the longer header.
     fileprivate var generation: TotemGeneration {
         switch self {
         case .openais: .openais080

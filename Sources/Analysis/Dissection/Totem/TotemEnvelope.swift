@@ -1,7 +1,7 @@
 import TotemSecurity
 import WireFormat
 
-/// The security envelope that a packet was in.
+/// The security envelope of a packet.
 public struct TotemEnvelope: Sendable, Hashable {
     /// How it is protected.
     public var scheme: SecurityScheme
@@ -9,10 +9,10 @@ public struct TotemEnvelope: Sendable, Hashable {
     public var keyName: String?
 }
 
-/// Why a packet counts as what it is said to be.
+/// The evidence by which a packet was recognised.
 public struct Recognition: Sendable {
-    /// What its bytes showed.
+    /// The feature of its bytes that identified it.
     public var form: StaticString
-    /// What told it from others with the same bytes; nil when there are none, or nothing told.
+    /// The evidence against other generations with identical bytes; nil if there are none, or there is no evidence.
     public var choice: StaticString?
 }

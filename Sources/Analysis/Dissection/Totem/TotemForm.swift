@@ -1,8 +1,8 @@
 import TotemWire
 import WireFormat
 
-/// How the first bytes of a datagram, or of what an envelope held, look to somebody who looks for Totem. Content alone decides: ports are
-/// configuration (docs/protocol/totem.md#telling-dialects-apart).
+/// Classifies the first bytes of a datagram, or of an envelope's content, as a form of Totem. Only the content decides,
+/// because ports are configurable (docs/protocol/totem.md#telling-dialects-apart).
 enum TotemForm {
     /// corosync 3's magic number.
     case corosync3
@@ -12,14 +12,15 @@ enum TotemForm {
     case ringTest(RingTestKind, ByteOrder)
     /// A message of openAIS of 2005.
     case of2005
-    /// The layout of openais 0.80, which corosync 1 has too and corosync 2 nearly, and what the first bytes of the header say.
+    /// The layout of openais 0.80 and corosync 1, and nearly of corosync 2, with the message kind and byte order from
+    /// the header.
     case addressed(TotemMessageKind, ByteOrder)
 
-    /// The form of `bytes`; nil when they are no Totem in the open. Where Totem of generation `expected` was found before, or an envelope
-    /// says that it is there, a packet counts too that is cut or damaged behind its header.
+    /// The form of `bytes`; nil unless they are unencrypted Totem. If earlier packets or an envelope indicate the
+    /// generation `expected`, a packet that is truncated or damaged after its header is accepted too.
     @inline(always)
     init?(_ bytes: UnsafeRawBufferPointer, expecting expected: TotemGeneration?) {
-        // Asked where it is certain to be needed: in a branch that the compiler takes for rare it would be a call.
+        // Read the count up front: in a branch that the compiler considers cold, it would not be inlined.
         let count = bytes.count
         guard count >= 4 else { return nil }
         if Corosync3.byteOrder(of: bytes) != nil {
@@ -33,7 +34,7 @@ enum TotemForm {
         }
     }
 
-    /// Two bytes of a mark and a small number happen by chance: the rest has to fit too.
+    /// A two-byte marker and a small number can occur by chance, so the rest must fit too.
     @inline(always)
     private init?(endianDetector bytes: UnsafeRawBufferPointer, _ count: Int, _ order: ByteOrder, expecting expected: TotemGeneration?) {
         if let kind = RingTestKind(rawValue: Int8(bitPattern: bytes[0])) {
@@ -55,7 +56,7 @@ enum TotemForm {
         }
     }
 
-    /// Whether an address family stands where openais 0.80 and later have the first one.
+    /// Whether there is an address family at the offset where openais 0.80 and later have their first.
     @inline(always)
     private static func hasAddresses(_ bytes: UnsafeRawBufferPointer, _ count: Int, _ kind: TotemMessageKind, _ order: ByteOrder) -> Bool {
         @inline(always)
@@ -68,7 +69,8 @@ enum TotemForm {
         // corosync 2 has a count in front of the addresses of a processor.
         return switch kind {
         case .token: isFamily(at: 28)
-        // An IPv4 address of 2005 can look like a family, so the ring's has to fit too, or what recovery says.
+        // An IPv4 address of 2005 can look like a family, so the family in the ring id must fit too, with or without
+        // the recovery flag.
         case .mcast: (isFamily(at: 12) && isFamily(at: 64)) || (isFamily(at: 13) && isFamily(at: 65))
         case .mergeDetect: count >= 82 && (isFamily(at: 12) || isFamily(at: 13))
         case .join: count != 148 && (isFamily(at: 12) || isFamily(at: 13))
@@ -96,7 +98,8 @@ enum TotemForm {
     /// Whether a packet that begins with a 1 and a type is as long as knet's are.
     private static func isPlausibleKnet(_ bytes: UnsafeRawBufferPointer) -> Bool {
         switch KnetPacketKind(rawValue: bytes[1]) {
-        // A whole message of corosync, or a fragment; never on another channel (docs/protocol/knet.md#totem-inside-knet).
+        // A complete corosync message or a fragment, never on another channel
+        // (docs/protocol/knet.md#totem-inside-knet).
         case .data:
             bytes.count > 14 && bytes[8] <= 7 && bytes[10] <= 1 && bytes[12] <= bytes[11] && bytes[13] == 0
                 && (bytes[12] > 0 ? bytes[11] > 1 : bytes[11] == 1)

@@ -2,12 +2,13 @@ import Captures
 import TotemWire
 import WireFormat
 
-// One message of the single ring protocol. What is generic over the dialect ends where an mcast's place is known: everything behind it is
-// the same for all.
+// Dissects one message of the single ring protocol. The code is generic over the dialect only until an mcast's position
+// is known; the rest is the same for all dialects.
 extension TotemDissector {
     static let protocolName: StaticString = "totem"
 
-    /// A message without any envelope, of the dialect of `last`, into which it is read; what its header says when that is known already.
+    /// Dissects a message without an envelope, reading it into `last`, which determines the dialect. The caller can
+    /// pass the header's kind and byte order if it already knows them.
     @inline(always)
     mutating func dissect<Dialect: TotemDialect>(
         _ last: UnsafeMutablePointer<LastMessages<Dialect>>,
@@ -77,7 +78,7 @@ extension TotemDissector {
         _ byteOrder: ByteOrder,
         into result: Dissection
     ) throws(WireError) {
-        // Of one that is cut before its ring, that of the last one must not be told.
+        // If the token is truncated before its ring id, the previous token's ring must not be reported.
         token.ring = Dialect.Ring()
         guard let end = try read(&token, of: Dialect.self, bytes, byteOrder, into: result) else {
             return describe(token.ring, into: result)
@@ -102,7 +103,7 @@ extension TotemDissector {
         result.detail.append(RingID(cancel.ring))
     }
 
-    /// Says what is known of a message that the recording cut: its ring, when it goes that far.
+    /// Reports the ring of a truncated message, if the capture includes it.
     private func describe(_ ring: some TotemRing, into result: Dissection) {
         let ring = RingID(ring)
         guard result.isCut, ring != RingID() else { return }
@@ -110,7 +111,7 @@ extension TotemDissector {
         result.detail.append(ring)
     }
 
-    /// A token that the recording cut, as far as it goes.
+    /// Dissects a truncated token as far as it goes.
     @inline(never)
     private mutating func dissectPart<Dialect: TotemDialect>(
         of dialect: Dialect.Type,
@@ -148,7 +149,7 @@ extension TotemDissector {
         }
     }
 
-    /// `token` is whatever was read last.
+    /// `token` is scratch space that still holds the previous token.
     @inline(never)
     private mutating func dissect<Dialect: TotemDialect>(
         _ token: inout OrfToken<Dialect>,
@@ -184,7 +185,7 @@ extension TotemDissector {
         dissect(mcast, bytes, byteOrder, into: result)
     }
 
-    /// Reads a message, with its fields when they are wanted, and says where it ends; nil when it cannot be read.
+    /// Reads a message, with its fields if they are requested. Returns its end, or nil if it cannot be read.
     @inline(always)
     private func read<Dialect: TotemDialect, Message: WireStructure>(
         _ message: inout Message,
@@ -198,12 +199,13 @@ extension TotemDissector {
             if result.wantsFields {
                 try readFields(&message, bytes, byteOrder, end: &end, into: result)
             } else {
-                // Compiled for each byte order, so that no field asks for it.
+                // Specialised for each byte order, so that no field has to test it.
                 end = try byteOrder == .little ? readValues(&message, bytes, .little) : readValues(&message, bytes, .big)
             }
             return end
         } catch {
-            // What was read of it is in the tree; nothing is concluded from it but who sent it. That the recording cut it was said already.
+            // The fields read so far stay in the tree, but only the sender is trusted. A truncation has already been
+            // reported.
             if !result.isCut { result.problems.add { $0.append(error.description) } }
             result.node = try Dialect.Header(reading: bytes, byteOrder: byteOrder).sender ?? result.content.senderNumber
             endProtocol(at: end, into: result)
@@ -233,7 +235,7 @@ extension TotemDissector {
         try message.visit(&dissector)
     }
 
-    /// What is the same for all messages that carry nothing.
+    /// The final steps for all messages that carry no payload.
     private func conclude<Dialect: TotemDialect>(
         _ dialect: Dialect.Type,
         _ header: Dialect.Header,
@@ -254,7 +256,7 @@ extension TotemDissector {
         result.ownNodes = result.tree.nodes.count
     }
 
-    /// Bytes behind the message.
+    /// Notes trailing bytes after the message.
     @inline(__always)
     private func noteRest(_ count: Int, into result: Dissection) {
         if count > 0, result.problems.isEmpty { result.notes.add("", count, " bytes behind the message") }
@@ -373,7 +375,7 @@ extension TotemDissector {
         dissectPieces(position, recovered.payload.start, bytes, isNew: isNew, into: result)
     }
 
-    /// Whether an mcast, which came in ring `current`, is seen for the first time; a copy is noted.
+    /// Whether an mcast that arrived in ring `current` is new. A duplicate gets a note.
     private mutating func remember(
         _ position: McastPosition,
         _ bytes: UnsafeRawBufferPointer,
@@ -454,6 +456,6 @@ extension TotemDissector {
 }
 
 extension Decapsulation {
-    /// The sender as generations without node ids know it: its IPv4 address as a number.
+    /// The sender's IPv4 address as a number, which identifies it in generations without node ids.
     fileprivate var senderNumber: UInt32? { source?.ipv4Number }
 }

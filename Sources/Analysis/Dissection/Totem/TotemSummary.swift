@@ -15,7 +15,7 @@ extension TextBuffer {
         append("}")
     }
 
-    // What a Totem message says, on one line.
+    // Appends a one-line summary of a Totem message.
 
     @inline(__always)
     mutating func append<Dialect: TotemDialect>(_ token: borrowing OrfToken<Dialect>) {

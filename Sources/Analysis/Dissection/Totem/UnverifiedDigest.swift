@@ -2,11 +2,11 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// corosync 2 can authenticate packets without encrypting them. Such a packet can be read without the key, but only its end tells that
-/// there is a digest behind it: nothing else says so (docs/protocol/totem-security.md#corosync-2).
+/// corosync 2 can authenticate packets without encrypting them. Such a packet is readable without the key, but only the
+/// bytes left after the message reveal the digest (docs/protocol/totem-security.md#corosync-2).
 enum UnverifiedDigest {
-    /// The hash whose digest stands behind the message in `packet`, by its size; `.none` when nothing stands there, and nil when that
-    /// does not tell.
+    /// Infers the hash from the size of the digest after the message in `packet`; `.none` if there is no digest, and
+    /// nil if the size is inconclusive.
     static func hash(behind packet: UnsafeRawBufferPointer) -> SecurityHash? {
         guard let size = bytesBehindMessage(packet) else { return nil }
         return SecurityHash.allCases.first { $0.digestSize == size }
@@ -17,7 +17,7 @@ enum UnverifiedDigest {
         guard case .mcast(let mcast) = totem.message else { return totem.trailing.count }
         let payload = UnsafeRawBufferPointer(rebasing: packet[mcast.payload.range])
         if mcast.header.encapsulated == Mcast<Corosync2>.encapsulatedInRecovery {
-            // A message of the old ring, which is no recovery itself.
+            // A message of the old ring, which is not itself a recovery message.
             guard payload.count < packet.count, let inner = try? TotemPacket<Corosync2>(reading: payload),
                 case .mcast(let old) = inner.message
             else { return nil }

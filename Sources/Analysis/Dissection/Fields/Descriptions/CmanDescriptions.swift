@@ -77,7 +77,7 @@ extension FieldDescriptions {
         "tail_pad": "not set by senders",
     ]
 
-    /// What programs send over cman: groupd and clvmd.
+    /// The applications that use cman: groupd and clvmd.
     static let programs = [
         "groupd.type": "which message it is",
         "groupd.status": "answer: 1 positive, 2 negative, 3 wait",

@@ -1,6 +1,6 @@
-/// What fields mean: the one place where it is written. Names and types come from the layouts.
+/// The only place that describes fields. Names and types come from the layouts.
 enum FieldDescriptions {
-    /// The tables of all protocols. A key is a full name, or the end of one for what several messages have alike.
+    /// The tables of all protocols. A key is a full name, or a suffix for fields that several messages share.
     static let tables: [String: String] = [
         headers, security, cman, programs, dlm, totem, knet, services, cmanOnTotem, olderServices, pacemaker, redHatPrograms,
         sctp, dlmControl, quorumDevice, relay,
@@ -8,14 +8,14 @@ enum FieldDescriptions {
         all.merge(table) { _, second in second }
     }
 
-    /// What the field `name` means; nil when it is not written.
+    /// Nil if the field has no description.
     static func description(of name: String) -> String? {
         key(of: name).flatMap { tables[$0] }
     }
 
-    /// The key that `name` is described by: its own, or the longest end of it.
+    /// The key under which `name` is described: the name itself, or its longest suffix in the tables.
     static func key(of name: String) -> String? {
-        // A message inside another one has the fields that it always has.
+        // An encapsulated message has its usual fields.
         var rest = name.replacing(".recovered.", with: ".")[...]
         while tables[String(rest)] == nil {
             guard let dot = rest.firstIndex(of: ".") else { return nil }

@@ -1,5 +1,5 @@
 extension FieldDescriptions {
-    /// The headers around datagrams, and bytes that belong to nothing.
+    /// The headers around datagrams, and unclaimed bytes.
     static let headers = [
         "eth.dst": "hardware address the frame goes to",
         "eth.src": "hardware address the frame comes from",
