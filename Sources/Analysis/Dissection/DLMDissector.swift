@@ -167,7 +167,7 @@ struct DLMDissector {
         )
     }
 
-    // MARK: What is remarkable
+    // MARK: Notes
 
     private func note(_ arrival: TCPArrival, isWaiting: Bool, into result: Dissection) {
         if arrival.beginning == .middle { result.notes.add { $0.append("the capture starts in the middle of the connection") } }

@@ -48,7 +48,7 @@ public struct PacketFacts: Sendable {
     /// Ping and pong: the timestamp of the ping, which matches a pong to its ping.
     public internal(set) var pingTime: UInt64 = 0
 
-    // MARK: legacy cman
+    // MARK: Legacy cman
 
     public internal(set) var cman: CmanPacket?
 

@@ -86,7 +86,7 @@ public struct TextBuffer: Sendable {
         }
     }
 
-    // MARK: Room for many pieces at once
+    // MARK: Writing into reserved room
 
     /// Reserves `room` bytes, of which `body` writes as many as it needs.
     @inline(__always)
@@ -182,7 +182,7 @@ public struct TextBuffer: Sendable {
         while count - start < column { append(byte: UInt8(ascii: " ")) }
     }
 
-    // MARK: Foreign text
+    // MARK: Untrusted text
 
     /// Appends untrusted text from a packet. UTF-8 without control and format characters is copied unchanged. In any
     /// other text, every byte that is not printable ASCII becomes `\xNN`, and a backslash becomes `\\`.

@@ -1,12 +1,12 @@
 import TotemWire
 import WireFormat
 
-/// Writes learned layouts, messages and fields down in Lua, by the words that the plugin's runtime has for them.
+/// Writes learned layouts, messages and fields as Lua, with the constructors of the plugin's runtime.
 struct LuaLayouts {
     private let messages: PluginMessages
     private let names: [String]
     private(set) var text = ""
-    /// Labels that are written once, by what they say.
+    /// The label tables by content, so that each is written once.
     private var labels: [[FieldStyle.Label]: String] = [:]
 
     init(_ messages: PluginMessages) {
@@ -220,7 +220,7 @@ struct LuaLayouts {
     }
 }
 
-/// Bytes that lead to the same because one bit is set in them, or is not.
+/// A set of byte values that share a branch because one bit is set, or is clear.
 private struct FlagChoice {
     var bit: UInt64
     var isSet: Bool

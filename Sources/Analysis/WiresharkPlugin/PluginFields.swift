@@ -1,9 +1,9 @@
 import TotemWire
 import WireFormat
 
-/// Every field of the plugin by its full name. Wireshark has one type for a name, whatever dialects differ in.
+/// Every field of the plugin by its full name. Wireshark allows one type per name, even if dialects differ.
 struct PluginFields {
-    /// What Wireshark holds a field as.
+    /// The field's type in Wireshark.
     enum Kind: String {
         case unsigned = "uint32"
         case wideUnsigned = "uint64"
@@ -15,7 +15,7 @@ struct PluginFields {
         /// A structure.
         case group = "none"
 
-        /// What holds both.
+        /// The kind that can represent both.
         func union(_ other: Kind) -> Kind {
             if self == other { return self }
             switch (self, other) {
@@ -26,7 +26,7 @@ struct PluginFields {
                 (.wideSigned, .signed), (.wideSigned, .wideUnsigned), (.wideUnsigned, .wideSigned), (.signed, .wideUnsigned),
                 (.wideUnsigned, .signed):
                 return .wideSigned
-            // An address that is a node id elsewhere.
+            // The field is an address in one dialect, and a node id in another.
             case (.address, .unsigned), (.unsigned, .address): return .unsigned
             default: return .text
             }
@@ -36,14 +36,14 @@ struct PluginFields {
     struct Field {
         var name: String
         var kind: Kind
-        /// How many bytes a number has at most; 0 where nothing tells.
+        /// The maximum width of a number in bytes; 0 if unknown.
         var width = 0
         var isHexadecimal = false
-        /// What its values are called, where that is the same everywhere.
+        /// The labels of its values, if they are the same everywhere.
         var labels: [FieldStyle.Label]?
         var hasOneMeaning = true
 
-        /// Its type in Wireshark, which shows as many digits as that has.
+        /// Its type in Wireshark, which determines the number of digits shown.
         var type: String {
             switch kind {
             case .unsigned where width > 0: "uint\(8 * width)"
@@ -60,11 +60,11 @@ struct PluginFields {
     init(_ messages: PluginMessages) {
         layouts = messages.learner.layouts
         for message in messages.messages { add(layouts[message.layout].steps, message.protocolName) }
-        // A recovering ring carries messages of the old one in its own.
+        // A recovering ring encapsulates the messages of the old ring.
         for message in messages.messages where message.protocolName == "totem" && message.name == TotemMessageKind.mcast.name.description {
             add(layouts[message.layout].steps, "totem.recovered")
         }
-        // Bytes behind what a layout knows.
+        // Trailing bytes after the known fields.
         for message in messages.messages { add("\(message.protocolName).trailing", .bytes, .decimal) }
         for (name, kind) in Self.others { add(name, kind, .decimal) }
     }

@@ -10,11 +10,11 @@ struct PluginMessages {
         /// The prefix of its fields' names.
         var protocolName: String
         var layout: LayoutID
-        /// What the info column says behind the name.
+        /// The text after the name in the info column.
         var summary: [ServiceSummaryPart] = []
     }
 
-    /// Messages by what they begin with: names of generations and groups, and the number of the message.
+    /// A dispatch table: the names of generations and groups, and the messages by number.
     struct Table {
         var name: String
         var rows: [(number: Int, message: Int)] = []
@@ -68,7 +68,7 @@ struct PluginMessages {
         tables.append(table)
     }
 
-    /// Messages that say in themselves which one they are.
+    /// Adds the messages that identify their own type, and need no table.
     private mutating func addSingle() {
         let groups = [
             add("ring-test", of: RingTest.protocolName, "RingTest") { prober throws(WireError) in
@@ -166,7 +166,7 @@ struct PluginMessages {
             }
             if !table.rows.isEmpty { tables.append(table) }
         }
-        // What a generation does not have still has its header.
+        // A message that a generation does not know still has its header.
         let unknown = add("unknown", of: "service", "unknown") { prober throws(WireError) in
             var header = ServiceHeader(of: generation)
             try prober.structure("header", &header)
@@ -174,7 +174,7 @@ struct PluginMessages {
         tables.append(Table(name: "unknown \(generation.name)", rows: [(0, unknown)]))
     }
 
-    /// The first bytes of every message that a group can have, with the number that the plugin makes of them.
+    /// The first bytes of every possible message of a group, with the number that the plugin derives from them.
     private static func beginnings(of group: ServiceGroup, _ generation: TotemGeneration) -> [(Int, [UInt8])] {
         switch group {
         case .ykd: return [(0, [0, 0, 0, 0]), (1, [0, 0, 0, 0, 0])]
@@ -191,7 +191,7 @@ struct PluginMessages {
                     var bytes = [UInt8](repeating: 0, count: ServiceHeader.byteCount)
                     bytes.withUnsafeMutableBytes { buffer in
                         var writer = WireWriter(buffer)
-                        // There is room for it.
+                        // This cannot fail, because the buffer is large enough.
                         try? header.visit(&writer)
                     }
                     return (Int(header.id), bytes)

@@ -1,9 +1,9 @@
 /// The part of the plugin that does not depend on the layouts. `Runtime/` has it in Lua, by topic.
 enum PluginRuntime {
-    /// What layouts are written with, and so precedes them.
+    /// The constructors that the layouts use, and that must precede them.
     static var beforeLayouts: String { text([PackageResources.reading_lua]) }
 
-    /// What uses them.
+    /// The code that uses the layouts.
     static var behindLayouts: String {
         text([
             PackageResources.recognition_lua, PackageResources.services_lua, PackageResources.rings_lua, PackageResources.totem_lua,

@@ -1,6 +1,6 @@
 /// The dissector that Wireshark loads: one Lua file.
 public enum WiresharkPlugin {
-    /// The text of the file; the same from the same program.
+    /// The text of the file, which is deterministic.
     public static func lua() -> String {
         [PluginRuntime.beforeLayouts, LuaLayouts(PluginMessages()).text, PluginRuntime.behindLayouts].joined(separator: "\n\n") + "\n"
     }

@@ -5,22 +5,22 @@ import TotemWire
 struct WiresharkTwin {
     /// Our name.
     var name: String
-    /// The message in which it has that name there; empty for all.
+    /// The message in which Wireshark uses that name; empty for all messages.
     var message: String
     /// Wireshark's name.
     var theirs: String
 
-    /// Which message Wireshark's names of fields begin with.
+    /// The message for each prefix of Wireshark's field names.
     private static let owners: [String: TotemMessageKind] = [
         "orf_token": .token, "mcast": .mcast, "memb_join": .join, "memb_commit_token": .commitToken,
     ]
 
-    /// Those that are bytes or structures there.
+    /// The fields that are bytes or structures in Wireshark.
     private static let others: Set<String> = [
         "ip_address.addr", "ip_address.addr4", "ip_address.addr4_padding", "ip_address.addr6", "mcast.system_from",
     ]
 
-    /// Those of fields that are numbers, in the order of their names.
+    /// The twins of numeric fields, sorted by name.
     static let all: [WiresharkTwin] = WiresharkNames.names.sorted { $0.key < $1.key }.flatMap { theirs, ours -> [WiresharkTwin] in
         let parts = theirs.split(separator: ".").map(String.init)
         guard parts.count == 3, parts[0] == "corosync_totemsrp", !others.contains("\(parts[1]).\(parts[2])") else {

@@ -9,7 +9,8 @@ struct Namespaces {
     let initPID: pid_t
 
     private let holder: Subprocess
-    /// A directory with links to the namespaces. Unlike /proc/PID/ns, it does not lead to a stranger's namespaces once the PID is reused.
+    /// A directory with links to the namespaces. Unlike /proc/PID/ns, it does not lead to another process's namespaces
+    /// once the PID is reused.
     private let links: String
 
     /// Creates the namespaces and runs the bash script `setup` in them. The script must mount a file system of its own on `dev` below its

@@ -71,7 +71,7 @@ struct FilterParser {
         return try add(.test(tests.count - 1))
     }
 
-    // MARK: tests
+    // MARK: Tests
 
     private static let comparisons: [(String, (FilterTest.Comparison, isForAll: Bool))] = [
         ("===", (.equal, true)), ("!==", (.notEqual, false)), ("~=", (.notEqual, false)), ("==", (.equal, false)),

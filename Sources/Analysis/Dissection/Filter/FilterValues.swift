@@ -93,7 +93,7 @@ struct FilterValues {
         )
     }
 
-    // MARK: notations
+    // MARK: Notations
 
     static func number(_ text: String) -> Int128? {
         let (sign, digits): (Int128, Substring) = text.hasPrefix("-") ? (-1, text.dropFirst()) : (1, text[...])

@@ -100,7 +100,7 @@ struct TotemDissector {
 
     static let encryptedMessage: StaticString = "encrypted"
 
-    // MARK: in the open
+    // MARK: Unencrypted packets
 
     /// Dissects a packet in the layout that openais 0.80 and corosync 1 share.
     @inline(always)
@@ -163,7 +163,7 @@ struct TotemDissector {
         if result.wantsFields { result.tree.beginBytes(bytes, origin) }
     }
 
-    // MARK: in an envelope
+    // MARK: Security envelopes
 
     @inline(never)
     private mutating func dissectEnvelope(_ payload: UnsafeRawBufferPointer, into result: Dissection) -> Outcome {

@@ -275,7 +275,7 @@ extension TotemDissector {
         result.notes.add(note, first.frame)
     }
 
-    // MARK: the redundant ring
+    // MARK: The redundant ring
 
     /// A test of a faulty ring.
     mutating func dissect(

@@ -1,10 +1,11 @@
 import WireFormat
 
-/// Finds out what the parts of a layout depend on, by walking over it with many different values (`WireProber`).
+/// Infers what the parts of a layout depend on, by walking it with many different values (`WireProber`).
 ///
-/// A `visit` function is code: it says what follows a field by looking at its value. So each field is given its small values, those that have
-/// a name, and its greatest ones, while the others are 0, 1, 2, 4 and 8 in turn. Where the steps that follow change, the layout has a
-/// choice, and each branch is looked at by itself. Where only a length changes, `LengthLearner` finds its rule.
+/// A `visit` function is code, which decides from a field's value what follows. So each field is probed with its small
+/// values, its named values and its greatest values, while the other fields are 0, 1, 2, 4 and 8 in turn. If the
+/// following steps change, the layout has a choice, and each branch is explored separately. If only a length changes,
+/// `LengthLearner` finds its rule.
 final class LayoutLearner {
     /// Walks over a layout from its start.
     typealias Walk = (inout WireProber) throws(WireError) -> Void
@@ -20,14 +21,14 @@ final class LayoutLearner {
     private(set) var layouts: [Layout] = []
     private var known: [Identity: LayoutID] = [:]
 
-    /// What tells whether a layout was looked at before.
+    /// Identifies a layout that has already been learned.
     private struct Identity: Hashable {
         var name: String
         var steps: [LayoutStep]
         var shapes: [Fingerprint]
     }
 
-    /// The layout of a structure as it is with `initial`, whose values that are not read may decide.
+    /// The layout of the structure `initial`, which may depend on properties that are not read from the wire.
     func layout(of initial: any WireStructure) -> LayoutID {
         layout(named: String(describing: type(of: initial))) { prober throws(WireError) in
             var structure = initial
@@ -35,7 +36,7 @@ final class LayoutLearner {
         }
     }
 
-    /// The layout that `walk` goes over. Two of one name that do the same are one.
+    /// The layout that `walk` visits. Layouts with the same name and behaviour are merged.
     func layout(named name: String, _ walk: @escaping Walk) -> LayoutID {
         let identity = Identity(
             name: name,
@@ -50,26 +51,26 @@ final class LayoutLearner {
         return id
     }
 
-    /// What is chosen in a branch of a layout.
+    /// The values that select a branch of a layout.
     struct Choices {
-        /// The value of fields that decide, and all values that lead to the same branch.
+        /// For each deciding field, the chosen value and all values that lead to the same branch.
         var decided: [Int: (value: UInt64, all: [UInt64])] = [:]
-        /// Values that the layout takes, of fields that it refuses otherwise.
+        /// The accepted values of fields that the layout validates.
         var accepted: [Int: [UInt64]] = [:]
-        /// What it refuses, and behind how many steps.
+        /// The layout's checks, each with the number of steps before it.
         var checks: [(place: Int, step: LayoutStep)] = []
 
         /// Values for a walk.
         var values: [Int: UInt64] { accepted.compactMapValues(\.first).merging(decided.mapValues(\.value)) { $1 } }
-        /// The same, so that no product of them is zero where it need not be.
+        /// Like `values`, but chosen so that products of them are not zero, if possible.
         var factors: [Int: UInt64] {
             accepted.merging(decided.mapValues(\.all)) { $1 }.compactMapValues { all in all.first { $0 > 1 } ?? all.first }
         }
     }
 
-    /// What other fields are while one is looked at.
+    /// The values of the other fields while one field is probed.
     private static let fills: [UInt64] = [0, 1, 2, 4, 8]
-    /// The same for a first look, which most fields do not survive.
+    /// The values for a first, quick probe, which rules out most fields.
     private static let firstFills: [UInt64] = [0, 1]
 
     func run(_ walk: @escaping Walk, _ run: ProbeRun) -> ProbeRun {
@@ -98,7 +99,7 @@ final class LayoutLearner {
             if let refused = classes.first(where: \.isRefused) {
                 let values = taken.flatMap(\.values).sorted()
                 choices.accepted[number] = values
-                // A structure with its own layout says so itself.
+                // A structure with its own layout has the check in that layout.
                 if !refused.isInside, variable.path.count == 1 {
                     let accepted = refused.limit.map(AcceptedValues.atMost) ?? .oneOf(values)
                     choices.checks.append((refused.stepCount, .check(variable.path, accepted)))
@@ -121,7 +122,7 @@ final class LayoutLearner {
             inner.decided[number] = (found.values[0], found.values)
             return LayoutCase(values: found.values, steps: explore(walk, inner, from: number + 1))
         }
-        // A number of 0 often leaves out what would have no bytes anyway.
+        // A value of 0 often just omits steps that would have no bytes anyway.
         for index in branches.indices.reversed() where branches[index].values.count == 1 {
             let value = Int(clamping: branches[index].values[0])
             let steps = branches[index].steps.filter { !$0.isEmpty }
@@ -133,7 +134,7 @@ final class LayoutLearner {
             branches.remove(at: index)
         }
         guard branches.count > 1 else { return branches[0].steps }
-        // What the most values lead to is the rule, the others are exceptions.
+        // The branch with the most values is the default, and the others are exceptions.
         let rule = branches.indices.max {
             (branches[$0].values.count, branches[$0].values[0]) < (branches[$1].values.count, branches[$1].values[0])
         }
@@ -173,10 +174,10 @@ final class LayoutLearner {
     /// Values of a field that lead to the same steps.
     private struct ValueClass {
         var values: [UInt64]
-        /// How each of the walks went on; 0 where another field's value spoiled it, which says nothing of this one.
+        /// The outcome of each walk; 0 if another field's value made it fail, which says nothing about this field.
         var signature: [UInt64]
         var isRefused = false
-        /// Whether a structure with its own layout refuses it, which then says so.
+        /// Whether a structure with its own layout rejects the value, and so has the check.
         var isInside = false
         var limit: Int?
         var stepCount = 0
@@ -191,14 +192,14 @@ final class LayoutLearner {
         }
     }
 
-    /// Finds values that are taken, where the layout refuses what it is given by itself.
+    /// Finds acceptable values if the layout rejects the default ones.
     private func accept(_ walk: @escaping Walk, _ choices: inout Choices) {
         for _ in 0..<32 {
             let base = written(walk, choices)
             guard let number = base.variables.indices.first(where: { base.refuses($0) && !base.variables[$0].isQuestion }),
                 choices.accepted[number] == nil
             else { return }
-            // Sizes of messages are among these.
+            // This range includes the sizes of messages.
             let values = (0...min(base.variables[number].greatest, 4096)).filter { value in
                 var values = choices.values
                 values[number] = value
@@ -209,12 +210,12 @@ final class LayoutLearner {
         }
     }
 
-    /// The values of a field by what follows them; nil when all lead to the same.
+    /// The values of a field, grouped by the steps that follow; nil if all lead to the same steps.
     private func classes(of number: Int, _ variable: ProbeRun.Variable, _ walk: @escaping Walk, _ choices: Choices) -> [ValueClass]? {
         if variable.isQuestion { return classes(of: number, variable, [0, 1], Self.fills, walk, choices) }
         let greatest = variable.greatest
         let accepted = (choices.accepted[number] ?? []).prefix(8)
-        // What is inside another structure decides less often.
+        // Fields of nested structures rarely decide, so they get fewer probes.
         let some = Set(0...(variable.path.count > 1 ? 3 : 32)).union(variable.style.namedValues).union([variable.value, greatest]).union(
             accepted
         )
@@ -272,7 +273,7 @@ final class LayoutLearner {
         return found
     }
 
-    /// A walk in which another field's value makes up for a value that is refused only together with it.
+    /// Retries a rejected walk with the named values of later fields, in case only the combination was invalid.
     private func saved(
         _ number: Int,
         _ values: [Int: UInt64],
@@ -299,7 +300,7 @@ extension ProbeRun.Variable {
 }
 
 extension LayoutStep {
-    /// The step with the byte order that follows from how it looks to a big-endian sender.
+    /// The step with its byte order, inferred by comparing it with the step for a big-endian sender.
     fileprivate func inOrder(of opposite: LayoutStep) -> LayoutStep {
         switch (self, opposite) {
         case (.number(let name, let type, .little, let style), .number(_, _, .big, _)): .number(name, type: type, .sender, style)

@@ -1,7 +1,7 @@
 import WireFormat
 
-/// One step of reading a message: a field, a structure, a list, or a decision about what follows. A layout is a list of them, in wire order;
-/// unlike its `visit` function it can be looked at, and written down in another language.
+/// One step of reading a message: a field, a structure, a list, or a decision about what follows. A layout is a list of
+/// steps in wire order. Unlike a `visit` function, it can be inspected and translated into another language.
 indirect enum LayoutStep: Hashable {
     /// An integer.
     case number(String, type: String, FieldOrder, FieldStyle)
@@ -13,21 +13,21 @@ indirect enum LayoutStep: Hashable {
     case payload(String)
     /// A structure that has a layout of its own.
     case structure(String, LayoutID)
-    /// Structures one after the other; without a rule up to the end.
+    /// A sequence of structures. Without a rule, it extends to the end.
     case list(String, LayoutID, LengthRule?)
-    /// Integers one after the other.
+    /// A sequence of integers.
     case numbers(String, type: String, FieldOrder, LengthRule, FieldStyle)
-    /// The step again and again; a length that is an element of a list takes the next one each time.
+    /// A repeated step. If its length is an element of a list, each repetition uses the next element.
     case repeated(LayoutStep, LengthRule)
     /// What follows depends on the value of a field that was read before.
     case choice(FieldPath, [LayoutCase], otherwise: [LayoutStep])
     /// What follows depends on whether bytes are left.
     case whereMore([LayoutStep], otherwise: [LayoutStep])
-    /// The message is refused unless a field that was read before has such a value.
+    /// The message is rejected unless an earlier field has one of these values.
     case check(FieldPath, AcceptedValues)
 }
 
-/// What follows some values of a field.
+/// The steps that follow certain values of a field.
 struct LayoutCase: Hashable {
     var values: [UInt64]
     var steps: [LayoutStep]
@@ -39,7 +39,7 @@ typealias FieldPath = [String]
 /// A layout by its number.
 typealias LayoutID = Int
 
-/// In which byte order an integer is.
+/// The byte order of an integer.
 enum FieldOrder: Hashable {
     case little, big
     /// That of the sender.
@@ -49,33 +49,33 @@ enum FieldOrder: Hashable {
 /// How many bytes, elements or repetitions there are.
 enum LengthRule: Hashable {
     case constant(Int)
-    /// So many, or as many as are left.
+    /// This many, or as many as remain.
     case upTo(Int)
-    /// As many as a field says.
+    /// The value of a field.
     case value(FieldPath)
-    /// As many as a field lacks to a number.
+    /// A constant minus the value of a field.
     case rest(of: Int, FieldPath)
-    /// A field's value less a number, divided by another.
+    /// The value of a field minus a constant, divided by another constant.
     case quotient(FieldPath, less: Int, by: Int)
-    /// What a field's value lacks to a multiple.
+    /// The padding that rounds the value of a field up to a multiple.
     case filler(FieldPath, multiple: Int)
     /// The product of two fields.
     case product(FieldPath, FieldPath)
 }
 
-/// Which values of a field a receiver takes.
+/// The values of a field that a receiver accepts.
 enum AcceptedValues: Hashable {
     case atMost(Int)
     case oneOf([UInt64])
 }
 
-/// How a field is shown, as a value that can be compared: `FieldFormat` with its functions asked for what they say.
+/// A comparable form of `FieldFormat`, in which its functions are replaced by their results.
 enum FieldStyle: Hashable {
     case decimal, hexadecimal, text, address, hardwareAddress, padding
     case labels([Label])
     case flags([Label])
 
-    /// A value, or the bits of a flag, and what it is called.
+    /// A value, or the bits of a flag, with its name.
     struct Label: Hashable {
         var value: UInt64
         var text: String
@@ -92,7 +92,7 @@ enum FieldStyle: Hashable {
         case .padding: self = .padding
         case .flags(let labels): self = .flags(labels.map { Label(value: $0.mask, text: $0.name) })
         case .labelled(let label):
-            // No protocol here names greater values.
+            // No supported protocol names greater values.
             let last: UInt64 = width == 1 ? 0xFF : 0xFFF
             self = .labels((0...last).compactMap { value in label(value).map { Label(value: value, text: $0.description) } })
         }

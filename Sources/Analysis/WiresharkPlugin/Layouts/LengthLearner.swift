@@ -7,17 +7,17 @@ struct LengthLearner {
     let choices: LayoutLearner.Choices
     let base: ProbeRun
 
-    /// Other values while one field's are tried, so that no product is zero.
+    /// The value of the other fields while one is probed, so that no product is zero.
     private static let fill: UInt64 = 2
 
-    /// The steps with rules in the place of the lengths that they had in one walk.
+    /// The steps, with rules in place of the lengths of one particular walk.
     mutating func rules(for steps: [LayoutStep]) -> [LayoutStep] {
         guard !base.lengths.isEmpty else { return steps }
         var rules = learnedRules()[...]
         return steps.map { $0.taking(&rules) }
     }
 
-    /// The values of a field that lead into this branch, a few of them.
+    /// A few values of a field that lead into this branch.
     private func values(of number: Int) -> [UInt64] {
         let all = choices.decided[number]?.all ?? choices.accepted[number] ?? [1, 2, 3, 5, 8, 13, 21]
         return Array(all.filter { $0 < 4096 }.prefix(7))
@@ -53,7 +53,7 @@ struct LengthLearner {
         }
     }
 
-    /// Whether there are none where no bytes are left.
+    /// Whether the length drops to zero when no bytes remain.
     private func isCut(_ slot: Int) -> Bool {
         base.variables.indices.contains { base.variables[$0].isQuestion && lengths([$0: 0])?[slot] == 0 }
     }
@@ -78,7 +78,7 @@ struct LengthLearner {
 }
 
 extension LengthRule {
-    /// The length where the field that it depends on has this value; nil when it depends on two or on none.
+    /// The length for this value of the field that it depends on; nil if it depends on two fields or on none.
     fileprivate func length(_ value: Int) -> Int? {
         switch self {
         case .value: value
@@ -89,7 +89,7 @@ extension LengthRule {
         }
     }
 
-    /// The rule where `field` has this value.
+    /// The rule, specialised for this value of `field`.
     fileprivate func `where`(_ field: FieldPath, is value: Int) -> LengthRule {
         switch self {
         case .value(field), .rest(_, field), .quotient(field, _, _), .filler(field, _): length(value).map(LengthRule.constant) ?? self
@@ -107,7 +107,7 @@ extension LayoutStep {
         }
     }
 
-    /// The step where `field` has this value.
+    /// The step, specialised for this value of `field`.
     func `where`(_ field: FieldPath, is value: Int) -> LayoutStep {
         switch self {
         case .bytes(let name, let rule, let style): .bytes(name, rule.where(field, is: value), style)
@@ -119,7 +119,7 @@ extension LayoutStep {
         }
     }
 
-    /// The step with as many of `rules` as it has lengths.
+    /// The step with each of its lengths replaced by the next of `rules`.
     fileprivate func taking(_ rules: inout ArraySlice<LengthRule>) -> LayoutStep {
         switch self {
         case .repeated(.bytes(let name, _, let style), _):

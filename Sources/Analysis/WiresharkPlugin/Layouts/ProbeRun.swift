@@ -1,9 +1,9 @@
 import WireFormat
 
-/// One walk over a layout with chosen values: what the layout did with them.
+/// The record of one walk over a layout with chosen values.
 ///
-/// Every value that a layout is given has a number, in the order in which they are asked for. Walks with the same values up to some number
-/// are the same up to there, so that the number tells the field also in other walks.
+/// The values are numbered in the order in which the layout requests them. Walks that agree on the values up to some
+/// number are identical up to that point, so the number identifies the same field in all of them.
 final class ProbeRun {
     /// A value that the layout was given.
     struct Variable {
@@ -12,15 +12,15 @@ final class ProbeRun {
         var value: UInt64
         var width: Int
         var style: FieldStyle
-        /// Whether it is no field, but the answer to whether bytes are left.
+        /// Whether it answers the layout's question whether bytes remain, and is not a field.
         var isQuestion = false
     }
 
     /// The values that are chosen, by number.
     let chosen: [Int: UInt64]
-    /// What other integers are that the layout itself would leave 0.
+    /// The value for other integers that would default to 0.
     let fill: UInt64
-    /// Whether steps and variables are written down, or only the numbers that tell walks apart.
+    /// Whether steps and variables are recorded, or only the fingerprints that distinguish walks.
     let isWritten: Bool
     /// The byte order of the sender.
     let byteOrder: ByteOrder
@@ -31,29 +31,28 @@ final class ProbeRun {
     var count: Int { offsets.count }
     /// Where the field of each value would start in a message.
     private(set) var offsets: [Int] = []
-    /// What the layout was given, where it is written down.
+    /// The values that the layout was given, if they are recorded.
     private(set) var variables: [Variable] = []
-    /// What it did.
     private(set) var steps: [LayoutStep] = []
-    /// How many steps there were, also when they are not written down.
+    /// The number of steps, even if they are not recorded.
     private(set) var stepCount = 0
-    /// Tells steps apart, whatever their lengths.
+    /// A fingerprint of the steps, without their lengths.
     private(set) var shape = Fingerprint()
-    /// The same with what structures do inside, and with all lengths.
+    /// A fingerprint that includes the steps of nested structures, and all lengths.
     private(set) var wholeShape = Fingerprint()
     /// The lengths of all steps that have one.
     private(set) var lengths: [Int] = []
     /// Why the walk ended early.
     var error: WireError?
-    /// Whether a structure with a layout of its own refused its fields.
+    /// Whether a structure with its own layout rejected its fields.
     var isRefusedInside = false
     /// Where the next field would start.
     var offset = 0
     /// The structures around the next field.
     var path: FieldPath = []
-    /// How many structures with a layout of their own are around.
+    /// The number of enclosing structures that have their own layout.
     var depth = 0
-    /// Whether a field took everything up to the end.
+    /// Whether a field has consumed all remaining bytes.
     var isAtEnd = false
     private var lastBytes: StaticString?
 
@@ -70,13 +69,13 @@ final class ProbeRun {
         (self.chosen, self.fill, self.isWritten, self.byteOrder, self.layoutID) = (chosen, fill, isWritten, byteOrder, layoutID)
     }
 
-    /// Whether the layout took offence at the value `number`.
+    /// Whether the layout rejected the value `number`.
     func refuses(_ number: Int) -> Bool {
         guard let error, offsets.indices.contains(number) else { return false }
         return error.offset == offsets[number]
     }
 
-    /// The value of the next field; `initial` is what the layout has there by itself.
+    /// The value of the next field. `initial` is the layout's default for it.
     func value(_ name: StaticString, initial: UInt64, width: Int, _ format: () -> FieldFormat) -> UInt64 {
         let value = chosen[count] ?? (initial == 0 ? fill : initial)
         if isWritten {
@@ -98,7 +97,7 @@ final class ProbeRun {
         return chosen[count] == 0 ? 0 : Self.plenty
     }
 
-    /// Notes a step of the layout that is walked over, without the lengths, which follow.
+    /// Records a step of the layout being walked. Its lengths are stored separately.
     func step(_ name: StaticString, _ kind: UInt64, _ lengths: [Int] = [], _ step: () -> LayoutStep) {
         noteInside(name, kind, lengths)
         guard depth == 0 else { return }
@@ -106,7 +105,7 @@ final class ProbeRun {
         append(name, kind, lengths, step)
     }
 
-    /// Notes a field of bytes. Several of one name, one behind the other, are one step that is repeated.
+    /// Records a byte field. Consecutive fields with one name become one repeated step.
     func bytes(_ name: StaticString, _ length: Int, _ step: () -> LayoutStep) {
         noteInside(name, 2, [length])
         guard depth == 0 else { return }
@@ -133,7 +132,7 @@ final class ProbeRun {
     }
 }
 
-/// A number that tells sequences of numbers and names apart.
+/// A hash of a sequence of numbers and names.
 struct Fingerprint: Hashable {
     private(set) var value: UInt64 = 0
 

@@ -1,7 +1,7 @@
 import WireFormat
 
-/// Gives a layout chosen values instead of bytes, and notes what it does with them. Where `WireDescriber` shows every optional part once,
-/// many such walks tell what presence, number and length of the parts depend on (`LayoutLearner`).
+/// Feeds a layout chosen values instead of bytes, and records its steps. `WireDescriber` shows every optional part
+/// once, whereas many such walks reveal what the presence, number and length of the parts depend on (`LayoutLearner`).
 struct WireProber: WireVisitor {
     let run: ProbeRun
 
@@ -18,7 +18,7 @@ struct WireProber: WireVisitor {
 
     static var purpose: VisitPurpose { .read }
 
-    /// Longest array that a layout is given; it never looks at more than that it is one.
+    /// The longest array that a layout is given. No layout depends on more elements.
     private static let arrayLimit = 64
 
     private func order(_ order: ByteOrder) -> FieldOrder { order == .little ? .little : .big }
@@ -74,7 +74,7 @@ struct WireProber: WireVisitor {
         run.isAtEnd = true
     }
 
-    /// Walks over a structure whose steps are its own, but whose values count.
+    /// Walks a structure whose steps belong to its own layout, but whose values can affect this one.
     private mutating func inside<S: WireStructure>(_ name: StaticString, _ value: inout S) throws(WireError) {
         if run.isWritten { run.path.append(name.description) }
         run.depth += 1
@@ -96,7 +96,7 @@ struct WireProber: WireVisitor {
         try inside(name, &value)
     }
 
-    /// One element for all, with as many bytes as all have.
+    /// Walks one representative element, and advances by the size of all elements.
     private mutating func element<S: WireStructure>(_ name: StaticString, count: Int) throws(WireError) -> S {
         var element = S()
         let start = run.offset
@@ -118,7 +118,7 @@ struct WireProber: WireVisitor {
         let initial = elements[0]
         run.step(name, 8, [count]) { .list(name.description, run.layoutID(initial), .constant(count)) }
         guard count > 0 else { return }
-        // All are as the first one: what they hold decides nothing that another one does not.
+        // Only the first element is walked, because the others cannot decide anything that it does not.
         let start = run.offset
         try inside(name, &elements[0])
         for index in elements.indices.dropFirst() { elements[index] = elements[0] }

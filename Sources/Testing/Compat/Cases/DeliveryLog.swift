@@ -1,13 +1,12 @@
-/// What a member of a group was told, in order.
+/// The events delivered to a member of a group, in order.
 package struct DeliveryLog: Sendable {
-    /// A message as its receivers tell it.
+    /// A message, as its receivers identify it.
     package struct Message: Hashable, Sendable, CustomStringConvertible {
         package var sender: UInt32
         package var length: Int
         /// FNV-1a of its content.
         package var hash: UInt32
 
-        /// The message with this content.
         package init(sender: UInt32, content: UnsafeRawBufferPointer) {
             var hash: UInt32 = 0x811C_9DC5
             if let start = content.baseAddress?.assumingMemoryBound(to: UInt8.self) {
@@ -27,7 +26,7 @@ package struct DeliveryLog: Sendable {
         package var description: String { "\(sender):\(length):\(String(hash, radix: 16))" }
     }
 
-    /// One thing that it was told.
+    /// One delivered event.
     package enum Entry: Hashable, Sendable {
         case message(Message)
         /// Nodes that now have a process in the group.
@@ -52,7 +51,7 @@ package struct DeliveryLog: Sendable {
         }
     }
 
-    /// The membership that stood before entry `start`, and those from there on.
+    /// The membership in effect before entry `start`, and all later ones.
     package func views(around start: Int) -> [[UInt32]] {
         var views: [[UInt32]] = [[]]
         for (index, entry) in entries.enumerated() {

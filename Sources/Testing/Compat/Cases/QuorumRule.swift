@@ -1,4 +1,4 @@
-/// What the votes of a ring come to.
+/// The result of the vote calculation for a ring.
 package struct RingQuorum: Sendable, Hashable, CustomStringConvertible {
     package var expectedVotes = 0
     package var neededVotes = 0
@@ -11,7 +11,8 @@ package struct RingQuorum: Sendable, Hashable, CustomStringConvertible {
     package var description: String { "\(neededVotes) votes of \(expectedVotes) needed, quorate \(isQuorate)" }
 }
 
-/// What votequorum can be told since corosync 2, and what has to come of it (votequorum.5). Rings of daemons alone show the same numbers.
+/// The votequorum options since corosync 2, with their required results (votequorum.5). Rings of real daemons alone
+/// report the same numbers.
 package enum QuorumRule: String, Sendable, CaseIterable {
     case twoNode = "two_node"
     case waitForAll = "wait_for_all"
@@ -19,7 +20,7 @@ package enum QuorumRule: String, Sendable, CaseIterable {
     case allowDownscale = "allow_downscale"
     case tieBreaker = "auto_tie_breaker"
 
-    /// What section `quorum` says of it.
+    /// Its lines in the `quorum` section.
     package var settings: [String] {
         switch self {
         case .lastManStanding: ["last_man_standing: 1", "last_man_standing_window: 2000"]
@@ -43,7 +44,7 @@ package enum QuorumRule: String, Sendable, CaseIterable {
             [
                 .quorum(1, of: 2, true, [1, 2]), .kill(2), .quorum(1, of: 2, true, [1]),
                 .start(2), .quorum(1, of: 2, true, [1, 2]),
-                // Who starts alone waits for the other.
+                // A node that starts alone waits for its peer.
                 .leave(1), .leave(2), .start(1), .quorum(1, of: 2, false, [1]),
                 .start(2), .quorum(1, of: 2, true, [1, 2]),
             ]
@@ -61,7 +62,7 @@ package enum QuorumRule: String, Sendable, CaseIterable {
         case .allowDownscale:
             [
                 .quorum(3, of: 4, true, [1, 2, 3, 4]), .leave(4), .quorum(3, of: 3, true, [1, 2, 3]),
-                // What was seen stays the least, but nodes that leave may go below it.
+                // Expected votes cannot be set below the votes present, but they drop when a node leaves cleanly.
                 .expect(3, by: 1), .quorum(3, of: 4, true, [1, 2, 3]), .leave(3), .quorum(2, of: 2, true, [1, 2]),
             ]
         case .tieBreaker:

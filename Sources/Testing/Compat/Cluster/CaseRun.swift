@@ -1,6 +1,6 @@
 import Glibc
 
-/// Takes a cluster through the steps of a case, and judges it by what the daemons tell their tools and clients.
+/// Runs a cluster through the steps of a case, and judges it by what the daemons report to their tools and clients.
 final class CaseRun {
     /// The memberships of two or more nodes that the daemons have agreed on, in order.
     private(set) var rings: [[UInt32]] = []
@@ -16,7 +16,7 @@ final class CaseRun {
     private var ledger = VoteLedger()
     /// The running nodes whose CPG client has left the group.
     private var clientless: Set<Int> = []
-    /// Where each node's log stood after the last step.
+    /// The position in each node's log after the last step.
     private var marks: [Int: (node: Cluster.Node, position: Int)] = [:]
 
     init(_ trial: Trial, on cluster: Cluster) {
@@ -45,7 +45,8 @@ final class CaseRun {
     private func step(_ name: String, _ action: () throws -> Void) throws {
         cluster.beginStep(name)
         do {
-            // A daemon that stops behind its client's messages may fail to announce that it leaves, which changes the votes.
+            // A daemon that stops while its client's messages are queued may fail to announce that it leaves, which
+            // changes the votes.
             if trial.scenario.rule == nil {
                 for node in clients(in: allNodes) {
                     cluster.nodes[node]?.member.send(nextLoad(count: 10, size: 300), inParts: false)
@@ -254,7 +255,7 @@ final class CaseRun {
                     return complaint
                 }
                 ghostSince = nil
-                // A change of the group is worth another look at once.
+                // Check again at once if the group changes.
                 let next = ContinuousClock.now + .milliseconds(wrong == nil ? 300 : 3000)
                 while ContinuousClock.now < next, views.allSatisfy({ cluster.nodes[$0.node]?.log.view == $0.members }) {
                     try cluster.idle(for: .milliseconds(40))

@@ -50,7 +50,8 @@ final class Cluster {
     private var hosts: [Int: Laboratory.Host] = [:]
     private var startupLines: [Int: Int] = [:]
     private var booted: [Int: (side: Side, access: Laboratory.Host.Access)] = [:]
-    /// Kept until the hosts are off: the parent of a host's process must outlive it, or nobody may reap that process.
+    /// Kept until the hosts are off: the parent of a host's process must outlive it, or that process may never be
+    /// reaped.
     private var programs: [HostProgram] = []
     private let capture: OpenFile
     private let captured: OpenFile

@@ -14,7 +14,7 @@ enum LoadedLibraries {
         return Set(paths.filter { path in names.contains { file(of: path).hasPrefix($0) } })
     }
 
-    /// What is wrong with the libraries of a daemon, or nil. `ownsKnet` tells whether its prefix holds a libknet.
+    /// The problem with the libraries of a daemon, or nil. `ownsKnet` is true if its prefix holds a libknet.
     static func fault(in loaded: Set<String>, of build: Build, ownsKnet: Bool, profile: CompatProfile, usesKnet: Bool) -> RunFailure? {
         guard loaded.contains(where: { file(of: $0).hasPrefix("libqb.") }) else {
             return RunFailure(

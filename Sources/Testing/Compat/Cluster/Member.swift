@@ -12,7 +12,7 @@ protocol Member: AnyObject {
     /// What its CPG client knows about the processes in the group; nil if that cannot be observed.
     var group: CPGGroup? { get }
 
-    /// What its client has been told since the last call. Never waits.
+    /// The events delivered to its client since the last call. Never waits.
     func poll() throws -> [DeliveryLog.Entry]
     func send(_ load: Load, inParts: Bool)
     func perform(_ request: NodeRequest) throws

@@ -15,7 +15,7 @@ struct Pair: Sendable, Hashable {
     var name: String { old.build.name + (isThroughRelay ? "+relay+" : "+") + new.build.name }
 }
 
-/// One field of the matrix.
+/// One cell of the matrix.
 struct Cell: Sendable, Hashable {
     var pair: Pair
     var scenario: CompatCase

@@ -92,7 +92,7 @@ struct CellResult: Sendable {
         if cell.pair.old == cell.pair.new { return (.defect(of: [cell.pair.old.build.name]), cause) }
         let alone = controls.flatMap(\.runs)
         if let refusal = first(.unsupported, in: alone) { return (.unsupported, refusal) }
-        // Without both controls, nobody can be blamed or cleared.
+        // Without both controls, neither build can be blamed or cleared.
         if controls.count < 2 || !controls.allSatisfy({ $0.runs.contains(where: \.isConclusive) }) {
             return (.laboratoryFailure, first(.laboratory, in: alone) ?? cause)
         }

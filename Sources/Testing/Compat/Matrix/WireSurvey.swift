@@ -28,7 +28,8 @@ struct WireSurvey: Sendable, Equatable {
         if counts.count < Self.limit || aspect == .kind || counts[feature] != nil { counts[feature, default: 0] += 1 }
     }
 
-    /// Takes what the sender of a datagram is responsible for: everything but the messages that it carries.
+    /// Records the features that the sender of a datagram is responsible for: everything but the messages that it
+    /// carries.
     mutating func take(_ packet: Dissection) {
         let message = packet.message.description
         note(.kind, message)
@@ -36,12 +37,12 @@ struct WireSurvey: Sendable, Equatable {
         if !packet.problems.isEmpty, let problem = packet.problems.strings.first {
             note(.undecoded, message, String(problem.replacing(/[0-9]+/, with: "N").prefix(120)))
         }
-        // The length of these follows from the load, or from the lists of a moment.
+        // The length of these messages depends on the load, or on the current contents of their lists.
         if !Self.variable.contains(message) { note(.length, message, "\(packet.content.length)") }
         takeFields(0..<packet.ownNodes, of: packet.tree, message: message)
     }
 
-    /// Takes a message above Totem.
+    /// Records a message above Totem.
     mutating func take(_ carried: CarriedMessage, in packet: Dissection) {
         let message = carried.message.description
         note(.kind, message)

@@ -1,13 +1,13 @@
 import TotemWire
 
-/// Compares the packets of Totem with what holds for every recording of a scenario.
+/// Compares the Totem packets with the behaviour expected of every capture of a scenario.
 struct BehaviourCheck {
-    /// A ring that ends sooner, in seconds, is taken for an accident of timing.
+    /// A ring that lasts fewer seconds is treated as an accident of timing.
     private static let lasting = 2.0
 
     let timeline: CaptureTimeline
 
-    /// What the packets show of it: the rings that lasted, and the nodes that left.
+    /// The behaviour that the packets show: the rings that lasted, and the nodes that left.
     var draft: Behaviour {
         var behaviour = Behaviour()
         var spans: [RingID: (begin: Double, end: Double)] = [:]

@@ -1,15 +1,15 @@
 import Dissection
 
-/// Checks of the bytes of every packet: that each belongs to a field, and that what was read gives the same bytes when it is written.
+/// Checks that every byte of every packet belongs to a field, and that re-encoding a parsed packet gives the same
+/// bytes.
 struct ByteChecks {
     private var packets = 0
     private var messages = 0
-    /// The first byte of no field.
+    /// The first byte that belongs to no field.
     private var unaccounted: String?
-    /// The first packet that is written otherwise than it was read.
+    /// The first packet whose re-encoded bytes differ.
     private var different: String?
 
-    /// Looks at one packet.
     mutating func take(_ packet: Dissection) {
         guard packet.dialect != nil && packet.ownNodes > 0 || !packet.carries.isEmpty else { return }
         packets += 1
@@ -32,7 +32,7 @@ struct ByteChecks {
                 break
             }
         } catch {
-            // What cannot be read is told by the packet's problems.
+            // The packet's problems already report what cannot be parsed.
             guard packet.problems.isEmpty else { return }
             different = "frame \(packet.frame), \(packet.message): \(error)"
         }

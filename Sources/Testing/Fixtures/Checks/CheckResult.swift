@@ -1,13 +1,11 @@
-/// How a check ended.
 public enum CheckOutcome: Sendable, Hashable {
-    /// It holds; what was compared.
+    /// With a description of what was compared.
     case passed(String)
-    /// It does not; the first difference.
+    /// With the first difference.
     case failed(String)
-    /// It does not apply, and why.
+    /// With the reason why the check does not apply.
     case skipped(String)
 
-    /// What is told about it.
     public var text: String {
         switch self {
         case .passed(let text), .failed(let text), .skipped(let text): text
@@ -18,12 +16,10 @@ public enum CheckOutcome: Sendable, Hashable {
 /// A check of a fixture, by name: `dialect`, `problems`, `bytes`, `roundtrip`, `summary`, `counts`, `views`, `formations`, `departures`, `deliveries`,
 /// `behaviour`, `expectations`, `requirements`, `replay`.
 public struct CheckResult: Sendable, Hashable {
-    /// Its name.
+    /// The name of the check.
     public var check: String
-    /// How it ended.
     public var outcome: CheckOutcome
 
-    /// A check that ended.
     public init(_ check: String, _ outcome: CheckOutcome) {
         self.check = check
         self.outcome = outcome
@@ -43,7 +39,6 @@ public struct FixtureResult: Sendable, Hashable {
     /// Whether its packets were recorded: constructed ones are no evidence.
     public var isEvidence = true
 
-    /// What came of one fixture.
     public init(fixture: String, checks: [CheckResult], seconds: Double = 0, requirements: [String] = []) {
         self.fixture = fixture
         self.checks = checks

@@ -1,10 +1,10 @@
 /// Compares the messages that packets carry with what programs received, in order, by length and content.
 struct DeliveryCheck {
-    /// What was sent less than that before a program ended, it need not have received, in seconds.
+    /// A program need not have received a message sent within this many seconds of its exit.
     private static let ending = 0.1
 
     let timeline: CaptureTimeline
-    /// What nodes reported about their members: who was alone at some time.
+    /// The memberships that nodes reported, which show whether a node was ever alone.
     let views: [MembershipView]
 
     func outcome(_ expected: [Reception]) -> CheckOutcome {
@@ -14,7 +14,8 @@ struct DeliveryCheck {
         for reception in expected {
             let messages = timeline.messages(for: reception)
             if timeline.missingMessages > 0 {
-                // Of what the recording lost nothing can be said; what it holds must be there, in its order.
+                // Messages that the capture lost cannot be checked. Those that it holds must have been received, in the
+                // same order.
                 if let lost = Self.firstOutOfOrder(messages.map(\.message), in: reception.messages) {
                     return .failed("\(reception.receiver) did not receive \(lost.line) in the order of the packets")
                 }
@@ -38,7 +39,8 @@ struct DeliveryCheck {
         var text: String
     }
 
-    /// How many of the messages that `reception` received the packets carry; all others are its own from a time when it was alone.
+    /// The number of received messages that the packets carry. Any others must be the receiver's own, from a time when
+    /// it was alone.
     private func compare(_ reception: Reception, _ messages: [DeliveryTimeline.Delivery]) -> Result<Int, Difference> {
         // A processor that is alone delivers its messages to itself, with nothing on the network.
         let wasAlone = views.contains { $0.node == reception.node && $0.members == [reception.node] }
@@ -57,7 +59,7 @@ struct DeliveryCheck {
         return .success(messages.count - rest.count)
     }
 
-    /// The first of `messages` that does not come in `received` behind those before it.
+    /// The first of `messages` that does not follow its predecessors in `received`.
     private static func firstOutOfOrder(_ messages: [DeliveredMessage], in received: [DeliveredMessage]) -> DeliveredMessage? {
         var rest = received[...]
         for message in messages {
@@ -67,7 +69,8 @@ struct DeliveryCheck {
         return nil
     }
 
-    /// Whether both are the same message. A program that listens on several ports does not tell which one a message came to.
+    /// Whether both are the same message. A program that listens on several ports does not report which port received a
+    /// message.
     private static func agree(_ carried: DeliveredMessage, _ received: DeliveredMessage) -> Bool {
         var carried = carried
         if received.place == DeliveredMessage.anyPlace { carried.place = DeliveredMessage.anyPlace }

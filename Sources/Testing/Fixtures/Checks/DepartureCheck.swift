@@ -1,8 +1,8 @@
-/// Compares how nodes went with what the packets show of it.
+/// Compares the reported departures of nodes with the packets.
 struct DepartureCheck {
-    /// How long a daemon takes to say goodbye after it was told to, in seconds.
+    /// How long a daemon may take to announce its leave after the command, in seconds.
     private static let goodbye = 5.0
-    /// What a killed daemon sent may be recorded so much later than the action was written down.
+    /// The packets of a killed daemon may be captured this many seconds after the kill was logged.
     private static let latency = 0.5
 
     let timeline: CaptureTimeline
@@ -18,7 +18,7 @@ struct DepartureCheck {
         return .passed("\(expected.count) nodes departed")
     }
 
-    /// What contradicts `departure`; nil when nothing does.
+    /// The evidence against `departure`; nil if there is none.
     private func difference(_ departure: Departure) -> String? {
         let window = (departure.at - Self.latency)...(departure.at + Self.goodbye)
         let cman = (timeline.cman.leaves + timeline.totem.cmanLeaves).first { $0.node == departure.node && window.contains($0.at) }
@@ -35,7 +35,7 @@ struct DepartureCheck {
                 if isRemoval != (departure.manner == .removed) { return "its LEAVE has reason \(cman.reason)" }
                 return nil
             }
-            // openais 0.80 and 2005 have no LEAVE of their own; a node that was alone has nobody to tell.
+            // openais 0.80 and 2005 have no LEAVE of their own, and a node that was alone has no peer to notify.
             let saysGoodbye = timeline.dialects.keys.contains {
                 $0.hasPrefix("cman") || ["corosync-1", "corosync-2", "corosync-3"].contains($0)
             }

@@ -1,19 +1,18 @@
 import Captures
 import Dissection
 
-/// Makes all checks of a fixture.
+/// Runs all checks of a fixture.
 public struct FixtureVerifier: Sendable {
-    /// What protocols demand; nil leaves requirements out.
+    /// The protocol requirements; nil skips their check.
     public var requirements: RequirementCatalogue?
-    /// Plays the recorded daemons of a fixture with engines; only the tests bring one along.
+    /// Replays a fixture's captured daemons against the engines. Only the tests provide it.
     public var replay: (@Sendable (Fixture) throws -> CheckOutcome)?
 
-    /// A verifier that knows `requirements`.
     public init(requirements: RequirementCatalogue? = nil) {
         self.requirements = requirements
     }
 
-    /// Checks `fixture`. What makes a check impossible, as a missing file, fails it.
+    /// Checks `fixture`. Anything that prevents a check, such as a missing file, makes it fail.
     public func verify(_ fixture: Fixture) -> FixtureResult {
         let clock = ContinuousClock()
         let start = clock.now
@@ -101,7 +100,7 @@ public struct FixtureVerifier: Sendable {
     private func check(_ named: [String], exercised: Set<String>, _ catalogue: RequirementCatalogue) -> CheckOutcome {
         for id in named {
             guard let requirement = catalogue[id] else { return .failed("\(id) is not in docs/protocol/requirements.md") }
-            // Whether a replay shows it is known only where replays are run.
+            // Evidence from a replay can be checked only where replays are run.
             if replay == nil, requirement.evidence.contains(.check("replay")) { continue }
             if !requirement.evidence.isEmpty, !exercised.contains(id) { return .failed("the capture does not exercise requirement \(id)") }
         }

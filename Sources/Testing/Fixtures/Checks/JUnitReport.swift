@@ -10,7 +10,7 @@ public struct JUnitReport: Sendable {
         (self.results, self.name) = (results, name)
     }
 
-    /// The document.
+    /// The XML document.
     public var text: String {
         let tests = results.reduce(0) { $0 + $1.checks.count }
         let failures = results.reduce(0) { $0 + $1.failures.count }

@@ -2,9 +2,10 @@ import TotemWire
 
 /// Compares what the packets say about members with what the daemons reported.
 struct MembershipChecks {
-    /// How long before its answer a question to a daemon was written down, and how late a program hears of a change, in seconds.
+    /// The tolerance in seconds between a logged query and the daemon's answer, and between a change and its delivery
+    /// to a program.
     static let slack = 1.0
-    /// A legacy member tells in HELLO, every 5 s, whether it has quorum.
+    /// A legacy member reports its quorum state in a HELLO every 5 s.
     private static let helloPeriod = 6.0
 
     let timeline: CaptureTimeline
@@ -71,9 +72,9 @@ struct MembershipChecks {
         let own = timeline.presences(of: expected.node)
         let last = own.last { $0.begin <= expected.at }
         let later = own.filter { $0.begin > expected.at && $0.begin <= expected.at + Self.slack }
-        // A report can come just after the ring that it tells of is over.
+        // A report can arrive just after its ring has ended.
         var earlier = own.filter { $0.end >= expected.at - Self.slack && $0.begin <= expected.at }
-        // And a new ring is not told of before it is in use.
+        // A new ring is not reported before it is operational.
         for (before, after) in zip(own, own.dropFirst()) where before.begin <= expected.at {
             if (timeline.totem.rings[after.ring]?.usedFrom ?? .infinity) >= expected.at - Self.slack { earlier.append(before) }
         }
@@ -86,19 +87,19 @@ struct MembershipChecks {
                 return true
             }
         }
-        // Who is alone passes its token to itself, and over udpu its messages too.
+        // A lone node passes the token to itself, and over udpu its messages too.
         if expected.members == [expected.node], last.map({ $0.end <= expected.at + Self.slack }) ?? true { return nil }
         return false
     }
 
-    /// The members of a ring; for cman above it those that cman counts.
+    /// The members of a ring. With cman on top, only those that cman counts.
     private func members(of ring: RingID, seenBy node: UInt32, at time: Double) -> Set<UInt32> {
         let processors = timeline.members(of: ring)
         return timeline.totem.cmanChanges.isEmpty
             ? processors : timeline.totem.cmanMembers(of: ring, seenBy: node, processors: processors, at: time)
     }
 
-    /// Every ring that a daemon took into use is in the packets, with its members, and no others are.
+    /// Every ring that a daemon installed appears in the packets with its members, and no other ring does.
     func formations(_ expected: [RingFormation], incompleteLogs: [UInt32]) -> CheckOutcome {
         guard !expected.isEmpty else { return .skipped("the daemons' logs report no new ring") }
         var compared = 0
@@ -108,7 +109,7 @@ struct MembershipChecks {
             for formation in expected where formation.node == node {
                 if let next = seen.first, !next.isFormedHere, !Self.agree(next.formation, formation) { seen = seen.dropFirst() }
                 guard let next = seen.first?.formation, Self.agree(next, formation) else {
-                    // A ring of one is used without a packet on the network where messages are unicasts.
+                    // With unicast, a ring of one node sends no packet on the network.
                     if formation.members == [node] { continue }
                     return .failed(
                         "node \(node) reported ring \(formation.ring ?? "?") of \(formation.members), but the packets show "
@@ -118,7 +119,7 @@ struct MembershipChecks {
                 seen = seen.dropFirst()
                 compared += 1
             }
-            // What came at the very end may not have been written down.
+            // A ring at the very end of the capture may not have been logged.
             if let last = seen.first, !incompleteLogs.contains(node), last.from < timeline.duration - Self.slack {
                 let more = last.formation
                 return .failed("the packets show ring \(more.ring ?? "?") of \(more.members), which node \(node) does not report")

@@ -3,9 +3,9 @@ import Dissection
 import TotemWire
 import WireFormat
 
-/// Writes what was read and compares.
+/// Re-encodes parsed packets and compares the bytes.
 enum RoundTrip {
-    /// Which layer of a packet is written otherwise than it was read, knet's or the message's: its name and the offset.
+    /// The name of the layer, knet or the message, whose re-encoded bytes differ, and the offset of the difference.
     static func difference(_ packet: Dissection) throws -> (String, Int)? {
         for index in 0..<packet.ownNodes {
             guard case .protocol = packet.tree.nodes[index].kind, let layer = Layer(packet.tree.nodes[index].name) else { continue }
@@ -58,7 +58,7 @@ enum RoundTrip {
             var test = try RingTest(reading: message, byteOrder: byteOrder)
             return try WrittenBytes.of(capacity: message.count, byteOrder: byteOrder) { writer throws(WireError) in
                 try test.visit(&writer)
-                // What follows is no part of the test.
+                // The trailing bytes are not part of the ring test.
                 try writer.append(UnsafeRawBufferPointer(rebasing: message[min(RingTest.size, message.count)...]))
             }
         }
@@ -82,7 +82,7 @@ enum RoundTrip {
         }
     }
 
-    /// Where a carried message, or its group header, is written otherwise than it was read.
+    /// The offset at which a re-encoded carried message, or its group header, differs.
     static func difference(_ carried: CarriedMessage, in packet: Dissection) throws -> Int? {
         let byteOrderOf2005 = byteOrderOf2005(packet)
         let place = packet.tree.withBytes(ofNode: carried.nodes.lowerBound) { whole -> Result<Int?, WireError> in
@@ -90,11 +90,12 @@ enum RoundTrip {
                 switch packet.dialect?.generation {
                 case nil: return try recordDifference(whole)
                 case .totem2005?:
-                    // There were no process groups yet, whose header tells the byte order of what follows.
+                    // This generation has no group header to give the byte order of the content.
                     return try difference(whole, in: .cman, of: .totem2005, byteOrderOf2005)
                 case let generation?:
                     for byteOrder in [ByteOrder.little, .big] {
-                        // Which byte order the sender has is told by its packet; only one of the two fits a group header.
+                        // The sender's byte order is only in the outer packet, but only one of the two fits a group
+                        // header.
                         guard let header = try? GroupHeader(reading: whole, byteOrder: byteOrder) else { continue }
                         return try difference(whole, header, generation, byteOrder)
                     }
@@ -116,7 +117,7 @@ enum RoundTrip {
         return .little
     }
 
-    /// Where a record of the kernel DLM, the only carried message of packets without a dialect, is written otherwise.
+    /// The offset at which a re-encoded kernel DLM record differs. Packets without a dialect carry no other messages.
     private static func recordDifference(_ whole: UnsafeRawBufferPointer) throws(WireError) -> Int? {
         guard case .record(let generation, _) = DLMFraming(startOf: whole) else { return nil }
         var record = DLMRecord(shapeOf: whole, of: generation)
@@ -167,9 +168,10 @@ enum RoundTrip {
     }
 }
 
-/// Bytes that a writer made.
+/// The output of a writer.
 enum WrittenBytes {
-    /// What `visit` writes. A layout that writes more than it has read is wrong and told by the difference, so some more is let through.
+    /// The bytes that `visit` writes. Some extra capacity lets a layout that writes more than it has read show up as a
+    /// difference.
     static func of(
         capacity: Int,
         byteOrder: ByteOrder,

@@ -1,6 +1,6 @@
 import Dissection
 
-/// Compares the lines that the decoder prints with those that are kept.
+/// Compares the decoder's summary lines with the stored ones.
 struct SummaryCheck {
     private let expected: [Substring]
     private let hasSummary: Bool
@@ -14,7 +14,6 @@ struct SummaryCheck {
         hasSummary = summary != nil
     }
 
-    /// Looks at one packet.
     mutating func take(_ packet: Dissection) {
         guard hasSummary, difference == nil else { return }
         text.removeAll()
@@ -28,7 +27,7 @@ struct SummaryCheck {
         lines += 1
     }
 
-    /// Every line is as it was.
+    /// Every line is unchanged.
     var outcome: CheckOutcome {
         guard hasSummary else { return .skipped("the fixture has no summary") }
         if let difference { return .failed(difference) }

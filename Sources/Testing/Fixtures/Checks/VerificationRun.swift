@@ -6,17 +6,17 @@ public struct VerificationRun: Sendable {
     private let fixtures: [Fixture]
     private let verifier: FixtureVerifier
 
-    /// A run over `fixtures`.
     public init(fixtures: [Fixture], requirements: RequirementCatalogue?) {
         self.fixtures = fixtures
         verifier = FixtureVerifier(requirements: requirements)
     }
 
-    /// The results in the order of the fixtures; `report` is called with each as soon as all before it are there too.
+    /// The results in the order of the fixtures. `report` gets each result as soon as all earlier ones are complete
+    /// too.
     public func results(jobs: Int, report: (FixtureResult) -> Void) -> [FixtureResult] {
         var results: [FixtureResult] = []
         var start = 0
-        // A batch at a time, so that lines come while the rest is checked, and in order.
+        // Work in batches, so that results are printed in order while the rest is still being checked.
         while start < fixtures.count {
             let batch = Array(fixtures[start..<min(start + jobs * 4, fixtures.count)])
             let found = Mutex<[Int: FixtureResult]>([:])

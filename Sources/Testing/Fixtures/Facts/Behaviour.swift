@@ -1,4 +1,4 @@
-/// What holds for every recording of a scenario, whatever its packet counts, times, ring numbers and addresses.
+/// The behaviour of every capture of a scenario, regardless of its packet counts, times, ring numbers and addresses.
 public struct Behaviour: Sendable, Hashable {
     /// Rings by their members. Each node goes through those that it belongs to in this order; other rings may come between.
     public var rings: [[UInt32]] = []
@@ -11,10 +11,8 @@ public struct Behaviour: Sendable, Hashable {
     /// Kinds of messages that never occur.
     public var absentMessages: [String] = []
 
-    /// Nothing expected.
     public init() {}
 
-    /// Whether nothing is expected.
     public var isEmpty: Bool { self == Behaviour() }
 
     init(_ section: YAMLFile) throws {

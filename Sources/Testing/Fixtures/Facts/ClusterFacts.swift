@@ -1,8 +1,7 @@
-/// What one node knew about who is in the cluster with it, at one moment.
+/// One node's view of the cluster membership at one moment.
 public struct MembershipView: Sendable, Hashable {
     /// When, in seconds since the first frame of the capture.
     public var at: Double
-    /// The node.
     public var node: UInt32
     /// Its members as it sees them, ascending, itself included.
     public var members: [UInt32]
@@ -10,10 +9,9 @@ public struct MembershipView: Sendable, Hashable {
     public var generation: UInt64?
     /// Totem: the ring, `<representative>.<sequence>` in decimal.
     public var ring: String?
-    /// Whether it believes to have quorum.
+    /// Whether the node considers itself quorate.
     public var isQuorate: Bool?
 
-    /// What `node` knew `at` some time.
     public init(
         at: Double,
         node: UInt32,
@@ -31,16 +29,15 @@ public struct MembershipView: Sendable, Hashable {
     }
 }
 
-/// A ring that a Totem processor took into use: it delivered the configuration and became operational.
+/// A ring that a Totem processor installed: it delivered the configuration and became operational.
 public struct RingFormation: Sendable, Hashable {
     /// The processor.
     public var node: UInt32
-    /// The ring, `<representative>.<sequence>` in decimal; nil where the daemon does not tell its number.
+    /// The ring, as `<representative>.<sequence>` in decimal; nil if the daemon does not log its number.
     public var ring: String?
     /// Its members, ascending.
     public var members: [UInt32]
 
-    /// `node` took `ring` into use.
     public init(node: UInt32, ring: String?, members: [UInt32]) {
         self.node = node
         self.ring = ring
@@ -48,26 +45,22 @@ public struct RingFormation: Sendable, Hashable {
     }
 }
 
-/// A node that went.
+/// A node's departure from the cluster.
 public struct Departure: Sendable, Hashable {
-    /// How a node can go.
     public enum Manner: String, Sendable, Hashable, CaseIterable {
-        /// Its daemon ended without a word: it was killed, or gave up.
+        /// Its daemon ended without notice: it was killed, or aborted.
         case killed
-        /// It left in order.
+        /// It left cleanly.
         case left
-        /// It left in order, and the votes that are expected went down with it (`cman_tool leave remove`).
+        /// It left cleanly, and the expected votes were reduced (`cman_tool leave remove`).
         case removed
     }
 
-    /// When it was told to go, in seconds since the first frame of the capture.
+    /// The time of the command, in seconds since the first frame of the capture.
     public var at: Double
-    /// The node.
     public var node: UInt32
-    /// How it went.
     public var manner: Manner
 
-    /// `node` went.
     public init(at: Double, node: UInt32, manner: Manner) {
         self.at = at
         self.node = node
@@ -77,12 +70,12 @@ public struct Departure: Sendable, Hashable {
 
 /// A message that a program received.
 public struct DeliveredMessage: Sendable, Hashable {
-    /// The place of a message whose receiver listened at several and does not tell which.
+    /// The `place` of a message whose receiver listened on several, and does not report which.
     public static let anyPlace = "*"
 
     /// Node id of the sender.
     public var sender: UInt32
-    /// The sending process, or the port it sent from; 0 where the service tells neither.
+    /// The sending process, or its source port; 0 if the service reports neither.
     public var process: UInt32
     /// The group, or the port it was sent to.
     public var place: String
@@ -91,7 +84,6 @@ public struct DeliveredMessage: Sendable, Hashable {
     /// Its content, hashed as the recording's clients did (`ContentHash`).
     public var hash: UInt32
 
-    /// A message with all its values.
     public init(sender: UInt32, process: UInt32, place: String, length: Int, hash: UInt32) {
         self.sender = sender
         self.process = process
@@ -120,9 +112,9 @@ public enum ContentHash: String, Sendable, Hashable, CaseIterable {
     }
 }
 
-/// What one program received, in order.
+/// The messages that one program received, in order.
 public struct Reception: Sendable, Hashable {
-    /// The services that programs receive by.
+    /// The services that deliver messages to programs.
     public enum Service: String, Sendable, Hashable, CaseIterable {
         /// Closed process groups.
         case cpg
@@ -136,22 +128,19 @@ public struct Reception: Sendable, Hashable {
     public var receiver: String
     /// Its node.
     public var node: UInt32
-    /// Its process id; 0 where it is not told.
+    /// Its process id; 0 if unknown.
     public var process: UInt32 = 0
-    /// What it received by.
     public var service: Service
     /// How contents are hashed.
     public var hash: ContentHash
     /// The groups it was in when the capture began, or the port it listened on.
     public var places: [String] = []
-    /// When it began and ceased to receive, in seconds since the first frame; nil for the whole capture.
+    /// When it began to receive, in seconds since the first frame; nil for the whole capture.
     public var from: Double?
-    /// When it ceased.
+    /// When it stopped receiving.
     public var until: Double?
-    /// What it received.
     public var messages: [DeliveredMessage] = []
 
-    /// A program that has received nothing yet.
     public init(receiver: String, node: UInt32, service: Service, hash: ContentHash) {
         self.receiver = receiver
         self.node = node

@@ -1,6 +1,6 @@
-/// What a capture must mean: the content of `expected.yaml`.
+/// The expected interpretation of a capture: the content of `expected.yaml`.
 public struct Expectations: Sendable, Hashable {
-    /// Whose words these are: the files below `captures/` that were read, or `decoder`.
+    /// The origin of these values: the files below `captures/` that were read, or `decoder`.
     public var source = ""
     /// True until someone has confirmed values that only the decoder gave.
     public var isDraft = false
@@ -12,20 +12,18 @@ public struct Expectations: Sendable, Hashable {
     public var messages: [String: Int] = [:]
     /// Views of the members, in the order of time.
     public var views: [MembershipView] = []
-    /// Rings that were taken into use, for each node in order.
+    /// The installed rings, in order for each node.
     public var formations: [RingFormation] = []
-    /// Nodes of whose logs the end is missing: they may have used more rings.
+    /// The nodes whose logs are truncated, and which may have installed more rings.
     public var incompleteLogs: [UInt32] = []
-    /// Nodes that went.
     public var departures: [Departure] = []
-    /// What programs received.
+    /// The messages that programs received.
     public var receptions: [Reception] = []
-    /// What holds for any recording of the same scenario.
+    /// The behaviour of any capture of the same scenario.
     public var behaviour = Behaviour()
 
     /// Whether anything is expected of members or deliveries.
     var hasEvents: Bool { !(views.isEmpty && formations.isEmpty && departures.isEmpty && receptions.isEmpty && behaviour.isEmpty) }
 
-    /// Nothing expected.
     public init() {}
 }

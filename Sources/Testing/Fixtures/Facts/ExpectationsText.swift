@@ -20,7 +20,7 @@ extension Expectations {
         if let section = try root.section("behaviour") { behaviour = try Behaviour(section) }
     }
 
-    /// The text of `expected.yaml`; what is read from it again is equal.
+    /// The text of `expected.yaml`, which parses back to an equal value.
     public var yaml: String {
         var text = "source: \(yamlText(source))\n"
         if isDraft { text += "draft: true\n" }
@@ -43,7 +43,7 @@ extension Expectations {
     }
 }
 
-/// Seconds with as many digits as the daemons' own reports have at most.
+/// Formats seconds with the greatest precision that the daemons' own reports have.
 func yamlSeconds(_ seconds: Double) -> String {
     let milliseconds = Int64((seconds * 1000).rounded())
     let fraction = String(milliseconds.magnitude % 1000)
@@ -146,7 +146,7 @@ extension DeliveredMessage {
         return "\(sender)/\(process) \(length) \(String(repeating: "0", count: 8 - digits.count))\(digits) \(place)"
     }
 
-    /// Reads a `line`; nil when it is none.
+    /// Parses the format of `line`; nil if the text is invalid.
     public init?(line: String) {
         let words = line.split(separator: " ", maxSplits: 3, omittingEmptySubsequences: false)
         guard words.count == 4, let length = Int(words[1]), let hash = UInt32(words[2], radix: 16) else { return nil }

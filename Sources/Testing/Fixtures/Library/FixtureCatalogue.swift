@@ -1,14 +1,12 @@
 import FoundationEssentials
 
-/// A capture with all that it must mean.
+/// A capture with its expected interpretation.
 public struct Fixture: Sendable {
     /// `<dialect>/<name>`.
     public let name: String
-    /// Its folder.
     public let folder: String
-    /// What it is about.
     public let settings: FixtureSettings
-    /// The folder that its paths begin at unless they are files of its own folder.
+    /// The base directory of its paths, except for files in its own directory.
     package let capturesFolder: String
     /// Whether its captures are another recording of the scenario, to which only `behaviour` applies.
     var isOtherRecording = false
@@ -31,7 +29,7 @@ public struct Fixture: Sendable {
         return FileManager.default.fileExists(atPath: own) ? own : "\(capturesFolder)/\(file)"
     }
 
-    /// What it must mean.
+    /// Reads `expected.yaml`.
     public func expectations() throws -> Expectations {
         let path = "\(folder)/expected.yaml"
         let expected = try Expectations(yaml: LibraryFile.text(path), file: path)
@@ -41,29 +39,26 @@ public struct Fixture: Sendable {
         return lasting
     }
 
-    /// Whether it has a `replay.yaml`, the results of a check that there is no more.
+    /// Whether it has a `replay.yaml`, which holds the results of a check that no longer exists.
     public var hasReplay: Bool { FileManager.default.fileExists(atPath: "\(folder)/replay.yaml") }
 
-    /// What the decoder must print, a line a packet; nil where no such text is kept.
+    /// The decoder's expected output, one line per packet; nil if the fixture stores none.
     public func summary() throws -> String? {
         let path = "\(folder)/summary.txt"
         return !isOtherRecording && FileManager.default.fileExists(atPath: path) ? try LibraryFile.text(path) : nil
     }
 }
 
-/// A library of fixtures: the folders `fixtures/` and `captures/` side by side.
+/// A library of fixtures: the directories `fixtures/` and `captures/` side by side.
 public struct FixtureCatalogue: Sendable {
-    /// The folder that holds both.
+    /// The directory that holds both.
     public let folder: String
 
-    /// The library in `folder`.
     public init(folder: String) {
         self.folder = folder
     }
 
-    /// `<folder>/fixtures`.
     public var fixturesFolder: String { "\(folder)/fixtures" }
-    /// `<folder>/captures`.
     public var capturesFolder: String { "\(folder)/captures" }
 
     /// All fixtures, by name. An unreadable one is an error that names its file.
@@ -87,7 +82,6 @@ public struct FixtureCatalogue: Sendable {
         return names.sorted()
     }
 
-    /// The fixture `name`.
     public func fixture(_ name: String) throws -> Fixture {
         let folder = "\(fixturesFolder)/\(name)"
         let path = "\(folder)/fixture.yaml"
@@ -95,7 +89,7 @@ public struct FixtureCatalogue: Sendable {
         return Fixture(name: name, folder: folder, settings: settings, capturesFolder: capturesFolder)
     }
 
-    /// What protocols demand: `<folder>/docs/protocol/requirements.md`; nil where the library has no such page.
+    /// The protocol requirements in `<directory>/docs/protocol/requirements.md`; nil if the library has no such page.
     public func requirements() throws -> RequirementCatalogue? {
         // Libraries of earlier releases have the page one directory higher.
         let paths = ["docs/protocol", "docs"].map { "\(folder)/\($0)/requirements.md" }
@@ -103,7 +97,7 @@ public struct FixtureCatalogue: Sendable {
         return try RequirementCatalogue(page: LibraryFile.text(path), file: path)
     }
 
-    /// The path of `file` from `captures/`, where every file of a fixture has to be.
+    /// The path of `file` relative to `captures/`, which must contain every file of a fixture.
     public func relative(_ file: String) throws(FixtureError) -> String {
         let root = URL(fileURLWithPath: capturesFolder).resolvingSymlinksInPath().path + "/"
         let path = URL(fileURLWithPath: file).resolvingSymlinksInPath().path

@@ -2,26 +2,24 @@ import Captures
 import Dissection
 import FoundationEssentials
 
-/// Makes and renews the files of fixtures.
+/// Creates and refreshes the files of fixtures.
 public struct FixtureDraft {
-    /// The captures up to this many packets keep their lines in `summary.txt`: the others' would be larger than all captures together.
+    /// Only captures of up to this many packets get a `summary.txt`. The summaries of the rest would be larger than all
+    /// captures together.
     public static let summaryLimit = 240
 
     private let catalogue: FixtureCatalogue
 
-    /// Drafts in the library `catalogue`.
     public init(_ catalogue: FixtureCatalogue) {
         self.catalogue = catalogue
     }
 
-    /// What the packets of captures say, in one pass.
+    /// The results of one pass over the captures.
     public struct Reading {
-        /// The timeline.
         public var timeline = CaptureTimeline()
-        /// What the decoder prints; nil for long captures.
+        /// The decoder's output; nil for long captures.
         public var summary: String?
 
-        /// Nothing read.
         public init() {}
     }
 
@@ -46,7 +44,8 @@ public struct FixtureDraft {
         )
     }
 
-    /// What the daemons reported about the captures of `settings`, and what their page counts; nil when there is neither.
+    /// The expectations from the daemons' reports and from the packet counts on the captures' page; nil if there are
+    /// neither.
     public func expectations(_ settings: FixtureSettings, _ timeline: CaptureTimeline, folder: String) throws -> Expectations? {
         guard !settings.reports.isEmpty || hasCounts(settings) else { return nil }
         let files = Fixture(name: "", folder: folder, settings: settings, capturesFolder: catalogue.capturesFolder)
@@ -78,7 +77,7 @@ public struct FixtureDraft {
             sources.append(page)
         }
         expected.source = sources.joined(separator: ", ")
-        // Of what was reported before the first packet or after the last one the packets cannot tell.
+        // The packets cannot confirm reports from before the first packet or after the last.
         let end = timeline.duration
         expected.views = report.views.filter { $0.at >= 0 && $0.at <= end }
         expected.formations = report.formations
@@ -103,7 +102,7 @@ public struct FixtureDraft {
             }
             total.packets += counts.packets
             total.malformed += counts.malformed
-            // Where one of the captures is not counted by message, the sum cannot be.
+            // The total has counts by message only if every capture has them.
             let isCounted = !counts.messages.isEmpty && !total.messages.isEmpty
             total.messages = isCounted ? total.messages.merging(counts.messages) { $0 + $1 } : [:]
             sum = total
@@ -130,16 +129,16 @@ public struct FixtureDraft {
         if let summary { try LibraryFile.write(summary, to: "\(folder)/summary.txt") }
     }
 
-    /// Writes the files of `fixture` anew, from its reports, the decoder and what the capture shows.
+    /// Regenerates the files of `fixture` from its reports, the decoder and the capture.
     public func refresh(_ fixture: Fixture) throws {
         let settings = fixture.settings
         let reading = try Self.read(fixture)
-        // Without a report the values stand that somebody has confirmed.
+        // Without a report, keep the values that have been confirmed.
         var expected = try expectations(settings, reading.timeline, folder: fixture.folder) ?? fixture.expectations()
         if let earlier = try? fixture.expectations() { expected.behaviour = earlier.behaviour }
-        // A fixture without counts must also stay free of the packets' lines.
+        // A fixture without counts must not get a summary either.
         try write(fixture.name, settings, expected, summary: expected.packets > 0 ? reading.summary : nil, replaces: true)
-        // The requirements that it shows are known once everything else is there.
+        // The exercised requirements can be determined only after the other files are written.
         guard let requirements = try catalogue.requirements() else { return }
         let verifier = FixtureVerifier(requirements: requirements)
         var renewed = settings

@@ -1,9 +1,9 @@
 import FoundationEssentials
 import Reporting
 
-/// A fixture that is about to be added: what was found in the captures, and what the user tells.
+/// A fixture that is about to be added, from the contents of the captures and the user's input.
 public struct FixtureProposal {
-    /// What will be written.
+    /// The settings to be written.
     public var settings = FixtureSettings()
     private let reading: FixtureDraft.Reading
     private let catalogue: FixtureCatalogue
@@ -19,7 +19,7 @@ public struct FixtureProposal {
         settings.nodes = reading.timeline.nodes
     }
 
-    /// What was found, for people.
+    /// A readable summary of the captures.
     public var findings: String {
         let timeline = reading.timeline
         var text = "\(timeline.packets) packets in \(yamlSeconds(timeline.duration)) s\n"
@@ -36,13 +36,13 @@ public struct FixtureProposal {
         return text
     }
 
-    /// The capture's name without its ending.
+    /// The capture's name without its extension.
     public var suggestedName: String {
         let file = FixtureDraft.captureName(settings.captures.first ?? "capture")
         return file.hasSuffix(".pcap") ? String(file.dropLast(5)) : file
     }
 
-    /// What the page says that comes with the capture.
+    /// The capture's description on the page that comes with it.
     public var suggestedLine: String? {
         guard let page = settings.provenance.page, let text = try? LibraryFile.text("\(catalogue.folder)/\(page)"),
             let capture = settings.captures.first
@@ -57,7 +57,7 @@ public struct FixtureProposal {
         return time.formatted(.iso8601.year().month().day())
     }
 
-    /// Calls the node with an address by another name, `co1=10.77.2.1`, and by another id where packets do not tell it,
+    /// Renames the node with an address, as in `co1=10.77.2.1`. Also sets its id if the packets have none, as in
     /// `1:oanode1=10.77.4.1`.
     public mutating func rename(_ entry: String) throws {
         let parts = entry.split(separator: "=", maxSplits: 1)
@@ -74,7 +74,8 @@ public struct FixtureProposal {
         }
     }
 
-    /// Writes the fixture and says what was written and what is left to do. With `behaviourOnly` it holds for any recording of the scenario.
+    /// Writes the fixture, and returns a report of the files and the remaining tasks. With `behaviourOnly`, the fixture
+    /// applies to any capture of the scenario.
     public func write(as name: String, behaviourOnly: Bool = false) throws -> String {
         guard !settings.dialect.isEmpty else {
             throw FixtureError(settings.captures.joined(separator: ", "), "no packet of a known dialect, so no expectations can be derived")

@@ -1,25 +1,22 @@
 /// Where a capture comes from.
 public struct Provenance: Sendable, Hashable {
-    /// What the bytes of a capture are.
     public enum Kind: String, Sendable, Hashable, CaseIterable {
         /// Recorded from running daemons: evidence.
         case recorded
-        /// Put together by hand from the protocol's description: shows what is meant, and proves nothing.
+        /// Constructed from the protocol's description. It illustrates the format, but is not evidence.
         case constructed
     }
 
-    /// Recorded or constructed.
     public var kind = Kind.recorded
     /// Who recorded it.
     public var by: String?
-    /// When.
+    /// When it was recorded.
     public var when: String?
-    /// What ran, with versions.
+    /// The software that ran, with versions.
     public var versions: String?
-    /// A page that tells more, by its path from the library's folder.
+    /// A page with details, as a path relative to the library's directory.
     public var page: String?
 
-    /// A recording of which nothing else is known.
     public init() {}
 }
 
@@ -27,12 +24,10 @@ public struct Provenance: Sendable, Hashable {
 public struct FixtureNode: Sendable, Hashable {
     /// Its id on the wire.
     public var id: UInt32
-    /// What logs call it.
+    /// Its name in logs.
     public var name: String
-    /// Its addresses.
     public var addresses: [String]
 
-    /// A node with all its values.
     public init(id: UInt32, name: String, addresses: [String]) {
         self.id = id
         self.name = name
@@ -40,30 +35,28 @@ public struct FixtureNode: Sendable, Hashable {
     }
 }
 
-/// What a fixture is about: the content of `fixture.yaml`.
+/// The content of `fixture.yaml`.
 public struct FixtureSettings: Sendable, Hashable {
-    /// The capture files, merged by time; paths below the fixture's folder or `captures/`.
+    /// The capture files, which are merged by time, as paths below the fixture's directory or `captures/`.
     public var captures: [String] = []
     /// The dialect, by its name.
     public var dialect = ""
     /// One line: what it shows.
     public var shows = ""
-    /// Where it comes from.
     public var provenance = Provenance()
-    /// Key files that open it, below the fixture's folder or `captures/`.
+    /// The key files that decrypt it, below the fixture's directory or `captures/`.
     public var keys: [String] = []
     /// Names of clusters whose default key opens it.
     public var clusters: [String] = []
-    /// What the daemons themselves reported, below the fixture's folder or `captures/`.
+    /// The daemons' own reports, below the fixture's directory or `captures/`.
     public var reports: [String] = []
-    /// The nodes, for what reports call them.
+    /// The nodes, with the names that the reports use.
     public var nodes: [FixtureNode] = []
     /// Ids of `docs/protocol/requirements.md` that it exercises.
     public var requirements: [String] = []
     /// Checks that do not apply, with the reason: `views: the capture begins in the middle of a transition`.
     public var skips: [String: String] = [:]
 
-    /// Settings without anything.
     public init() {}
 
     /// Reads the text of `fixture.yaml`; `file` names it in errors.

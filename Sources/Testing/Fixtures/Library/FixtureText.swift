@@ -1,6 +1,6 @@
 import Reporting
 
-/// A fixture in words.
+/// Formats a fixture for output.
 public enum FixtureText {
     /// One JSON object.
     public static func json(_ fixture: Fixture) -> String {
@@ -13,7 +13,7 @@ public enum FixtureText {
             + "\"reports\":\(list(settings.reports)),\"requirements\":\(list(settings.requirements))}"
     }
 
-    /// What it is and what its capture must mean, for people.
+    /// A readable description of the fixture and its expectations.
     public static func description(_ fixture: Fixture) throws -> String {
         let settings = fixture.settings
         let expected = try fixture.expectations()

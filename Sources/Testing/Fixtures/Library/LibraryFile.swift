@@ -5,7 +5,7 @@ import Glibc
 
 /// Reading and writing the library's files.
 package enum LibraryFile {
-    /// Texts of the library are far smaller; more is refused, whatever a compressed file grows to.
+    /// Far larger than any text in the library. It also bounds the decompression of a file.
     static let sizeLimit = 64 << 20
 
     /// The text of `path`, inflated when it is gzip'd.
@@ -24,7 +24,7 @@ package enum LibraryFile {
         return String(decoding: content, as: UTF8.self)
     }
 
-    /// Writes `text` to `path`, whose folder is made when it is not there.
+    /// Writes `text` to `path`, and creates the directory if necessary.
     static func write(_ text: String, to path: String) throws(FixtureError) {
         do {
             let url = URL(fileURLWithPath: path)

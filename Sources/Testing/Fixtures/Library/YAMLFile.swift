@@ -1,13 +1,12 @@
 import YAMLReading
 
-/// What is wrong with a file of the library.
+/// An error in a file of the library.
 public struct FixtureError: Error, Sendable, Hashable, CustomStringConvertible {
     /// The file, and the line where there is one.
     public var place: String
-    /// What is wrong, and what to do where that is not plain.
+    /// The problem, and its remedy unless that is obvious.
     public var reason: String
 
-    /// Says what is wrong where.
     public init(_ place: String, _ reason: String) {
         self.place = place
         self.reason = reason
@@ -16,7 +15,7 @@ public struct FixtureError: Error, Sendable, Hashable, CustomStringConvertible {
     public var description: String { "\(place): \(reason)" }
 }
 
-/// A mapping in one of the library's YAML files. It knows its place, so that errors name file and line.
+/// A mapping in one of the library's YAML files. It keeps its position, so that errors name the file and line.
 package struct YAMLFile {
     private let node: YAMLNode
     private let path: String
@@ -39,7 +38,7 @@ package struct YAMLFile {
         return FixtureError("\(path):\(line)", key.map { "\($0): \(reason)" } ?? reason)
     }
 
-    /// Refuses keys that are not in `known`: a misspelt key must not be taken for an absent one.
+    /// Rejects keys that are not in `known`, so that a misspelt key is not treated as absent.
     package func allowOnly(_ known: Set<String>) throws(FixtureError) {
         guard let mapping = node.mapping else { throw error("is not a mapping") }
         for entry in mapping {
@@ -135,20 +134,20 @@ package struct YAMLFile {
         return YAMLFile(node: value, path: path)
     }
 
-    /// The text that this node itself is.
+    /// This node's own value as text.
     package func scalarText() throws(FixtureError) -> String {
         guard let text = node.text else { throw error("is not a string") }
         return text
     }
 
-    /// The number that this node itself is.
+    /// This node's own value as a number.
     func requiredNumber() throws(FixtureError) -> Int {
         guard let number = node.text.flatMap({ Int($0) }) else { throw error("is not a number") }
         return number
     }
 }
 
-/// `text` as a YAML scalar: as it is where it can only be read as itself, in double quotes otherwise.
+/// `text` as a YAML scalar: plain if that is unambiguous, and otherwise in double quotes.
 package func yamlText(_ text: String) -> String {
     let isPlain =
         !text.isEmpty && text.first != "-" && text.first != " " && text.last != " " && Double(text) == nil

@@ -1,10 +1,10 @@
 import FoundationEssentials
 
-/// Reads the pages `captures/*/README.md`: what was done when, and how many packets of each kind another program counted.
+/// Reads the pages `captures/*/README.md`: the actions with their times, and the packet counts from an independent
+/// program.
 public struct CapturePage: Sendable {
     private let text: String
 
-    /// The page `text`.
     public init(_ text: String) {
         self.text = text
     }
@@ -19,7 +19,7 @@ public struct CapturePage: Sendable {
         public var messages: [String: Int] = [:]
     }
 
-    /// What the program that made the pages calls each message, where the decoder calls it otherwise.
+    /// Maps the message names of the program that generated the pages to the decoder's, where they differ.
     private static let names = [
         "barrier-wait": "barrier", "barrier-complete": "barrier", "userdata": "data", "short": "unknown",
         "(ip-fragment/other)": "fragment", "orf_token": "token", "memb_join": "join", "merge_detect": "merge-detect",
@@ -27,11 +27,11 @@ public struct CapturePage: Sendable {
         "icmpv6": "icmp", "ip-frag": "fragment", "ip-frag(later)": "fragment", "ip6-frag(later)": "fragment", "knet-ping": "ping",
         "knet-pong": "pong", "knet-pmtud": "pmtud", "knet-pmtud-reply": "pmtud-reply", "ring_test_active": "ring-test-active",
         "ring_test_activate": "ring-test-activate",
-        // The fragment that completes a message takes the message's name, so the first one does not.
+        // The decoder names only the last fragment after its message, and not the first.
         "mcast[frag1]": "mcast", "fragment(2..n)": "data",
     ]
 
-    /// How often each message of `capture` (`02-join3-k.pcap`) occurs; nil when the page does not tell.
+    /// How often each message of `capture` (`02-join3-k.pcap`) occurs; nil if the page has no counts.
     public func counts(of capture: String) -> Counts? {
         if let section = section(of: capture) {
             guard let line = section.split(separator: "\n").first(where: { $0.hasPrefix("Packets: ") }) else { return nil }
@@ -64,7 +64,7 @@ public struct CapturePage: Sendable {
         return result
     }
 
-    /// What the page says of the capture in one line.
+    /// The page's one-line description of the capture.
     public func summary(of capture: String) -> String? {
         if let section = section(of: capture) {
             return section.split(separator: "\n").dropFirst().first.map(String.init)
@@ -89,7 +89,7 @@ public struct CapturePage: Sendable {
         return nil
     }
 
-    /// What was done to the nodes of a legacy capture: who went, when and how. `origin` is the time of the first packet.
+    /// The departures of nodes in a legacy capture, from the listed actions. `origin` is the time of the first packet.
     public func departures(of capture: String, origin: Int64) -> [Departure] {
         guard let section = section(of: capture), let epoch = Self.epoch(in: section) else { return [] }
         let time = ReportTime(origin: origin)
@@ -98,7 +98,7 @@ public struct CapturePage: Sendable {
         for line in section.split(separator: "\n") where line.hasPrefix("- t=") {
             let words = line.dropFirst(4).split(separator: " ")
             guard let at = words.first.flatMap({ Double($0.dropLast()) }) else { continue }
-            // What follows the arrow is what the command printed.
+            // The command's output follows the arrow.
             let action = words.dropFirst().prefix { $0 != "->" && $0 != "as" }
             let nodes = action.compactMap { Self.node($0) }
             let manner: Departure.Manner
@@ -122,7 +122,7 @@ public struct CapturePage: Sendable {
         return UInt32(word.dropFirst(4).prefix { $0.isNumber })
     }
 
-    /// `(t = seconds after the capture started, epoch 1795341176.422)`, as it stands.
+    /// The epoch, as text, in `(t = seconds after the capture started, epoch 1795341176.422)`.
     private static func epoch(in section: Substring) -> Substring? {
         section.following("epoch ")?.prefix { $0.isNumber || $0 == "." }
     }

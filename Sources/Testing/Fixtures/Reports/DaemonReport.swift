@@ -2,19 +2,18 @@
 public struct DaemonReport: Sendable, Hashable {
     /// Views of the members at certain times.
     public var views: [MembershipView] = []
-    /// Rings that were taken into use, for each node in order.
+    /// The installed rings, in order for each node.
     public var formations: [RingFormation] = []
-    /// Nodes of whose logs the end is missing.
+    /// The nodes whose logs are truncated.
     public var incompleteLogs: [UInt32] = []
-    /// Nodes that went, from what was done to them.
+    /// The departures of nodes, from the logged actions.
     public var departures: [Departure] = []
-    /// What programs received.
+    /// The messages that programs received.
     public var receptions: [Reception] = []
 
-    /// A report that tells nothing.
     public init() {}
 
-    /// Adds what another report of the same capture tells.
+    /// Merges another report of the same capture.
     public mutating func add(_ other: DaemonReport) {
         views += other.views
         formations += other.formations

@@ -76,7 +76,7 @@ struct KernelReport {
         report.receptions[index].messages.append(DeliveredMessage(sender: sender, process: port, place: place, length: length, hash: hash))
     }
 
-    /// A node that is no member lists nobody.
+    /// A node that is not a member lists no nodes.
     private mutating func finishView() {
         if var view, !view.members.isEmpty {
             view.members.sort()

@@ -5,7 +5,7 @@ struct ReportTime {
 
     private static let day: Int64 = 86_400 * 1_000_000_000
 
-    /// Seconds of a time of day, `10:12:52.457` (UTC, the day of the recording); nil when `text` is none.
+    /// Converts a time of day such as `10:12:52.457` (UTC, on the day of the capture); nil if `text` is invalid.
     func ofDay(_ text: Substring) -> Double? {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count == 3, let hours = Int64(parts[0]), let minutes = Int64(parts[1]), let seconds = Double(parts[2]) else {
@@ -16,7 +16,7 @@ struct ReportTime {
         return Double(time - origin) / 1_000_000_000
     }
 
-    /// Seconds of a number of seconds since 1970, `1795341202.763237`; nil when `text` is none.
+    /// Converts seconds since 1970, such as `1795341202.763237`; nil if `text` is invalid.
     func ofEpoch(_ text: Substring) -> Double? {
         let parts = text.split(separator: ".", omittingEmptySubsequences: false)
         guard parts.count == 2, parts[1].count <= 9, let seconds = Int64(parts[0]), seconds < 1 << 33, let fraction = Int64(parts[1])

@@ -1,10 +1,10 @@
 extension StringProtocol where SubSequence == Substring {
-    /// What follows the first `marker`; nil without one. It compares bytes, which is all that logs need and quick.
+    /// The text after the first `marker`; nil without one. It compares bytes, which is fast and suffices for logs.
     func following(_ marker: StaticString) -> Substring? {
         place(of: UnsafeBufferPointer(start: marker.utf8Start, count: marker.utf8CodeUnitCount)).map { self[$0.upperBound...] }
     }
 
-    /// Where `part` stands first, byte by byte; nil when it does not.
+    /// The first occurrence of `part`, compared by bytes; nil if there is none.
     func place(of part: some Collection<UInt8>) -> Range<Index>? {
         guard let first = part.first else { return startIndex..<startIndex }
         var start = utf8.startIndex

@@ -1,5 +1,6 @@
 extension TruthReport {
-    /// What a corosync client wrote: `1795341203.016381 DELIVER group=alpha from=1 pid=10481 len=50 fnv=ad2ead4d ...`.
+    /// Parses the log of a corosync client: `1795341203.016381 DELIVER group=alpha from=1 pid=10481 len=50 fnv=ad2ead4d
+    /// ...`.
     mutating func takeClientLog(_ name: String, _ lines: [Substring]) {
         guard let node = Self.number(in: Substring(name)).flatMap({ id(ofNumber: $0) }) else { return }
         var reception = Reception(receiver: name, node: node, service: .cpg, hash: .fnv1a)
@@ -51,8 +52,8 @@ extension TruthReport {
         )
     }
 
-    /// What a client of openais or of cman wrote: `10:09:03.565551 CPG from node 01044d0a pid 13031 len 15 sum 956bbaf6 '...'`,
-    /// `10:11:49.749555 DATA from node 1 port 50 len 17 sum 336981c6 '...'`.
+    /// Parses the output of an openais or cman client: `10:09:03.565551 CPG from node 01044d0a pid 13031 len 15 sum
+    /// 956bbaf6 '...'`, `10:11:49.749555 DATA from node 1 port 50 len 17 sum 336981c6 '...'`.
     mutating func takeClientOutput(of number: UInt32, _ title: Substring, _ lines: [Substring]) {
         guard let node = id(ofNumber: number) else { return }
         let program = title.split(separator: "(").last.map { String($0.dropLast()) } ?? ""

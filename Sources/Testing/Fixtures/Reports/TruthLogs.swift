@@ -1,10 +1,11 @@
 extension TruthReport {
-    /// Reads from a daemon's log which rings it took into use.
+    /// Reads the installed rings from a daemon's log.
     ///
-    /// `position [i] member X` names the members while a ring is recovered; `Storing new sequence id for ring c` (openais),
-    /// `A new membership (1.16) was formed` (corosync 3, hexadecimal) or `(10.77.2.1:22)` (corosync 2, decimal) names the ring.
+    /// `position [i] member X` names the members while a ring is recovered. `Storing new sequence id for ring c`
+    /// (openais), `A new membership (1.16) was formed` (corosync 3, hexadecimal) or `(10.77.2.1:22)` (corosync 2,
+    /// decimal) names the ring.
     ///
-    /// `COROSYNC LOG co1 (293 lines)` tells how many lines there were; the recording kept the first 220.
+    /// `COROSYNC LOG co1 (293 lines)` gives the original number of lines, of which the report kept the first 220.
     mutating func takeLog(of number: UInt32, _ title: Substring, _ lines: [Substring]) {
         guard let node = id(ofNumber: number) else { return }
         if let count = title.following("(").flatMap({ Self.number(in: $0) }), count > lines.lazy.filter({ !$0.isEmpty }).count {
@@ -22,7 +23,7 @@ extension TruthReport {
             } else if let name = line.following("Storing new sequence id for ring ") {
                 stored = UInt64(name.trimmingBlanks, radix: 16)
             } else if line.following("entering OPERATIONAL state") != nil, let representative = members.first {
-                // Of what the log tells from before the first packet, nothing is in the capture.
+                // Events before the first packet are not in the capture.
                 if at >= 0 {
                     formed.append(
                         RingFormation(node: node, ring: stored.map { "\(representative).\($0)" }, members: members.sorted())

@@ -1,14 +1,16 @@
-/// Reads what corosync and openais daemons and their clients reported: the `.truth.txt` files of `captures/corosync` and
-/// `captures/openais`.
+/// Reads the reports of corosync and openais daemons and their clients: the `.truth.txt` files of `captures/corosync`
+/// and `captures/openais`.
 ///
-/// Both kinds of file hold what was done and when, the output of the cluster's own tools at certain moments, what clients received,
-/// and the daemons' logs. Nodes are called by number (`co1`, `node 1`) or by address; `fixture.yaml` tells their ids.
+/// Both kinds of file hold the actions with their times, the output of the cluster's own tools at certain moments, the
+/// messages that clients received, and the daemons' logs. They identify nodes by number (`co1`, `node 1`) or by
+/// address; `fixture.yaml` has their ids.
 public struct TruthReport {
     let time: ReportTime
     let nodes: [FixtureNode]
     var report = DaemonReport()
 
-    /// The report in `text`. `origin` is the time of the capture's first packet in nanoseconds since 1970, `nodes` says who is who.
+    /// Parses the report in `text`. `origin` is the time of the capture's first packet in nanoseconds since 1970, and
+    /// `nodes` maps names and addresses to ids.
     public static func read(_ text: String, origin: Int64, nodes: [FixtureNode]) -> DaemonReport {
         var reader = TruthReport(time: ReportTime(origin: origin), nodes: nodes, report: DaemonReport())
         for section in sections(of: text) { reader.take(section.title, section.lines) }
@@ -68,7 +70,7 @@ public struct TruthReport {
         word.contains(":") ? time.ofDay(word) : time.ofEpoch(word)
     }
 
-    // MARK: what was done
+    // MARK: Actions
 
     /// `1795341203.868803 kill -9 corosync co3`, `10:13:37.985 kill -9 aisexec on node 3`.
     private mutating func takeActions(_ lines: [Substring]) {
@@ -101,7 +103,7 @@ public struct TruthReport {
         return nil
     }
 
-    // MARK: snapshots of corosync's tools
+    // MARK: Snapshots of corosync's tools
 
     /// `--- <seconds> snapshot: before`, then for each node `[co1] corosync-quorumtool -s` and the like.
     private mutating func takeSnapshots(_ lines: [Substring]) {

@@ -4,7 +4,6 @@ public struct CoverageReport: Sendable {
     private let exercised: Set<String>
     private let constructedOnly: Set<String>
 
-    /// The coverage by `results`.
     public init(_ catalogue: RequirementCatalogue, results: [FixtureResult]) {
         self.catalogue = catalogue
         let passed = results.filter { $0.failures.isEmpty }

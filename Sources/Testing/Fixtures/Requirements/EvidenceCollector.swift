@@ -1,15 +1,13 @@
 import Captures
 import Dissection
 
-/// Collects from the packets of a capture the signs that requirements ask for.
+/// Collects the evidence for requirements from the packets of a capture.
 struct EvidenceCollector {
-    /// What was found.
     private(set) var found: Set<Evidence> = []
 
     private var fields: [String: [Evidence]] = [:]
     private var notes: [String: [Evidence]] = [:]
 
-    /// Looks for what `requirements` ask for.
     init(_ requirements: [Requirement]) {
         for sign in Set(requirements.flatMap(\.evidence)) {
             switch sign {
@@ -20,7 +18,6 @@ struct EvidenceCollector {
         }
     }
 
-    /// Looks at one packet.
     mutating func take(_ packet: Dissection) {
         let message = packet.message.description
         if let dialect = packet.dialect { found.insert(.dialect(dialect.name.description)) }
@@ -59,7 +56,7 @@ struct EvidenceCollector {
         return rest.isEmpty ? nil : rest
     }
 
-    /// Adds the checks that held.
+    /// Adds the checks that passed.
     mutating func add(_ checks: [CheckResult]) {
         for result in checks { if case .passed = result.outcome { found.insert(.check(result.check)) } }
     }

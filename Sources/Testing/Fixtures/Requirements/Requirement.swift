@@ -1,23 +1,19 @@
-/// Something that a protocol demands: a row of `docs/protocol/requirements.md`.
+/// A protocol requirement: a row of `docs/protocol/requirements.md`.
 public struct Requirement: Sendable, Hashable {
-    /// How strong it is.
     public enum Level: String, Sendable, Hashable, CaseIterable {
-        /// Without it members do not understand each other.
+        /// Members cannot interoperate without it.
         case must = "MUST"
-        /// Members do without it, worse.
+        /// Members work without it, but less well.
         case should = "SHOULD"
     }
 
     /// Its id: protocol, section of the document it comes from, and number: `CMAN-4.11-2`.
     public var id: String
-    /// How strong it is.
     public var level: Level
-    /// What it demands.
     public var text: String
     /// What a capture must hold to exercise it; empty where no capture shows it.
     public var evidence: [Evidence]
 
-    /// A requirement with all its values.
     public init(id: String, level: Level, text: String, evidence: [Evidence]) {
         self.id = id
         self.level = level
@@ -32,9 +28,9 @@ public enum Evidence: Sendable, Hashable {
     case message(String)
     /// A packet or carried message in which the field has the value.
     case field(message: String, name: String, value: String)
-    /// A packet with a note that begins so; of any message where the name is `anyMessage`.
+    /// A packet with a note that has this prefix. The name `anyMessage` matches every message.
     case note(message: String, prefix: String)
-    /// A check of this name that held.
+    /// A check of this name that passed.
     case check(String)
     /// A dialect.
     case dialect(String)
@@ -58,7 +54,7 @@ public enum Evidence: Sendable, Hashable {
             if let tilde = word.firstIndex(of: "~") {
                 self = .note(message: String(word[..<tilde]), prefix: String(word[word.index(after: tilde)...]))
             } else if let equals = word.firstIndex(of: "=") {
-                // Carried messages have a dot in their names; the field begins behind the colon.
+                // Carried messages have a dot in their names, so a colon introduces the field.
                 let parts = word[..<equals].split(separator: ":", maxSplits: 1)
                 guard parts.count == 2 else { return nil }
                 self = .field(message: String(parts[0]), name: String(parts[1]), value: String(word[word.index(after: equals)...]))

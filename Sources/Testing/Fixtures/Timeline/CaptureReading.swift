@@ -2,7 +2,7 @@ import Captures
 import Dissection
 import TotemSecurity
 
-/// Reads the captures of a fixture and hands every packet, dissected, to whoever wants it.
+/// Dissects the captures of a fixture, and passes each packet to a callback.
 public enum CaptureReading {
     /// Dissects the packets of the files `paths`, merged by time, and calls `body` with each. The dissection is filled again for the next
     /// packet.

@@ -4,7 +4,7 @@ import Dissection
 import TotemWire
 import WireFormat
 
-/// What the packets of a capture say, collected in one pass over them.
+/// The information collected in one pass over the packets of a capture.
 public struct CaptureTimeline {
     /// Number of packets.
     public private(set) var packets = 0
@@ -20,7 +20,7 @@ public struct CaptureTimeline {
     public private(set) var dialects: [String: Int] = [:]
     /// The addresses that each node sends from, by its id.
     public var addresses: [UInt32: Set<IPAddress>] { identities.addresses }
-    /// When each address last sent, and how often: for nodes that went.
+    /// The times at which each address sent, for checking departures.
     private(set) var sendings: [IPAddress: [Double]] = [:]
     /// Packets with problems.
     public private(set) var malformed = 0
@@ -34,12 +34,12 @@ public struct CaptureTimeline {
     private(set) var totem = TotemTimeline()
     private(set) var deliveries = DeliveryTimeline()
 
-    /// A timeline of no packets. What `nodes` says of addresses is believed more than packets.
+    /// Creates an empty timeline. The addresses in `nodes` take precedence over the packets.
     public init(nodes: [FixtureNode] = []) {
         identities = NodeIdentities(nodes)
     }
 
-    /// Takes the next packet of the capture.
+    /// Records the next packet of the capture.
     public mutating func take(_ packet: Dissection) {
         if packets == 0 { firstTime = packet.time }
         packets += 1
@@ -81,7 +81,7 @@ public struct CaptureTimeline {
         }
     }
 
-    /// What the packets say of a program's messages.
+    /// The messages that a program must have received, according to the packets.
     func messages(for reception: Reception) -> [DeliveryTimeline.Delivery] {
         deliveries.messages(for: reception) { members(of: $0).contains(reception.node) }
     }
@@ -96,7 +96,7 @@ public struct CaptureTimeline {
         totem.presences.filter { identities.node(at: $0.address) == node }
     }
 
-    /// Orderly leaves of the ring, by node id.
+    /// The clean leaves from the ring, by node id.
     var totemLeaves: [(at: Double, node: UInt32)] {
         totem.leaves.compactMap { leave in identities.node(at: leave.address).map { (leave.at, $0) } }
     }
@@ -125,7 +125,7 @@ public struct CaptureTimeline {
     /// Messages of the rings that the capture misses.
     public var missingMessages: Int { totem.rings.values.reduce(0) { $0 + $1.missing } }
 
-    /// Everything that the packets say, as a draft of what a capture means: to be confirmed by what the daemons report.
+    /// Draft expectations from the packets alone, to be confirmed against the daemons' reports.
     public func draft() -> Expectations {
         var draft = Expectations()
         draft.source = "decoder"

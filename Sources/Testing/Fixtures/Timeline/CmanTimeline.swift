@@ -2,11 +2,12 @@ import Captures
 import Dissection
 import WireFormat
 
-/// What the packets of legacy cman tell about its members.
+/// The membership history in the packets of legacy cman.
 ///
-/// A view begins with the ENDTRANS of a master: its members are the master, those whose STARTACK answered its last STARTTRANS, and the node
-/// that joined (docs/protocol/cman-membership.md#joining and #leaving). Between transitions a view shrinks when its owner sends or
-/// acknowledges a NODEDOWN or is told a LEAVE, and a HELLO tells the generation of its sender, and that it is alone.
+/// A view begins with the ENDTRANS of a master. Its members are the master, the nodes whose STARTACK answered its last
+/// STARTTRANS, and the node that joined (docs/protocol/cman-membership.md#joining and #leaving). Between transitions, a
+/// view shrinks when its owner sends or acknowledges a NODEDOWN, or receives a LEAVE. A HELLO gives the generation of
+/// its sender, and shows whether it is alone.
 struct CmanTimeline {
     private struct Transition {
         var generation: UInt64
@@ -20,16 +21,15 @@ struct CmanTimeline {
 
     /// Views in the order of time.
     private(set) var views: [MembershipView] = []
-    /// LEAVE messages: when, who, and the reason.
     private(set) var leaves: [(at: Double, node: UInt32, reason: UInt64)] = []
-    /// NODEDOWN messages: when, about whom, and the reason.
+    /// NODEDOWN messages: the time, the failed node, and the reason.
     private(set) var deaths: [(at: Double, node: UInt32, reason: UInt64)] = []
 
     private var latest: [UInt32: MembershipView] = [:]
     private var transitions: [UInt32: Transition] = [:]
     private var announcedDeaths: [Sent: UInt32] = [:]
 
-    /// Takes a packet of cman.
+    /// Records a cman packet.
     mutating func take(_ packet: Dissection, at time: Double) {
         guard let node = packet.node else { return }
         let fields = PacketFields(packet.tree, nodes: 0..<packet.ownNodes)

@@ -2,7 +2,7 @@ import Dissection
 import TotemWire
 import WireFormat
 
-/// The messages that packets carry to programs, and who was in which group, in the order in which they are delivered.
+/// The messages that packets carry to programs, and the changes of group membership, in delivery order.
 struct DeliveryTimeline {
     /// A message or a change of a group.
     struct Event {
@@ -14,7 +14,7 @@ struct DeliveryTimeline {
 
         var kind: Kind
         var service: Reception.Service
-        /// Totem's order; nil in legacy cman, where events stand in the order of the packets.
+        /// Totem's order; nil in legacy cman, where events follow the order of the packets.
         var order: DeliveryOrder?
         var at: Double
         var sender: UInt32
@@ -27,7 +27,7 @@ struct DeliveryTimeline {
         var content: [UInt8]
     }
 
-    /// A message of legacy cman: who sent it, under which number, and what it holds.
+    /// A message of legacy cman: its sender, sequence number and content.
     private struct Sent: Hashable {
         var sender: UInt32
         var sequence: UInt64
@@ -41,17 +41,17 @@ struct DeliveryTimeline {
     }
 
     private(set) var events: [Event] = []
-    /// When each message of legacy cman was sent first. Numbers come again after 65535 messages.
+    /// When each message of legacy cman was first sent. Sequence numbers wrap after 65535 messages.
     private var sent: [Sent: Double] = [:]
     /// No sender repeats a message for longer, in seconds (docs/protocol/cman.md#resending).
     private static let repetition = 30.0
 
-    /// The largest content that a program of legacy cman receives; what is longer arrives cut (docs/protocol/cman.md#sizes).
+    /// The largest content that a program receives over legacy cman. Longer content is truncated
+    /// (docs/protocol/cman.md#sizes).
     private static let portLimit = 1480
     /// Legacy cman: the sender's own programs receive the message too.
     private static let broadcastSelf: UInt64 = 0x40_0000
 
-    /// Takes a packet.
     mutating func take(_ packet: Dissection, at time: Double) {
         if packet.message.description == "data", packet.upperProtocols.contains(where: { $0.description == "cman" }) {
             takeData(packet, at: time)
@@ -119,7 +119,8 @@ struct DeliveryTimeline {
         events.append(event)
     }
 
-    /// What a program must have received by what the packets say. `isMember` tells whether its node is in a ring.
+    /// The messages that a program must have received, according to the packets. `isMember` returns whether its node is
+    /// in a ring.
     func messages(for reception: Reception, isMember: (RingID) -> Bool) -> [Delivery] {
         var places = Set(reception.places)
         // Keys of EVS groups are bytes that only the joining program knows; it sends to the groups that it is in.

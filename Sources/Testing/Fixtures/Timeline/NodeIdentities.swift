@@ -1,22 +1,23 @@
 import Dissection
 import WireFormat
 
-/// Which node sends from which address.
+/// Maps source addresses to nodes.
 ///
-/// Packets say who sent them, but not all can be believed: openais 0.80 repeats tokens under the id of the one who sent them first, and a
-/// retransmitted message names its author. JOIN and merge detect are always one's own.
+/// The node id in a packet is not always the sender's: openais 0.80 retransmits tokens under the id of the original
+/// sender, and a retransmitted message names its originator. JOIN and merge detect messages always carry the sender's
+/// own id.
 struct NodeIdentities {
     private var votes: [IPAddress: [UInt32: Int]] = [:]
     private let known: [IPAddress: UInt32]
 
-    /// What `nodes` says is true whatever packets say.
+    /// `nodes` takes precedence over the packets.
     init(_ nodes: [FixtureNode]) {
         var known: [IPAddress: UInt32] = [:]
         for node in nodes { for address in node.addresses.compactMap({ IPAddress($0) }) { known[address] = node.id } }
         self.known = known
     }
 
-    /// Takes what a packet from `source` says of its sender.
+    /// Records the node id in a packet from `source`.
     mutating func take(_ packet: Dissection, from source: IPAddress) {
         guard known[source] == nil, let node = packet.node, node != 0 else { return }
         let weight =

@@ -3,12 +3,12 @@ import Dissection
 import TotemWire
 import WireFormat
 
-/// What the packets of Totem tell about its rings.
+/// The history of rings in the Totem packets.
 ///
-/// Who passes a ring's token or sends messages in it is its member. A ring is in use when ordinary messages are sent in it: those that only
-/// carry another ring's are part of its forming (docs/protocol/totem-ring.md#recovery).
+/// A node that passes a ring's token or sends messages in it is a member. A ring is in use once ordinary messages are
+/// sent in it; messages that only encapsulate those of another ring belong to its formation
+/// (docs/protocol/totem-ring.md#recovery).
 struct TotemTimeline {
-    /// What is known about one ring.
     struct Ring {
         var id: RingID
         /// Addresses that tokens and messages come from.
@@ -39,7 +39,7 @@ struct TotemTimeline {
         enum Kind {
             /// TRANSITION: the sender is a member.
             case member
-            /// LEAVE and KILLNODE: the node is none any more.
+            /// LEAVE and KILLNODE: the node is no longer a member.
             case gone
         }
 
@@ -47,14 +47,14 @@ struct TotemTimeline {
         var ring: RingID
         var node: UInt32
         var kind: Kind
-        /// Who sent it, where only the sender acts upon it; nil when all do.
+        /// The sender, if only the sender acts on the message; nil if all nodes do.
         var observer: UInt32?
     }
 
     private(set) var rings: [RingID: Ring] = [:]
-    /// Which processor was in which ring, in the order in which they came there.
+    /// The presences of processors in rings, in order of entry.
     private(set) var presences: [Presence] = []
-    /// Orderly leaves of the ring, and of cman above it with its reason.
+    /// The clean leaves from the ring, and those from cman with their reasons.
     private(set) var leaves: [(at: Double, address: IPAddress)] = []
     private(set) var cmanLeaves: [(at: Double, node: UInt32, reason: UInt64)] = []
     private(set) var cmanChanges: [CmanChange] = []
@@ -62,7 +62,7 @@ struct TotemTimeline {
     /// For each address its last presence.
     private var latest: [IPAddress: Int] = [:]
 
-    /// Takes a packet of Totem.
+    /// Records a Totem packet.
     mutating func take(_ packet: Dissection, from source: IPAddress, at time: Double) {
         switch packet.message.description {
         case "token", "mcast": takeRing(packet, from: source, at: time)
@@ -79,7 +79,7 @@ struct TotemTimeline {
         guard let id = packet.ring else { return }
         let isMulticast = packet.message.description == "mcast"
         var ring = rings[id] ?? Ring(id: id)
-        // A copy of the ring would be made for every message otherwise.
+        // Removing the entry avoids copying the ring for every message.
         rings[id] = nil
         defer { rings[id] = ring }
         ring.members.insert(source)
@@ -111,14 +111,15 @@ struct TotemTimeline {
         case "cman.killnode":
             let fields = PacketFields(packet.tree, nodes: carried.contentNodes)
             guard let node = fields.word("nodeid") else { return }
-            // Only the named node acts upon it, and it goes; the sender has it counted out before.
+            // Only the named node acts on the message, by leaving. The sender has already removed that node from its
+            // own view.
             cmanChanges.append(CmanChange(at: time, ring: ring, node: node, kind: .gone, observer: carried.sender))
         default: break
         }
     }
 
-    /// Who is a member of `ring` for cman at `time`: who sent a TRANSITION in it and did not go. Of a ring that was formed before the
-    /// capture nobody's TRANSITION is there, and `processors` are its members.
+    /// cman's members of `ring` at `time`: the nodes that sent a TRANSITION in it and have not left. A ring that was
+    /// formed before the capture has no TRANSITION, so `processors` are its members.
     func cmanMembers(of ring: RingID, seenBy node: UInt32, processors: Set<UInt32>, at time: Double) -> Set<UInt32> {
         let changes = cmanChanges.filter { $0.ring == ring && $0.at <= time && ($0.observer ?? node) == node }
         let isFormedHere = cmanChanges.contains { $0.ring == ring && $0.kind == .member }
@@ -129,7 +130,7 @@ struct TotemTimeline {
 }
 
 extension Dissection {
-    /// What the packet means, without its message's name.
+    /// The packet's summary, without the message's name.
     var detailText: String { String(decoding: detail.bytes, as: UTF8.self) }
 
     /// Whether an mcast carries a message of an old ring.
