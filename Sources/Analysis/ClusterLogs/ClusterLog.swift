@@ -20,8 +20,11 @@ public struct ClusterLog: Sendable {
         remarks: [String] = [],
         configurations: [(host: String, text: String)] = []
     ) {
-        (self.events, self.hosts, self.files) = (events, hosts, files)
-        (self.remarks, self.configurations) = (remarks, configurations)
+        self.events = events
+        self.hosts = hosts
+        self.files = files
+        self.remarks = remarks
+        self.configurations = configurations
     }
 }
 
@@ -43,7 +46,11 @@ public struct LogHost: Sendable, Hashable {
     public var hasSystemdLines = false
 
     public init(name: String, node: UInt32?, first: Int64, last: Int64, clock: Int = 0) {
-        (self.name, self.node, self.first, self.last, self.clock) = (name, node, first, last, clock)
+        self.name = name
+        self.node = node
+        self.first = first
+        self.last = last
+        self.clock = clock
     }
 }
 

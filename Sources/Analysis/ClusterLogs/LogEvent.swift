@@ -117,7 +117,12 @@ public struct LogEvent: Sendable, Hashable {
     var section = 0
 
     public init(time: Int64, host: String, node: UInt32?, file: String, line: Int, text: String, kind: Kind) {
-        (self.time, self.host, self.node) = (time, host, node)
-        (self.file, self.line, self.text, self.kind) = (file, line, text, kind)
+        self.time = time
+        self.host = host
+        self.node = node
+        self.file = file
+        self.line = line
+        self.text = text
+        self.kind = kind
     }
 }

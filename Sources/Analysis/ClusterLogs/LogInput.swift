@@ -8,7 +8,10 @@ public struct LogInput: Sendable, Hashable {
     /// The name or id of the node that wrote all of it.
     public var node: String?
 
-    public init(path: String, node: String? = nil) { (self.path, self.node) = (path, node) }
+    public init(path: String, node: String? = nil) {
+        self.path = path
+        self.node = node
+    }
 
     /// From `[NODE=]PATH`. An existing file with `=` in its name is a path.
     public init(argument: String) {

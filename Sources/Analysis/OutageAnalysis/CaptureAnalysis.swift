@@ -60,7 +60,10 @@ public struct CaptureAnalysis {
         self.inputs = inputs
         self.clockOffsets = clockOffsets
         places = PlaceWatch(places: inputs.count)
-        if keepsPackets { (history, excerpt) = (ActivityHistory(), PacketExcerpt()) }
+        if keepsPackets {
+            history = ActivityHistory()
+            excerpt = PacketExcerpt()
+        }
     }
 
     /// An analysis of the same cluster without any packets or logs.

@@ -93,7 +93,8 @@ extension ClusterConf {
     private func networks(of generation: TotemGeneration) throws(ConfigurationError) -> [CorosyncSection] {
         var first = generation < .corosync1 ? Multicast() : ring.multicast
         first.address = multicast ?? group(of: generation)
-        first.port = configuredPort ?? first.port ?? (generation == .totem2005 ? 6809 : TotemNetwork.defaultPort)
+        let defaultPort: UInt16 = generation == .totem2005 ? 6809 : TotemNetwork.defaultPort
+        first.port = configuredPort ?? first.port ?? defaultPort
         // Broadcast is older than the other transports.
         let isBroadcast = ring.transport == "udpb" && generation > .totem2005
         guard let alternate = nodes.lazy.compactMap(\.alternate).first else { return [interface(0, first, isBroadcast, place)] }
@@ -114,7 +115,8 @@ extension ClusterConf {
             second.address = second.address ?? ring.alternateMulticast.address ?? group(of: generation, network: 1)
             second.port = second.port ?? ring.alternateMulticast.port ?? TotemNetwork.defaultPort
             second.hops = second.hops ?? ring.alternateMulticast.hops ?? first.hops
-            guard second.address != first.address || abs(Int(second.port ?? 0) - Int(first.port ?? 0)) > 1 else {
+            let portDistance = abs(Int(second.port ?? 0) - Int(first.port ?? 0))
+            guard second.address != first.address || portDistance > 1 else {
                 throw ConfigurationError(
                     alternate.place,
                     "both networks have the same multicast address, and their ports differ by less than 2",

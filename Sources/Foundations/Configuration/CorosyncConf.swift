@@ -138,11 +138,14 @@ public struct CorosyncConf: Sendable, Hashable {
 
     /// The defaults of `generation`, without nodes.
     init(generation: TotemGeneration, transport: Transport, place: ConfigurationPlace) {
-        (self.generation, self.transport, self.place) = (generation, transport, place)
+        self.generation = generation
+        self.transport = transport
+        self.place = place
         root = CorosyncSection(name: "", place: place)
         networkMTU = transport == .knet ? KnetSettings.largestPacket : 1500
         let timers = TotemTimers(generation, nodes: 0)
-        (self.timers, baseToken) = (timers, timers.token)
+        self.timers = timers
+        baseToken = timers.token
         redundantRing = RedundantRingConfiguration(nodeID: 0, mode: .none, generation: generation, tokenRetransmit: timers.tokenRetransmit)
     }
 

@@ -85,7 +85,8 @@ extension CorosyncConfReader {
     }
 
     private mutating func readNode(_ section: CorosyncSection, _ addresses: [Entry], _ rules: IDRules) -> CorosyncConf.Node? {
-        let (address, name) = (addresses[0].value, section.value("name")?.value)
+        let address = addresses[0].value
+        let name = section.value("name")?.value
         let votes = number("quorum_votes", in: section, 0...65_535)
         // The daemons treat node id 0 as unset.
         let hasOwnID = section.value("nodeid").map { $0.value != "0" } ?? false

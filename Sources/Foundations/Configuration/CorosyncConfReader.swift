@@ -49,10 +49,14 @@ struct CorosyncConfReader {
             let place = ConfigurationPlace(file: file.place.file)
             throw ConfigurationError(place, "has no totem section", remedy: "pass the cluster's corosync.conf")
         }
-        (self.root, self.totem, self.generation) = (root, totem, generation)
+        self.root = root
+        self.totem = totem
+        self.generation = generation
         let (transport, fault) = Self.transport(totem.value("transport"), generation)
         conf = CorosyncConf(generation: generation, transport: transport, place: totem.place)
-        (conf.root, conf.entries, conf.unread) = (file, root.entriesByPath, fault.map { [$0] } ?? [])
+        conf.root = file
+        conf.entries = root.entriesByPath
+        conf.unread = fault.map { [$0] } ?? []
     }
 
     var isOverKnet: Bool { conf.transport == .knet }

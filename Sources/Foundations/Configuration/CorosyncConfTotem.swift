@@ -89,7 +89,10 @@ extension CorosyncConfReader {
         let derived = retransmits.map { TotemTimers(token: token, retransmitsBeforeLoss: $0) } ?? TotemTimers(token: token)
         timers.token = token
         // Retransmit and hold were fixed in 2005, and consensus in openais too.
-        if generation > .totem2005 { (timers.tokenRetransmit, timers.hold) = (derived.tokenRetransmit, derived.hold) }
+        if generation > .totem2005 {
+            timers.tokenRetransmit = derived.tokenRetransmit
+            timers.hold = derived.hold
+        }
         if generation > .openais080 { timers.consensus = derived.consensus }
         return timers
     }

@@ -89,7 +89,8 @@ extension CorosyncConf {
         standIns = known.compactMapValues { IPAddress($0) }
         for node in nodes {
             for (name, address) in zip(node.addresses, try resolvedAddresses(of: node)) where IPAddress(name) == nil {
-                (standIns[name], known[name]) = (address, address.description)
+                standIns[name] = address
+                known[name] = address.description
             }
         }
     }

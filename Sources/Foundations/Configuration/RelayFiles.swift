@@ -42,7 +42,8 @@ package struct RelayFiles: Sendable {
     }
 
     private init(judging old: CorosyncConf, _ new: CorosyncConf) {
-        (self.old, self.new) = (old, new)
+        self.old = old
+        self.new = new
         objections[.oldRing] = old.faults + RelayRules.ring(old)
         objections[.newRing] = new.faults + RelayRules.ring(new)
         objections[.relay] = RelayRules.compression(new)
@@ -51,7 +52,8 @@ package struct RelayFiles: Sendable {
 
     private mutating func useStandIns() {
         let names = AddressStandIns.table(old, new)
-        (old.standIns, new.standIns) = (names, names)
+        old.standIns = names
+        new.standIns = names
     }
 
     /// Resolves the host names and reads the keys.

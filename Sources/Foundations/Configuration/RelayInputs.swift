@@ -44,8 +44,10 @@ package struct RelayInputs: Codable, Sendable, Equatable {
 
     /// Reads the two files. Host names that `earlier` has resolved keep their addresses.
     package init(old: String, new: String, after earlier: RelayInputs? = nil) throws(ConfigurationError) {
-        (self.old, self.new) = (try File(path: old), try File(path: new))
-        (self.old.addresses, self.new.addresses) = (earlier?.old.addresses ?? [:], earlier?.new.addresses ?? [:])
+        self.old = try File(path: old)
+        self.new = try File(path: new)
+        self.old.addresses = earlier?.old.addresses ?? [:]
+        self.new.addresses = earlier?.new.addresses ?? [:]
     }
 
     /// Whether both files and their keys are still as they were read.

@@ -104,6 +104,8 @@ public struct RelaySettings: Sendable, Hashable {
         token = new.timers.token
         consensus = new.timers.consensus
         usesRealTimePriority = new.usesRealTimePriority
-        (self.oldSecurity, self.newSecurity, self.warnings) = (oldSecurity, newSecurity, warnings)
+        self.oldSecurity = oldSecurity
+        self.newSecurity = newSecurity
+        self.warnings = warnings
     }
 }

@@ -146,7 +146,8 @@ struct TotemMemberReader {
         }
         let (options, warnings) = try readQuorumOptions(generation, peers)
         var conf = CorosyncConf(generation: generation, transport: transport, place: root.place)
-        (conf.hasVoteQuorum, conf.quorumOptions) = (generation >= .corosync1, options)
+        conf.hasVoteQuorum = generation >= .corosync1
+        conf.quorumOptions = options
         conf.timers = try TimerOverrides.timers(try root.section("timers"), of: generation, nodes: peers.count)
         conf.networkMTU = try root.number("networkMTU", 576...65_535) ?? conf.networkMTU
         conf.configVersion = try root.number("configVersion", 0...UInt64.max) ?? 0

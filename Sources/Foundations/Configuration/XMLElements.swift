@@ -70,7 +70,8 @@ package enum XMLElements {
         let line = Int(XML_GetCurrentLineNumber(context.parser))
         context.depth += 1
         guard context.depth <= depthLimit else {
-            (context.depthExceeded, context.isEnded) = (line, true)
+            context.depthExceeded = line
+            context.isEnded = true
             XML_StopParser(context.parser, XML_Bool(XML_FALSE))
             return
         }

@@ -48,7 +48,8 @@ final class ByteStream {
     private func fill() throws(LogError) -> Bool {
         guard !hasEnded else { return false }
         buffer.copyMemory(from: window)
-        (start, end) = (0, end - start)
+        end -= start
+        start = 0
         let added = try source(UnsafeMutableRawBufferPointer(rebasing: buffer[end...]))
         end += added
         count += added
@@ -80,14 +81,17 @@ final class ByteStream {
                 let length = UnsafeRawPointer(newline) - base
                 start += length + 1
                 guard isInLongLine else { return UnsafeRawBufferPointer(start: base, count: length) }
-                (isInLongLine, searched) = (false, 0)
+                isInLongLine = false
+                searched = 0
                 continue
             }
             searched = window.count
             if isInLongLine {
-                (start, searched) = (end, 0)
+                start = end
+                searched = 0
             } else if window.count == Self.capacity {
-                (start, isInLongLine) = (end, true)
+                start = end
+                isInLongLine = true
                 return window
             }
             guard try fill() else {

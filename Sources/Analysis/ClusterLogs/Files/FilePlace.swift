@@ -10,7 +10,8 @@ struct FilePlace: Hashable {
     let label: String?
 
     init(_ name: String, label: String?) {
-        (self.name, self.label) = (name, label)
+        self.name = name
+        self.label = label
         let parts = name.split(omittingEmptySubsequences: false) { $0 == "/" || $0 == ":" }
         let top = parts.indices.dropLast().last { index in
             parts[index] == "sos_commands" || parts[index] == "etc"

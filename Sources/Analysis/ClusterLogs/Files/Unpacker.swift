@@ -44,7 +44,8 @@ final class Unpacker {
 
     init(_ layer: Layer, of input: ByteStream) throws(LogError) {
         guard let archive = archive_read_new() else { throw LogError("out of memory") }
-        (self.archive, self.input) = (archive, input)
+        self.archive = archive
+        self.input = input
         switch layer {
         case .compression:
             archive_read_support_filter_gzip(archive)

@@ -7,7 +7,8 @@ extension MessageRule {
         MessageRule("Retransmit List: {}") { .retransmitList(count: $0.all[0].bytes.count(where: { $0 == 0x20 }) + 1) },
         MessageRule("A new membership ({}) was formed. Members{}") { values in
             guard let ring = LoggedRing(values[0]) else { return nil }
-            let (joined, left) = (values.nodes(1, after: "joined:"), values.nodes(1, after: "left:"))
+            let joined = values.nodes(1, after: "joined:")
+            let left = values.nodes(1, after: "left:")
             return .membership(representative: ring.representative, sequence: ring.sequence, joined: joined, left: left)
         },
         MessageRule("Failed to receive the leave message. failed:{}") { .failedToLeave($0.nodes(0)) },
@@ -150,7 +151,10 @@ struct LoggedRing: Hashable {
     var address: String?
     var sequence: UInt64
 
-    init(representative: UInt32, sequence: UInt64) { (self.representative, self.sequence) = (representative, sequence) }
+    init(representative: UInt32, sequence: UInt64) {
+        self.representative = representative
+        self.sequence = sequence
+    }
 
     init?(_ text: String) {
         let colon = text.lastIndex(of: ":")

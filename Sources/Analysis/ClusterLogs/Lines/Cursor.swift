@@ -7,7 +7,8 @@ struct Cursor {
     private(set) var count: Int
 
     init(_ bytes: UnsafeRawBufferPointer) {
-        (start, count) = (bytes.baseAddress?.assumingMemoryBound(to: UInt8.self), bytes.count)
+        start = bytes.baseAddress?.assumingMemoryBound(to: UInt8.self)
+        count = bytes.count
     }
 
     var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: start, count: count) }
@@ -80,7 +81,8 @@ struct Cursor {
 
     /// Consumes up to `limit` digits, and at least `minimum`. `limit` is at most 18.
     mutating func number(minimum: Int = 1, limit: Int = 18) -> Int? {
-        var (value, length) = (0, 0)
+        var value = 0
+        var length = 0
         while length < limit, self[length] >= 0x30, self[length] <= 0x39 {
             value = value * 10 + Int(self[length] - 0x30)
             length += 1

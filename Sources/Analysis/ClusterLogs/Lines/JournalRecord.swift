@@ -37,7 +37,9 @@ struct JournalRecord: Decodable {
         }
         time = Timestamp(nanosecondsSince1970: microseconds * 1000)
         host = String(decoding: (text(.host) ?? "").utf8.prefix(255), as: UTF8.self)
-        (tag, message, boot) = (text(.tag) ?? text(.command) ?? "", text(.message) ?? "", text(.boot))
+        tag = text(.tag) ?? text(.command) ?? ""
+        message = text(.message) ?? ""
+        boot = text(.boot)
     }
 
     func withLine<Result>(_ body: (LogLine) -> Result) -> Result {

@@ -85,7 +85,8 @@ struct LogFileReader {
         var text = text
         text.trimEnd()
         // The fields of a JSON entry may hold dates.
-        let isJSON = text.starts(with: "{") || openRecord != nil && (text[0] <= 0x20 || text.starts(with: "}"))
+        let continuesRecord = openRecord != nil && (text[0] <= 0x20 || text.starts(with: "}"))
+        let isJSON = text.starts(with: "{") || continuesRecord
         if !isJSON, let line = LogLine(text) {
             openRecord = nil
             let cost = release(into: &streams)
@@ -171,7 +172,8 @@ struct LogFileReader {
         }
         guard let writer = current?.writer else { return cost }
         let stream = writers[writer].stream
-        if followsBootMarker || boot != nil && writers[writer].boot != nil && boot != writers[writer].boot {
+        let hasNewBootID = boot != nil && writers[writer].boot != nil && boot != writers[writer].boot
+        if followsBootMarker || hasNewBootID {
             cost += streams[stream].addBootMarker(at: time, line: number)
         }
         followsBootMarker = false

@@ -62,7 +62,10 @@ struct LogLine {
     private(set) var omitsHost = false
 
     init(time: Timestamp, host: Cursor, program: Program, message: Cursor) {
-        (self.time, self.host, self.program, self.message) = (time, host, program, message)
+        self.time = time
+        self.host = host
+        self.program = program
+        self.message = message
     }
 
     /// The timestamp may follow a prefix added by quoting, line numbering, `grep`, pdsh or an editor.
@@ -111,7 +114,8 @@ struct LogLine {
             fields.append(message.word())
             message.skipSpaces()
         }
-        (host, program) = (fields[0], Program(tag: fields[1]))
+        host = fields[0]
+        program = Program(tag: fields[1])
         if !message.skip("-") { message = Pattern("[{}] {}").match(message)?[1] ?? message }
         return true
     }
@@ -142,7 +146,9 @@ struct LogLine {
         rest.skipSpaces()
         let hasPID = rest.skip("[") && rest.number() != nil && rest.skip("]")
         if hasPID { message = rest }
-        return (message.skip(":") || hasPID || hasLeadingPID) && (omitsHost || !host.isEmpty) && host.count <= 255
+        let hasColon = message.skip(":")
+        let hasValidHost = (omitsHost || !host.isEmpty) && host.count <= 255
+        return (hasColon || hasPID || hasLeadingPID) && hasValidHost
     }
 
     private static let levels: [StaticString] = [

@@ -80,7 +80,8 @@ struct MessageRule: Sendable {
     }
 
     init(pattern: Pattern, kinds: @escaping @Sendable (Values) -> [LogEvent.Kind?]) {
-        (self.pattern, self.kinds) = (pattern, kinds)
+        self.pattern = pattern
+        self.kinds = kinds
     }
 
     /// The rules of one program, by the first byte of the messages that they can match.

@@ -39,6 +39,8 @@ enum PastedText {
         let isOwnLine =
             ["-- ", "{", "#", "corosync: ", "...", "```"].contains(where: text.starts) || LogLine.isLevel(text)
         let wouldHaveFitted = width + 1 + rest.word().count <= wrapColumns.lowerBound
-        return text.isEmpty || isOwnLine || wouldHaveFitted || width > wrapColumns.upperBound ? nil : text
+        let wasWrapped = !wouldHaveFitted && width <= wrapColumns.upperBound
+        guard wasWrapped, !text.isEmpty, !isOwnLine else { return nil }
+        return text
     }
 }

@@ -27,7 +27,11 @@ struct Timestamp: Hashable {
     var hasFraction = false
 
     init(nanosecondsSince1970: Int64) {
-        (year, nanoseconds, offset, hasYear, hasFraction) = (1970, nanosecondsSince1970, 0, true, true)
+        year = 1970
+        nanoseconds = nanosecondsSince1970
+        offset = 0
+        hasYear = true
+        hasFraction = true
     }
 
     /// Consumes `Dec 26 14:19:41`, `2026-12-26T14:19:41+01:00`, `Sat 2026-12-26 14:19:41 UTC` or `1798294781.5`, each
@@ -62,7 +66,10 @@ struct Timestamp: Hashable {
             let day = rest.number(minimum: 2, limit: 2), day >= 1, day <= 31, rest.skip("T") || rest.skip(" "),
             readTimeOfDay(&rest)
         else { return false }
-        (self.year, self.month, self.day, hasYear) = (year, month, day, true)
+        self.year = year
+        self.month = month
+        self.day = day
+        hasYear = true
         if hasWeekday { rest.skip(" ") }
         // Abbreviations such as CST are ambiguous, and so count as local time.
         offset = Self.offset(rest.word())

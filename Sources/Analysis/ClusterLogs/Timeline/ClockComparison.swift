@@ -45,7 +45,9 @@ enum ClockComparison {
             for ring in clock.sightings.keys { clocksOfRing[ring, default: []].append(index) }
         }
         for root in clocks.indices where offsets[root] == nil {
-            var (group, reached, times) = ([root], Set([root]), [Landmark: Int64]())
+            var group = [root]
+            var reached = Set([root])
+            var times = [Landmark: Int64]()
             var position = 0
             while position < group.count {
                 let index = group[position]

@@ -127,11 +127,13 @@ struct HostGrouping {
 
     /// Completes ids and names from what Pacemaker logged on any host.
     private mutating func nameNodes(from streams: [LogStream]) {
-        var (nodeOfKey, nameOfNode) = ([String: UInt32](), [UInt32: String]())
+        var nodeOfKey = [String: UInt32]()
+        var nameOfNode = [UInt32: String]()
         for stream in streams {
             for entry in stream.entries {
                 if case .peerNamed(let node, let name) = entry.kind {
-                    (nodeOfKey[Self.key(name)], nameOfNode[node]) = (node, name)
+                    nodeOfKey[Self.key(name)] = node
+                    nameOfNode[node] = name
                 }
             }
         }

@@ -121,7 +121,8 @@ public struct LogZone: Sendable {
 
     /// Seconds east of UTC at a second since 1970.
     func offset(at second: Int) -> Int {
-        var (low, high) = (0, periods.count)
+        var low = 0
+        var high = periods.count
         while high - low > 1 {
             let middle = (low + high) / 2
             if periods[middle].start <= second { low = middle } else { high = middle }
@@ -135,8 +136,7 @@ public struct LogZone: Sendable {
         let second = Int(wallClock / Timestamp.second)
         let near = [offset(at: second - 86400), offset(at: second + 86400)]
         let times = near.filter { offset(at: second - $0) == $0 }.map { wallClock - Int64($0) * Timestamp.second }
-        return times.first { $0 >= (previous ?? $0) - 60 * Timestamp.second } ?? times.last ?? wallClock - Int64(
-            near[0]
-        ) * Timestamp.second
+        if let time = times.first(where: { $0 >= (previous ?? $0) - 60 * Timestamp.second }) { return time }
+        return times.last ?? wallClock - Int64(near[0]) * Timestamp.second
     }
 }

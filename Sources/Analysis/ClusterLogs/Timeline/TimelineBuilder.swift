@@ -32,7 +32,10 @@ struct TimelineBuilder {
     init(_ collector: LogCollector, settings: LogReader) {
         let nodelist = settings.nodelist(Set(collector.homes.values.compactMap(\.configuration)).sorted())
         let grouping = HostGrouping(streams: collector.streams, homes: collector.homes, nodelist: nodelist)
-        (streams, homes, hosts, names) = (collector.streams, collector.homes, grouping.hosts, grouping.names)
+        streams = collector.streams
+        homes = collector.homes
+        hosts = grouping.hosts
+        names = grouping.names
         self.settings = settings
         lines = collector.counts
         let addresses = grouping.hosts.flatMap { host in
@@ -71,7 +74,8 @@ struct TimelineBuilder {
         var log = ClusterLog(
             hosts: hosts.indices.map { LogHost(name: names[$0], node: hosts[$0].node, first: .max, last: .min) }
         )
-        let (since, until) = (settings.since ?? .min, settings.until ?? .max)
+        let since = settings.since ?? .min
+        let until = settings.until ?? .max
         for (index, offset) in offsets.enumerated() {
             let host = clocks[index].host
             log.hosts[host].first = min(
@@ -285,7 +289,8 @@ struct TimelineBuilder {
                 else { continue }
                 clocks[one].comparison.sightings[.split(one, other)] = here
                 clocks[other].comparison.sightings[.split(one, other)] = there
-                let (absorbed, absorbing) = (groups[one], groups[other])
+                let absorbed = groups[one]
+                let absorbing = groups[other]
                 groups = groups.map { $0 == absorbed ? absorbing : $0 }
                 hasConnected = true
             }

@@ -158,10 +158,10 @@ struct Chains {
     private mutating func linkFence(_ fence: Fence) {
         let owner = owner(of: fence)
         // A request without any effect, such as that of a node which was fenced first, is not an incident.
-        guard
-            owner != nil || fence.reset != nil || fence.failure != nil || fence.decision != nil || fence.client != nil,
-            owner != nil || !fence.isPresumed
-        else { return }
+        let hasOutcome = fence.reset != nil || fence.failure != nil
+        let hasOrigin = fence.decision != nil || fence.client != nil
+        let isIncident = (hasOutcome || hasOrigin) && !fence.isPresumed
+        guard owner != nil || isIncident else { return }
         let index = owner?.index ?? begin(writer.incident(of: fence))
         let rule =
             fence.decision != nil

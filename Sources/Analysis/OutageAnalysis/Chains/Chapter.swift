@@ -124,7 +124,9 @@ struct ChapterSplitter {
     mutating func next(_ chapter: Chapter) -> CaptureAnalysis {
         let from = chapter.from ?? .min
         let until = chapter.until ?? .max
-        let hasPackets = analysis.recording.first?.time ?? .max <= until && analysis.recording.last?.time ?? .min > from
+        let firstPacket: Int64 = analysis.recording.first?.time ?? .max
+        let lastPacket: Int64 = analysis.recording.last?.time ?? .min
+        let hasPackets = firstPacket <= until && lastPacket > from
         var part = (hasPackets ? packets.popFirst() : nil) ?? analysis.withoutEvidence
         // Fencing can follow a new ring more closely than the clocks can be aligned.
         let lastLine = chapter.endsAtRest ? until + Episode.slack : until

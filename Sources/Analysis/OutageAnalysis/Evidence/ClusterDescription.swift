@@ -11,7 +11,10 @@ public struct ClusterDescription: Sendable {
 
         /// `addresses` are by link, and nil where the file has a host name.
         public init(id: UInt32, name: String?, addresses: [IPAddress?], votes: UInt32 = 1) {
-            (self.id, self.name, self.addresses, self.votes) = (id, name, addresses, votes)
+            self.id = id
+            self.name = name
+            self.addresses = addresses
+            self.votes = votes
         }
     }
 

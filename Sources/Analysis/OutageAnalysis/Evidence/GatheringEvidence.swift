@@ -43,7 +43,8 @@ struct GatheringEvidence {
 
     /// The other hosts that sent joins at that time too.
     private func gatheringPeers(of host: Host, in period: Period) -> Set<Host> {
-        let (from, until) = (period.first.time + Threshold.edge, period.last.time - Threshold.edge)
+        let from = period.first.time + Threshold.edge
+        let until = period.last.time - Threshold.edge
         return Set(gatherings.filter { $0.key != host && !$0.value.overlapping(from, until).isEmpty }.keys)
     }
 

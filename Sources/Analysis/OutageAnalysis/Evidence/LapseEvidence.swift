@@ -21,9 +21,11 @@ struct LapseEvidence {
         }
         let slow = evidence.observations.filter { $0.sign == .rotationsSlow }
         for (host, own) in Dictionary(grouping: lapses, by: { roster[$0.address] }).sorted(by: { $0.key < $1.key }) {
-            let (name, isRecorder) = (wording.host(host), roster.recorders.contains(host))
+            let name = wording.host(host)
+            let isRecorder = roster.recorders.contains(host)
             for period in own.runs({ $1.tokens.first.time - $0[$0.count - 1].end.time < Threshold.samePeriod }) {
-                let (from, until) = (period[0].tokens.first, period[period.count - 1].end)
+                let from = period[0].tokens.first
+                let until = period[period.count - 1].end
                 // Another node's resends can get lost too.
                 guard isRecorder || losses.from(from.time, by: \.until).first?.from ?? .max > until.time else {
                     continue

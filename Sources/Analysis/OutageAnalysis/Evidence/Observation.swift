@@ -34,12 +34,17 @@ struct Observation {
     private(set) var admits: Set<Cause>
 
     init(_ sign: Sign, _ hosts: [Host], from: Moment, until: Moment? = nil, _ text: String) {
-        (self.sign, self.hosts, self.text) = (sign, hosts, text)
-        (self.from, self.until) = (from.time, max(from.time, until?.time ?? 0))
+        self.sign = sign
+        self.hosts = hosts
+        self.text = text
+        self.from = from.time
+        self.until = max(from.time, until?.time ?? 0)
         frames = [from.frame, until?.frame ?? 0].filter { $0 > 0 }
-        (mayBeBystanders, isInferred) = (sign == .excluded, sign.isCircumstantial)
+        mayBeBystanders = sign == .excluded
+        isInferred = sign.isCircumstantial
         let meaning = sign.meaning
-        (suggests, admits) = (meaning.suggests, meaning.admits.union(meaning.suggests))
+        suggests = meaning.suggests
+        admits = meaning.admits.union(meaning.suggests)
         if sign == .pairApart { settings = [.nodelist] }
     }
 
@@ -186,5 +191,8 @@ struct Pair: Hashable {
     let low: Host
     let high: Host
 
-    init(_ one: Host, _ other: Host) { (low, high) = (min(one, other), max(one, other)) }
+    init(_ one: Host, _ other: Host) {
+        low = min(one, other)
+        high = max(one, other)
+    }
 }

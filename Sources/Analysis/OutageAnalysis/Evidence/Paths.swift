@@ -24,8 +24,9 @@ extension CaptureAnalysis {
         let allowsGuesses = traffic.unreadableIsKnet
         func trust(_ link: LinkWatch.Link) -> Int {
             guard let viewer = link.viewer else { return 3 }
-            return !allowsGuesses
-                ? 0 : roster.recorders.contains(roster[viewer]) ? 2 : viewer == min(link.from, link.to) ? 1 : 0
+            guard allowsGuesses else { return 0 }
+            if roster.recorders.contains(roster[viewer]) { return 2 }
+            return viewer == min(link.from, link.to) ? 1 : 0
         }
         var result: [TrafficWatch.Route: LinkWatch.Counts] = [:]
         for (link, counts) in links.links.filter({ trust($0.key) > 0 }).sorted(by: { trust($0.key) < trust($1.key) }) {

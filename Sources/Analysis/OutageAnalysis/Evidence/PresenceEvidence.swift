@@ -85,8 +85,9 @@ struct PresenceEvidence {
         func isItsPort(_ port: UInt16) -> Bool {
             guard let profile else { return false }
             let start = profile.packets.first.time
-            return profile.port == port
-                || from <= start && start > (analysis.recording.first?.time ?? 0) + Threshold.lateStart
+            let captureStart = analysis.recording.first?.time ?? 0
+            let hasStartedSince = from <= start && start > captureStart + Threshold.lateStart
+            return profile.port == port || hasStartedSince
         }
         return (icmpErrors[address] ?? []).filter {
             $0.key.failure == failure && (!hasSeveralPorts || failure != .portUnreachable || isItsPort($0.key.port))
@@ -100,7 +101,9 @@ struct PresenceEvidence {
         hasPings: Bool,
         to evidence: inout Evidence
     ) {
-        let (host, from, until) = (roster[sender.address], gap.before ?? evidence.start, gap.after ?? end)
+        let host = roster[sender.address]
+        let from = gap.before ?? evidence.start
+        let until = gap.after ?? end
         let pings = gap.pings.flatMap { hasPings && Self.isBreak($0) ? $0 : nil }
         // corosync 2 rebinds its port when it loses the token (totemsrp.c:1768, totemudpu.c:697).
         let refusals = errors(.portUnreachable, about: sender.address, from.time + 1, until.time - 1)
@@ -243,7 +246,8 @@ struct PresenceEvidence {
         }
         // A burst can be chance. It needs the closed port to confirm it, or the absence of a gathering that would have
         // been seen.
-        let mayHaveLeft = missed.isEmpty && (hasClosedAtOnce || (refusals.isEmpty && wouldSeeGathering(for: host)))
+        let isBurstConfirmed = hasClosedAtOnce || (refusals.isEmpty && wouldSeeGathering(for: host))
+        let mayHaveLeft = missed.isEmpty && isBurstConfirmed
         if sender.profile?.protection == .unreadable, let before = gap.before, mayHaveLeft,
             let burst = reconfiguration(around: before)
         {
@@ -359,7 +363,8 @@ struct PresenceEvidence {
     /// knet sends no joins to a node that answers no pings, and multicast may not reach a host that has left the group.
     private func wouldSeeGathering(for host: Host) -> Bool {
         let isRemote = !roster.recorders.contains(host)
-        return analysis.usesKnet ? isRemote && roster.members.count > 2 : isRemote || !analysis.usesMulticast
+        if analysis.usesKnet { return isRemote && roster.members.count > 2 }
+        return isRemote || !analysis.usesMulticast
     }
 
     /// Only a packet to the host's own address draws an ICMP error. With multicast that is the token, which one
@@ -431,7 +436,8 @@ struct PresenceEvidence {
     }
 
     private func hasAnotherStarted(than address: IPAddress, in gap: TrafficWatch.Gap) -> Bool {
-        let (from, until) = ((gap.before?.time ?? 0) - Threshold.inheritedRingNumber, gap.after?.time ?? 0)
+        let from = (gap.before?.time ?? 0) - Threshold.inheritedRingNumber
+        let until = gap.after?.time ?? 0
         guard errors(.portUnreachable, about: address, gap.before?.time ?? 0, until).isEmpty else { return false }
         let starts = analysis.membership.starts.all.from(from, by: \.moment.time).prefix { $0.moment.time < until }
         // Over knet, the first joins of a start are never sent. But the next ring shows who is new.
@@ -475,7 +481,8 @@ struct PresenceEvidence {
         for (route, list) in silences.sorted(by: {
             ($0.key.source, $0.key.destination) < ($1.key.source, $1.key.destination)
         }) {
-            let (asker, target) = (roster[route.source], roster[route.destination])
+            let asker = roster[route.source]
+            let target = roster[route.destination]
             let reverse = TrafficWatch.Route(source: route.destination, destination: route.source)
             for (pings, answer) in list {
                 let middle = pings.first.time + pings.duration / 2

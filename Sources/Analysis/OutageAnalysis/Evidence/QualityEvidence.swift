@@ -59,12 +59,14 @@ struct QualityEvidence {
         func pair(_ route: TrafficWatch.Route) -> Pair { Pair(roster[route.source], roster[route.destination]) }
         func isCalm(_ route: TrafficWatch.Route, _ moment: Moment) -> Bool {
             // A restart can be too short for a break.
-            let (from, until) = (moment.time - Threshold.margin, moment.time + Threshold.margin)
+            let from = moment.time - Threshold.margin
+            let until = moment.time + Threshold.margin
             guard closedPorts.allSatisfy({ $0.overlapping(from, until).isEmpty }) else { return false }
             let next = breaks[pair(route)]?.from(moment.time - Threshold.margin, by: \.until.time).first
             return next.map { $0.onset.time - Threshold.margin > moment.time } ?? true
         }
-        var (slow, lost): ([Sample], [Sample]) = ([], [])
+        var slow: [Sample] = []
+        var lost: [Sample] = []
         for (route, counts) in analysis.usableLinks(roster) {
             slow += counts.slowAnswers.all.filter { isCalm(route, $0.moment) }.map {
                 (route, $0.moment, $0.delay, $0.place)
@@ -218,7 +220,8 @@ struct QualityEvidence {
         let gatherings = GatheringEvidence(analysis, roster, wording, timeouts)
         let waits = watch.waits.all.filter { !gatherings.goOn(after: $0.from) }
         for period in waits.runs({ $1.from.time - $0[$0.count - 1].to.time < timeouts.pause }) where period.count >= 3 {
-            let (from, until) = (period[0].from, period[period.count - 1].to)
+            let from = period[0].from
+            let until = period[period.count - 1].to
             let requests = watch.requests.all.from(from.time - Threshold.margin, by: \.moment.time).prefix {
                 $0.moment.time <= until.time + Threshold.margin
             }
@@ -256,7 +259,9 @@ struct QualityEvidence {
 
     private func addRotations(to evidence: inout Evidence) {
         for period in analysis.rotations.delays.all.runs({ $1.from.time - $0[$0.count - 1].to.time < timeouts.pause }) {
-            let (first, last, times) = (period[0], period[period.count - 1], period.map(\.duration))
+            let first = period[0]
+            let last = period[period.count - 1]
+            let times = period.map(\.duration)
             let long = period.filter { $0.duration >= Self.longDelay }
             let holder = analysis.tokenHolder(from: first.from, until: last.to, roster)
             let resent = long.count(where: \.endedByResend)
@@ -309,7 +314,8 @@ struct QualityEvidence {
         for period in analysis.rotations.stuck.all.runs({
             $1.requests.first.time - $0[$0.count - 1].requests.last.time < timeouts.pause
         }) {
-            let (first, last) = (period[0].requests.first, period[period.count - 1].requests.last)
+            let first = period[0].requests.first
+            let last = period[period.count - 1].requests.last
             let lacking = Set(period.map(\.lacking)).subtracting([0]).map(Host.node)
             var text =
                 "message \(period[0].sequence) was still missing after \(period[0].requests.count) passes of the token"
@@ -365,7 +371,9 @@ extension CaptureAnalysis {
         let waits = rotations.waits.all.from(from.time, by: \.end.time).prefix { $0.end.time <= until.time }
         let after = roster.members.subtracting([recorder, before]).sorted()
         let beyond = waits.count { $0.resenders.contains { Host.node($0) == before } }
-        return waits.isEmpty ? [] : beyond == 0 ? [before] : beyond * 2 > waits.count ? after : []
+        guard !waits.isEmpty else { return [] }
+        if beyond == 0 { return [before] }
+        return beyond * 2 > waits.count ? after : []
     }
 }
 
@@ -379,7 +387,8 @@ extension Roster {
         guard let first = pairs.first else { return [] }
         let shared = pairs.reduce(into: Set([first.low, first.high])) { $0.formIntersection([$1.low, $1.high]) }
         let remote = shared.subtracting(recorders)
-        return (shared.count > 1 && members.count > 2 && !remote.isEmpty ? remote : shared).sorted()
+        let blamesRemoteEnd = shared.count > 1 && members.count > 2 && !remote.isEmpty
+        return (blamesRemoteEnd ? remote : shared).sorted()
     }
 }
 

@@ -16,9 +16,8 @@ struct RedundantRingEvidence {
         let heard = Set(
             others.filter { $0.profile?.packets.duration ?? 0 >= DaemonTime.steadyTraffic }.map { roster[$0.address] }
         )
-        let (working, used) = (
-            Set(others.map { roster.link(of: $0.address) }), Set(own.map { roster.link(of: $0.address) })
-        )
+        let working = Set(others.map { roster.link(of: $0.address) })
+        let used = Set(own.map { roster.link(of: $0.address) })
         for link in used.subtracting(working).sorted() where used.count > 1 {
             evidence.breaks += heard.sorted().map {
                 Break(
@@ -49,7 +48,8 @@ struct RedundantRingEvidence {
         where period.count >= 4
             && period.count(where: { $0.duration >= Threshold.retransmitTimeout }) * 10 >= period.count * 8
         {
-            let (from, until) = (period[0].from, period[period.count - 1].to)
+            let from = period[0].from
+            let until = period[period.count - 1].to
             // Chance and overload give times of any length. A timer gives a few.
             guard Set(period.map { $0.duration / (Threshold.timerJitter) }).count <= max(2, min(4, period.count / 3))
             else { continue }
@@ -58,7 +58,8 @@ struct RedundantRingEvidence {
                 // The recorder misses only its predecessor, but is itself the one that lacks messages.
                 guard suspects == [recorder] else { continue }
                 for host in roster.members.subtracting([recorder, other.target]).sorted() {
-                    (other.asker, other.target) = (recorder, host)
+                    other.asker = recorder
+                    other.target = host
                     evidence.breaks.append(other)
                 }
                 return
@@ -82,7 +83,8 @@ struct RedundantRingEvidence {
 
     /// A ring is down if a host sends on another one all the time, and not on this one.
     func add(_ gap: TrafficWatch.Gap, of sender: TrafficWatch.Sender, to evidence: inout Evidence) {
-        let (from, until) = (gap.before ?? evidence.start, gap.after ?? evidence.end)
+        let from = gap.before ?? evidence.start
+        let until = gap.after ?? evidence.end
         guard until.time - from.time >= TrafficWatch.longGap + Threshold.gapMargin, !analysis.usesKnet else { return }
         let host = roster[sender.address]
         let isBusyElsewhere = (roster.addresses[host] ?? []).contains { other in

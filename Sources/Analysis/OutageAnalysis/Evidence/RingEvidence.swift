@@ -41,7 +41,8 @@ struct RingEvidence {
 
     private func addChanges(to evidence: inout Evidence) {
         for change in analysis.membership.changes.all {
-            let (members, joined) = (change.members.map(Host.node), change.joined.map(Host.node))
+            let members = change.members.map(Host.node)
+            let joined = change.joined.map(Host.node)
             let ring = wording.ring(change.ring)
             var view = View(
                 moment: change.moment,
@@ -100,10 +101,8 @@ struct RingEvidence {
                 + "although the capture has packets from \(heard.count == 1 ? "it" : "them")"
             func note(_ sign: Sign, _ hosts: [Host], _ change: (inout Observation) -> Void = { _ in }) {
                 var observation = Observation(sign, hosts, from: first.moment, text).with(change)
-                (observation.from, observation.until) = (
-                    max(evidence.start.time, observation.from - Threshold.accusationLead),
-                    observation.until + Threshold.accusationTail
-                )
+                observation.from = max(evidence.start.time, observation.from - Threshold.accusationLead)
+                observation.until += Threshold.accusationTail
                 evidence.observations.append(observation)
             }
             // On a switch, packets are seen before they are dropped. Then both sides time out at once.
@@ -177,7 +176,9 @@ struct RingEvidence {
 
     /// Nodes that send to the end of the recording, but are not in the recorder's ring or the largest one.
     private func addOutsiders(to evidence: inout Evidence) {
-        let (nodeStates, rings, end) = (analysis.membership.nodeStates, analysis.membership.rings, evidence.end)
+        let nodeStates = analysis.membership.nodeStates
+        let rings = analysis.membership.rings
+        let end = evidence.end
         let current = Set(nodeStates.values.compactMap(\.ring)).compactMap { rings[$0] }.filter {
             end.time - $0.packets.last.time < timeouts.nextRound
         }
@@ -228,7 +229,8 @@ struct RingEvidence {
                 + "\(wording.ring(main.id))"
             evidence.observations.append(
                 Observation(.staysApart, [.node(node)], from: packets.first, until: end, text).with {
-                    ($0.isOpen, $0.settings) = (true, [.nodelist])
+                    $0.isOpen = true
+                    $0.settings = [.nodelist]
                     if !roster.recorders.isEmpty { $0.apply(.outsiderIsHeard) }
                     if everMembers.contains(node), !stopped.contains(node) { $0.apply(.outsiderWasMember) }
                     // A node that receives nothing settles in a ring of its own. A node that keeps proposing peers may

@@ -39,7 +39,10 @@ struct Roster {
         for node in analysis.cluster?.nodes ?? [] {
             names[.node(node.id)] = node.name
             for (link, address) in node.addresses.enumerated() {
-                if let address { (hosts[address], links[address]) = (.node(node.id), link) }
+                if let address {
+                    hosts[address] = .node(node.id)
+                    links[address] = link
+                }
             }
         }
         for address in analysis.intruders {
@@ -51,7 +54,10 @@ struct Roster {
         }
         collectNames(analysis)
         for (link, counts) in analysis.links.links {
-            if let number = counts.number { (links[link.from], links[link.to]) = (Int(number), Int(number)) }
+            if let number = counts.number {
+                links[link.from] = Int(number)
+                links[link.to] = Int(number)
+            }
         }
         matchAcrossLinks(Self.networks(analysis.traffic))
         identifyByElimination(analysis)
@@ -209,7 +215,8 @@ struct Roster {
                 links[address] = links[address] ?? index
                 guard hosts[address] == nil, let ending = address.networkBytes.last else { continue }
                 let host = byEnding[ending].flatMap { taken.contains($0) ? nil : $0 } ?? .address(address)
-                (hosts[address], byEnding[ending]) = (host, byEnding[ending] ?? host)
+                hosts[address] = host
+                byEnding[ending] = byEnding[ending] ?? host
                 taken.insert(host)
             }
         }
@@ -270,7 +277,8 @@ func components<Vertex: Hashable & Comparable>(of vertices: Set<Vertex>, joinedB
     var unvisited = vertices
     var result: [[Vertex]] = []
     for start in vertices.sorted() where unvisited.remove(start) != nil {
-        var (component, next) = ([start], 0)
+        var component = [start]
+        var next = 0
         while next < component.count {
             component += neighbours[component[next], default: []].filter { unvisited.remove($0) != nil }
             next += 1

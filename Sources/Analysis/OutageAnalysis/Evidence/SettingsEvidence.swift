@@ -159,7 +159,8 @@ struct SettingsEvidence {
                     analysis.usesMulticast && settings == [.key] && host.node == nil && !tokenHolders.contains(address)
                 odd.append(
                     observation.with {
-                        ($0.settings, $0.isOpen) = (settings, true)
+                        $0.settings = settings
+                        $0.isOpen = true
                         $0.isInferred = profile.protection == .unreadable && usual.profile.protection == .unreadable
                         if mayBeForeign { $0.apply(.multicastIsOpenToAll) }
                     }
@@ -269,7 +270,8 @@ struct SettingsEvidence {
             + "although joins of \(wording.hosts(Set(callers).sorted())) arrived there"
         evidence.observations.append(
             Observation(.halfConnected, [recorder], from: beacon.first, until: evidence.end, text).with {
-                ($0.isOpen, $0.settings) = (true, [.nodelist])
+                $0.isOpen = true
+                $0.settings = [.nodelist]
                 if analysis.cluster == nil || !callers.allSatisfy(roster.members.contains) {
                     $0.apply(.joinsAreIgnored)
                 }
@@ -307,7 +309,8 @@ struct SettingsEvidence {
         for flow in traffic.flows where flow.packets.count >= 4 && flow.packets.duration >= DaemonTime.steadyTraffic {
             guard let receiver = flow.receiver.map({ traffic.senders[$0] }) else { continue }
             let sender = traffic.senders[flow.sender]
-            let (host, other) = (roster[sender.address], roster[receiver.address])
+            let host = roster[sender.address]
+            let other = roster[receiver.address]
             let back = traffic.routes[TrafficWatch.Route(source: receiver.address, destination: sender.address)].map {
                 traffic.flows[$0]
             }
@@ -346,7 +349,8 @@ struct SettingsEvidence {
                     until: flow.packets.last,
                     text
                 ).with {
-                    ($0.settings, $0.isInferred) = ([.nodelist], true)
+                    $0.settings = [.nodelist]
+                    $0.isInferred = true
                     // Over multicast, any host with the key gets into the ring, whatever its nodelist.
                     guard analysis.usesMulticast else { return }
                     $0.apply(.multicastIsOpenToAll)

@@ -85,7 +85,8 @@ struct TokenRouteEvidence {
         guard let size = analysis.rotations.ringSize, let (ring, routes) = analysis.rotations.hops, size > 0 else {
             return
         }
-        let (quiet, missing) = (quiet(beside: routes), roster.members.count - size)
+        let quiet = quiet(beside: routes)
+        let missing = roster.members.count - size
         guard Set(evidence.breaks.map(\.target)).count < missing, quiet.count >= missing else { return }
         let text =
             "the token visits \(size) of \(roster.members.count) nodes; nothing was heard from \(wording.hosts(quiet))"

@@ -39,14 +39,15 @@ struct IncidentWriter {
             frames: frames,
             advice: advice(candidates)
         )
-        (incident.consequences, incident.isIndirect, incident.confidence) = (
-            episode.consequences, episode.topic == .symptom, confidence
-        )
+        incident.consequences = episode.consequences
+        incident.isIndirect = episode.topic == .symptom
+        incident.confidence = confidence
         incident.links =
             candidates == [.linkDown] || episode.topic == .quality
             ? Set(episode.observations.flatMap(\.links)).sorted() : []
         incident.settings = candidates.contains(.configMismatch) ? settings : []
-        if candidates.count > 1 || isProbable || (episode.culprits.isEmpty && !episode.isPlanned) {
+        let lacksCulprit = episode.culprits.isEmpty && !episode.isPlanned
+        if candidates.count > 1 || isProbable || lacksCulprit {
             incident.next = next
         }
         incident.involved = episode.hosts
@@ -82,7 +83,9 @@ struct IncidentWriter {
             .duplicateNodeID, .duplicateAddress, .mtu, .multicastBlocked, .firewallReject,
         ])
         let keepsOut = episode.candidates == [.configMismatch] && episode.topic == .presence
-        return has(.membershipChanged) || (isGrave && episode.candidates.count == 1) || keepsOut ? .critical : .warning
+        let isSurelyGrave = isGrave && episode.candidates.count == 1
+        let isCritical = has(.membershipChanged) || isSurelyGrave || keepsOut
+        return isCritical ? .critical : .warning
     }
 
     /// After a reload, knet keeps its ping interval until corosync restarts. So only trouble shows that the timeouts

@@ -70,7 +70,8 @@ struct LegacyFindings {
     }
 
     private func finding(_ departure: LegacyWatch.Departure) -> Incident {
-        let (name, reason) = (wording.node(departure.node), CmanLeave.name(ofReason: departure.reason))
+        let name = wording.node(departure.node)
+        let reason = CmanLeave.name(ofReason: departure.reason)
         let message = "\(departure.by == departure.node ? "LEAVE" : "NODEDOWN"), \(reason)"
         func incident(
             _ severity: Finding.Severity,
@@ -140,7 +141,8 @@ struct LegacyFindings {
         return (analysis.legacy.refusals.all + waiting.map { (address: $0.key, application: $0.value) }).map {
             address,
             application in
-            let (requests, name) = (application.requests, "\(Wording.text(application.name)) (\(address))")
+            let requests = application.requests
+            let name = "\(Wording.text(application.name)) (\(address))"
             return Incident(
                 .warning,
                 "join-refused",

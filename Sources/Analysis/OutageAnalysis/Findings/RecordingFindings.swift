@@ -9,7 +9,8 @@ struct RecordingFindings {
     let missesSecondPass: Bool
 
     func findings() -> [Incident] {
-        let (recording, log) = (analysis.recording, analysis.log)
+        let recording = analysis.recording
+        let log = analysis.log
         var result: [Incident] = []
         func note(
             _ kind: String,

@@ -34,7 +34,8 @@ struct SymptomFindings {
         return Dictionary(grouping: symptoms) { Key(kind: $0.kind, hosts: $0.hosts) }.filter { !known.contains($0.key) }
             .values.map {
                 group in
-                let (first, last) = (group[0], group[group.count - 1])
+                let first = group[0]
+                let last = group[group.count - 1]
                 var incident = Incident(
                     .notice,
                     first.kind,
@@ -44,7 +45,8 @@ struct SymptomFindings {
                     first.text,
                     frames: [first.moment.frame]
                 )
-                (incident.count, incident.lastTime) = (group.count, last.moment.time)
+                incident.count = group.count
+                incident.lastTime = last.moment.time
                 return incident
             }.sorted { ($0.time, $0.finding.summary) < ($1.time, $1.finding.summary) }
     }

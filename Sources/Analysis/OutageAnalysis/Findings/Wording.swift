@@ -58,7 +58,8 @@ struct Wording {
 
     /// The seconds by which local time is ahead of UTC at `time`.
     static func zoneOffset(at time: Int64) -> Int {
-        var (seconds, parts) = (time_t(time / Span.second), tm())
+        var seconds = time_t(time / Span.second)
+        var parts = tm()
         tzset()
         return localtime_r(&seconds, &parts) == nil ? 0 : parts.tm_gmtoff
     }

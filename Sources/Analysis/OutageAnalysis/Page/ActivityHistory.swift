@@ -16,7 +16,10 @@ struct ActivityHistory {
         var repetitions = 0
 
         mutating func add(_ other: Cell) {
-            if other.longestHolding > longestHolding { (longestHolding, frame) = (other.longestHolding, other.frame) }
+            if other.longestHolding > longestHolding {
+                longestHolding = other.longestHolding
+                frame = other.frame
+            }
             messages += other.messages
             bytes += other.bytes
             repetitions += other.repetitions
@@ -51,9 +54,11 @@ struct ActivityHistory {
         var cell = Cell()
         if packet.message.isOne(of: "token") {
             guard let holding else { return }
-            (cell.longestHolding, cell.frame) = (holding, packet.frame)
+            cell.longestHolding = holding
+            cell.frame = packet.frame
         } else if packet.facts.repetition == nil {
-            (cell.messages, cell.bytes) = (1, packet.content.length)
+            cell.messages = 1
+            cell.bytes = packet.content.length
         } else {
             cell.repetitions = 1
         }

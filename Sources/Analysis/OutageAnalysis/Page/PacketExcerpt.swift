@@ -76,7 +76,8 @@ struct PacketExcerpt {
 
     /// The first entry from `frame` on.
     private func place(of frame: Int) -> Int {
-        var (low, high) = (0, entries.count)
+        var low = 0
+        var high = entries.count
         while low < high {
             let middle = (low + high) / 2
             if entries[middle].moment.frame < frame { low = middle + 1 } else { high = middle }
@@ -95,7 +96,8 @@ struct PacketExcerpt {
         var kept = entries.indices.filter { isKept[$0] }
         let half = Self.memoryLimit / 2
         if kept.count > half { kept.removeSubrange(half / 2..<kept.count - half / 2) }
-        var (shorter, details) = ([Entry](), [UInt8]())
+        var shorter = [Entry]()
+        var details = [UInt8]()
         shorter.reserveCapacity(Self.memoryLimit)
         for index in kept {
             var entry = entries[index]
@@ -104,6 +106,7 @@ struct PacketExcerpt {
             entry.detail = begin..<details.count
             shorter.append(entry)
         }
-        (entries, text) = (shorter, details)
+        entries = shorter
+        text = details
     }
 }

@@ -46,7 +46,13 @@ struct CaptureComparison {
         // A path that the ring does not need is no incident.
         guard evidence.observations.contains(where: isReplaced) else { return }
         evidence.observations.removeAll(where: isReplaced)
-        evidence.observations.append(verdict.with { ($0.until, $0.isOpen) = (evidence.end.time, true) })
+        let end = evidence.end.time
+        evidence.observations.append(
+            verdict.with {
+                $0.until = end
+                $0.isOpen = true
+            }
+        )
     }
 
     private func side(of host: Host, _ input: Int) -> Side {
@@ -87,7 +93,8 @@ struct CaptureComparison {
     }
 
     private func judge(_ one: Side, _ other: Side, stalls: [Moment]) -> Observation? {
-        let (there, back) = (loss(from: one, to: other), loss(from: other, to: one))
+        let there = loss(from: one, to: other)
+        let back = loss(from: other, to: one)
         guard let last = [there, back].compactMap({ $0 }).max(by: { $0.time < $1.time }) else { return nil }
         // Members of an idle ring may have been silent for long before the fault.
         let since = stalls.from(last.time - Threshold.stallLead, by: \.time).first ?? last
@@ -114,7 +121,8 @@ struct CaptureComparison {
             )
         }
         guard isSent(one, other) || isSent(other, one) else { return nil }
-        let (ours, theirs) = (reachedHosts(of: one, since: since), reachedHosts(of: other, since: since))
+        let ours = reachedHosts(of: one, since: since)
+        let theirs = reachedHosts(of: other, since: since)
         let text =
             "\(wording.hosts([one.host, other.host].sorted())) both ran, "
             + "and neither capture has later packets of the other"

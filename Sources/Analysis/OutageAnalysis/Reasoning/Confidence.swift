@@ -27,7 +27,8 @@ struct Assessor {
     /// - Parameter start: when the packets or the logs begin, whichever is earlier.
     init(_ episodes: [Episode], _ roster: Roster, _ timeouts: Timeouts, since start: Int64) {
         self.timeouts = timeouts
-        (self.start, nodes) = (start, roster.members.count)
+        self.start = start
+        nodes = roster.members.count
         faults = episodes.filter { !$0.isPlanned && !$0.isAftermath && $0.topic == .presence && !$0.hosts.isEmpty }.map
         { ($0.from, $0.until, $0.hosts) }
     }

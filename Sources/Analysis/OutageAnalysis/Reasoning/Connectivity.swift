@@ -28,7 +28,10 @@ struct Connectivity {
         self.usesKnet = usesKnet
         totalBreaks = evidence.breaks.count { $0.link == nil }
         serverOutages = evidence.observations.filter { $0.sign == .quorumServerSilent }.sorted { $0.from < $1.from }
-        (self.evidence, self.roster, self.wording, self.usesMulticast) = (evidence, roster, wording, usesMulticast)
+        self.evidence = evidence
+        self.roster = roster
+        self.wording = wording
+        self.usesMulticast = usesMulticast
         for observation in evidence.observations.sorted(by: { $0.from < $1.from })
         where observation.sign.explainsAbsence && observation.sign != .appeared {
             for host in observation.hosts {
@@ -46,9 +49,8 @@ struct Connectivity {
         for gap in evidence.breaks.sorted(by: {
             ($0.onset.time, $0.asker, $0.target) < ($1.onset.time, $1.asker, $1.target)
         }) {
-            if isExcused(gap.target, gap)
-                || (gap.manner == .silent && gap.lastContact == nil && !gap.isOpen && gap.link == nil)
-            {
+            let isLateStart = gap.manner == .silent && gap.lastContact == nil && !gap.isOpen && gap.link == nil
+            if isExcused(gap.target, gap) || isLateStart {
                 own[gap.target, default: []].append(gap)
             } else if !isExcused(gap.asker, gap) {
                 unexplained.append(gap)
@@ -165,7 +167,8 @@ struct Connectivity {
         }
         let hosts = Set(working.union(broken).flatMap { [$0.low, $0.high] })
         let groups = components(of: hosts, joinedBy: working.map { ($0.low, $0.high) })
-        let (askers, targets) = (Set(round.map(\.asker)), Set(round.map(\.target)))
+        let askers = Set(round.map(\.asker))
+        let targets = Set(round.map(\.target))
         // A host that lost the quorum server at the same time has lost more than its peer.
         let cutOff = Set(
             serverOutages.from(round[0].onset.time - 2 * timeouts.together, by: \.from).prefix {
@@ -288,9 +291,9 @@ struct Connectivity {
                 result.apply(.tooBriefForARepair)
             }
         }
-        let isPassing =
-            (usesKnet || result.sign != .silent && result.sign != .recorderSilent) && !isExplained && !result.isOpen
-            && result.until - result.from <= Threshold.passingBreak
+        let isPlainSilence = result.sign == .silent || result.sign == .recorderSilent
+        let hasEndedSoon = !result.isOpen && result.until - result.from <= Threshold.passingBreak
+        let isPassing = (usesKnet || !isPlainSilence) && !isExplained && hasEndedSoon
         if isPassing { result.apply(.contactCameBackSoon) }
         return result.with { if usesMulticast { $0.apply(.silenceOverMulticast) } }
     }
@@ -318,9 +321,8 @@ struct Connectivity {
         let line = breaks.lazy.compactMap(\.line).first.map { " (\($0.text))" } ?? ""
         return Observation(sign, hosts, from: from, until: until, text(Wording.duration(until.time - from.time)) + line)
             .with {
-                ($0.isOpen, $0.isOnlyLogged) = (
-                    breaks.contains(where: \.isOpen), breaks.allSatisfy { $0.manner == .logged }
-                )
+                $0.isOpen = breaks.contains(where: \.isOpen)
+                $0.isOnlyLogged = breaks.allSatisfy { $0.manner == .logged }
             }
     }
 }

@@ -137,7 +137,8 @@ struct CrossCheck {
         }
         for (index, observation) in evidence.observations.enumerated()
         where observation.sign == .silent && observation.isOnlyLogged {
-            let (from, until) = (observation.from - Threshold.nearby, observation.from + Threshold.faultyMark)
+            let from = observation.from - Threshold.nearby
+            let until = observation.from + Threshold.faultyMark
             guard let fault = faults.from(from, by: \.self).first, fault < until else { continue }
             evidence.observations[index] = observation.applying(.ringWasMarkedFaulty)
         }
@@ -173,7 +174,10 @@ struct CrossCheck {
             guard let restart = returns.from(observation.from - Threshold.nearby, by: \.until).first,
                 restart.until <= observation.from
             else { continue }
-            evidence.observations[index] = observation.with { ($0.hosts, $0.from) = (restart.hosts, restart.until) }
+            evidence.observations[index] = observation.with {
+                $0.hosts = restart.hosts
+                $0.from = restart.until
+            }
         }
     }
 
@@ -232,9 +236,10 @@ struct CrossCheck {
             }
             guard let loss = near.first(where: { $0.sign == .pingsLost }) ?? near.first else { continue }
             let endsWithLoss = observation.until - loss.until <= Threshold.nearby
+            let endsWithLostPings = loss.sign == .pingsLost && endsWithLoss
+            let wasHalfConnected = !observation.isOpen && observation.sign == .halfConnected
             evidence.observations[index] = observation.with {
-                if loss.sign == .pingsLost && endsWithLoss || !observation.isOpen && observation.sign == .halfConnected
-                {
+                if endsWithLostPings || wasHalfConnected {
                     $0.apply(.breakEndsWithTheLosses)
                     if loss.hosts.count == 1 { $0.hosts = loss.hosts }
                 } else {

@@ -142,7 +142,8 @@ struct Episode {
             }
             better.apply(.oneFaultBeforeTwo)
             better.explained += worse.observations + worse.explained
-            (better.from, better.until) = (min(better.from, worse.from), max(better.until, worse.until))
+            better.from = min(better.from, worse.from)
+            better.until = max(better.until, worse.until)
             result[index] = better
         }
         return result
@@ -198,7 +199,8 @@ struct Episode {
                 !other.hosts.isEmpty && other.hosts.allSatisfy(hosts.contains) && other.from <= until + timeouts.onset
             let isRejoining =
                 !isOpen && abs(other.from - until) <= timeouts.onset && other.until <= until + timeouts.onset
-            return isOwn || other.topic == .symptom && (other.from <= from + timeouts.detection || isRejoining)
+            if isOwn { return true }
+            return other.topic == .symptom && (other.from <= from + timeouts.detection || isRejoining)
         }
         guard !other.isAftermath else { return false }
         // The ring waits for a node that has started until knet has brought up all of its links, one by one.
@@ -232,18 +234,22 @@ struct Episode {
         let disturbsAll = !candidates.isDisjoint(with: [
             .foreignCluster, .duplicateNodeID, .multicastBlocked, .mtu, .duplicateAddress,
         ])
-        let isRelated =
+        let mayShareHosts =
             other.topic == .symptom || hosts.isEmpty || other.hosts.isEmpty || disturbsAll
             || other.hosts.contains(where: hosts.contains)
-            || (other.lead.sign >= .pairApart && other.topic == .presence
-                && (candidates.count == 1 || lead.sign == .pairApart)
-                && candidates.isSubset(of: Cause.network))
-            // Loss that is spread over a host's paths also silences the hosts at their other ends for moments.
-            || (candidates == [.packetLoss] && !other.isOpen && other.until - other.from <= Threshold.briefSilence)
-            // An overloaded node gives up a link to a healthy one for a moment.
-            || (candidates == [.nodeOverloaded] && other.lead.rules.contains(.loggedLossWasBrief) && !other.isOpen)
-            // knet has one socket for all peers, so the ICMP errors from one of them make pings to others fail too.
-            || (other.has(.ranOn) && has(.ranOn) && isOpen && candidates.contains(.firewallReject))
+        let isSameNetworkFault =
+            other.lead.sign >= .pairApart && other.topic == .presence
+            && (candidates.count == 1 || lead.sign == .pairApart) && candidates.isSubset(of: Cause.network)
+        // Loss that is spread over a host's paths also silences the hosts at their other ends for moments.
+        let isSilencedByLoss =
+            candidates == [.packetLoss] && !other.isOpen && other.until - other.from <= Threshold.briefSilence
+        // An overloaded node gives up a link to a healthy one for a moment.
+        let isDroppedByOverload =
+            candidates == [.nodeOverloaded] && other.lead.rules.contains(.loggedLossWasBrief) && !other.isOpen
+        // knet has one socket for all peers, so the ICMP errors from one of them make pings to others fail too.
+        let isHitByRejections = other.has(.ranOn) && has(.ranOn) && isOpen && candidates.contains(.firewallReject)
+        let isRelated =
+            mayShareHosts || isSameNetworkFault || isSilencedByLoss || isDroppedByOverload || isHitByRejections
         return isRelated && !other.admitted(of: candidates).isEmpty
     }
 

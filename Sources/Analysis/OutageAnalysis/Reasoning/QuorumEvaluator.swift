@@ -38,7 +38,9 @@ struct QuorumEvaluator {
             }
             .map { roster[$0.address] }
         )
-        (self.analysis, self.roster, self.wording) = (analysis, roster, wording)
+        self.analysis = analysis
+        self.roster = roster
+        self.wording = wording
         deviceOutages = episodes.filter { ($0.observations + $0.explained).contains { $0.sign == .quorumServerSilent } }
         let states = analysis.quorum.states
         hasDevice =
@@ -49,7 +51,8 @@ struct QuorumEvaluator {
         for node in analysis.cluster?.nodes ?? [] { votes[.node(node.id)] = UInt64(node.votes) }
         for (node, state) in states where state.expected > 0 { votes[.node(node)] = state.votes }
         self.votes = votes
-        let counted = roster.members.reduce(hasDevice ? analysis.quorum.deviceVotes ?? 1 : 0) { $0 + (votes[$1] ?? 1) }
+        let votesOfDevice = hasDevice ? analysis.quorum.deviceVotes ?? 1 : 0
+        let counted = roster.members.reduce(votesOfDevice) { $0 + (votes[$1] ?? 1) }
         expected =
             states.values.map(\.expected).filter { $0 > 0 }.max() ?? analysis.cluster?.expectedVotes.map { UInt64($0) }
             ?? counted
@@ -121,7 +124,8 @@ struct QuorumEvaluator {
         for host in view.members { companions[host] = view.members }
         let ours = view.lacksQuorum ? false : isQuorate(view.members, at: time)
         let theirs = isQuorate(otherSide, at: time)
-        let (members, left) = (wording.hosts(view.members), wording.hosts(view.left))
+        let members = wording.hosts(view.members)
+        let left = wording.hosts(view.left)
         let hadQuorum = !view.left.isEmpty && isQuorate(view.members + view.left, at: time) != false
         if !view.isLogged, ours == false, hadQuorum, view.members.contains(where: { verdicts[$0] != false }) {
             let isLost = hasCounted(view.members, without: view.left)

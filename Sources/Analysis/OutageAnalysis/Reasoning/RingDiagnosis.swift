@@ -85,7 +85,8 @@ struct RingDiagnosis {
             evidence.breaks.contains(where: { $0.manner == .logged })
         {
             parts = [evidence, evidence]
-            (parts[0].breaks, parts[0].visiblePairs) = (captured.breaks, captured.visiblePairs)
+            parts[0].breaks = captured.breaks
+            parts[0].visiblePairs = captured.visiblePairs
             parts[1].breaks.removeAll { $0.manner != .logged }
         }
         for part in parts {

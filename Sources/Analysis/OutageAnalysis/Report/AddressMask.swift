@@ -9,7 +9,8 @@ public struct AddressMask {
 
     /// `text` with placeholders for its addresses.
     public mutating func apply(to text: String) -> String {
-        var (result, word): ([UInt8], [UInt8]) = ([], [])
+        var result: [UInt8] = []
+        var word: [UInt8] = []
         for byte in text.utf8 {
             let scalar = Unicode.Scalar(byte)
             if byte < 0x80,
@@ -25,7 +26,8 @@ public struct AddressMask {
     }
 
     private mutating func masked(_ word: [UInt8]) -> [UInt8] {
-        let (colon, dot) = (UInt8(ascii: ":"), UInt8(ascii: "."))
+        let colon = UInt8(ascii: ":")
+        let dot = UInt8(ascii: ".")
         if word.count(where: { $0 == colon }) >= 2 {
             // Punctuation may follow.
             for end in [word.count, word.count - 1] {
@@ -37,7 +39,8 @@ public struct AddressMask {
         func isDigit(_ index: Int) -> Bool {
             word.indices.contains(index) && (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(word[index])
         }
-        var (result, start): ([UInt8], Int) = ([], 0)
+        var result: [UInt8] = []
+        var start = 0
         while start < word.count {
             let ends = isDigit(start) && !isDigit(start - 1) ? Array(start + 1...min(word.count, start + 15)) : []
             if let end = ends.last(where: {

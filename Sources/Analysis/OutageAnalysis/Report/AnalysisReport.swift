@@ -260,7 +260,8 @@ extension CaptureAnalysis {
     }
 
     func report(_ diagnosis: Diagnosis) -> AnalysisReport {
-        let (start, roster) = (diagnosis.evidence.start.time, diagnosis.roster)
+        let start = diagnosis.evidence.start.time
+        let roster = diagnosis.roster
         func seconds(_ time: Int64) -> Double { Double(time - start) / 1e9 }
         func duration(_ nanoseconds: Int64) -> Double { Double(nanoseconds) / 1e9 }
         return AnalysisReport(
@@ -343,7 +344,8 @@ extension CaptureAnalysis {
 
     private func node(_ node: UInt32, _ activity: NodeDirectory.Activity, _ diagnosis: Diagnosis) -> AnalysisReport.Node
     {
-        let (holding, sender) = (tokens.holdings[node], messages.senders[node])
+        let holding = tokens.holdings[node]
+        let sender = messages.senders[node]
         let hasHeld = (holding?.count ?? 0) > 0
         return AnalysisReport.Node(
             node: node,
@@ -438,7 +440,8 @@ extension CaptureAnalysis {
             }
         }
         for view in legacy.views {
-            let (members, before) = (Set(view.members), Set(view.previous))
+            let members = Set(view.members)
+            let before = Set(view.previous)
             result.append(
                 MembershipEntry(
                     moment: view.moment,

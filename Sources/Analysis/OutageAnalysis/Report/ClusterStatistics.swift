@@ -98,9 +98,9 @@ public struct ClusterStatistics: PacketStatistics {
 
     private var totals: Totals {
         var totals = Totals()
-        (totals.tokens, totals.rotations, totals.rotationTime) = (
-            analysis.tokens.count, analysis.tokens.rotation.count, analysis.tokens.rotation.total
-        )
+        totals.tokens = analysis.tokens.count
+        totals.rotations = analysis.tokens.rotation.count
+        totals.rotationTime = analysis.tokens.rotation.total
         for holding in analysis.tokens.holdings.values { totals.repetitions += holding.repetitions }
         for sender in analysis.messages.senders.values {
             totals.messages += sender.messages

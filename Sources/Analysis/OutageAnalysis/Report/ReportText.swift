@@ -164,7 +164,8 @@ extension AnalysisReport {
         }
         var remark: String?
         if let rotationMean, let rotationLongest {
-            let (mean, longest) = (Self.milliseconds(rotationMean), Self.milliseconds(rotationLongest))
+            let mean = Self.milliseconds(rotationMean)
+            let longest = Self.milliseconds(rotationLongest)
             remark = "the token came round every \(mean) ms, at most after \(longest) ms"
         }
         return TitledTable(title: "Nodes: the token, and messages of the ring", table: table, remark: remark)

@@ -63,7 +63,8 @@ struct FencingWatch {
     }
 
     private mutating func processReport(_ carried: CarriedMessage, _ packet: Dissection) {
-        let (tree, nodes) = (packet.tree, carried.contentNodes)
+        let tree = packet.tree
+        let nodes = carried.contentNodes
         // The fence status of a restarted node is announced again, with a zero
         // (docs/protocol/cman-on-totem.md#fencestatus).
         guard reports.count < Self.limit, tree.number("fenced", in: nodes) == 1,

@@ -248,7 +248,8 @@ struct LegacyWatch {
         var view = views[place]
         view.previous = view.members
         view.members.removeAll { $0 == node }
-        (view.holders, view.moment) = ([holder], now)
+        view.holders = [holder]
+        view.moment = now
         // Other nodes that have learned of the death share the same view.
         let same = views.indices.suffix(Self.recentViews).last {
             views[$0].members == view.members && views[$0].generation == view.generation

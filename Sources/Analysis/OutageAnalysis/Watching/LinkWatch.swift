@@ -61,13 +61,16 @@ struct LinkWatch {
     mutating func processProbe(_ route: TrafficWatch.Route, length: Int, at now: Moment) -> [(link: Link, delay: Int64)] {
         var trips: [(link: Link, delay: Int64)] = []
         for (viewer, peer) in [(route.source, route.destination), (route.destination, route.source)] {
-            let (own, peers) = (
-                Link(from: viewer, to: peer, viewer: viewer), Link(from: peer, to: viewer, viewer: viewer)
-            )
+            let own = Link(from: viewer, to: peer, viewer: viewer)
+            let peers = Link(from: peer, to: viewer, viewer: viewer)
             guard guesses.count < Self.limit || guesses[own] != nil else { continue }
             var guess = guesses[own] ?? PingGuess()
             // Packets before the first real ping were not pings after all.
-            if length < guess.shortest { (guess, links[own], links[peers]) = (PingGuess(shortest: length), nil, nil) }
+            if length < guess.shortest {
+                guess = PingGuess(shortest: length)
+                links[own] = nil
+                links[peers] = nil
+            }
             guard length == guess.shortest else { continue }
             for event in viewer == route.source ? guess.processOutgoing(now) : guess.processIncoming(now) {
                 let link = event.isOwn ? own : peers
@@ -109,7 +112,8 @@ extension LinkWatch.Counts {
         guard let place = outstanding.firstIndex(where: { $0.clock == clock }) else { return nil }
         let delay = now.time - outstanding[place].moment.time
         if place > 0, var lost = silence {
-            (lost.last, lost.count) = (outstanding[place - 1].moment, lost.count - (outstanding.count - place))
+            lost.last = outstanding[place - 1].moment
+            lost.count -= outstanding.count - place
             closedSilences.append((lost, now))
         }
         outstanding.removeFirst(place + 1)
@@ -118,9 +122,13 @@ extension LinkWatch.Counts {
         pongs += 1
         shortest = min(shortest, delay)
         total &+= delay
-        if delay > longest { (longest, longestFrame) = (delay, now.frame) }
+        if delay > longest {
+            longest = delay
+            longestFrame = now.frame
+        }
         if delay >= LinkWatch.slowAnswer { slowAnswers.append((now, delay, pongs)) }
-        (firstPong, lastPong) = (firstPong ?? now, now)
+        firstPong = firstPong ?? now
+        lastPong = now
         return delay
     }
 }

@@ -134,7 +134,8 @@ struct MembershipWatch {
 
     private mutating func processCommit(_ packet: Dissection, from sender: UInt32, _ activity: NodeDirectory.Activity?) {
         guard let ring = packet.ring, !packet.facts.processors.isEmpty else { return }
-        let (now, sequence) = (Moment(packet), packet.facts.tokenSequence)
+        let now = Moment(packet)
+        let sequence = packet.facts.tokenSequence
         lastCommit = now.time
         guard var commit = commits.removeValue(forKey: ring), commit.members == packet.facts.processors else {
             if commits.count >= Self.ringLimit { commits.removeAll() }
@@ -159,12 +160,15 @@ struct MembershipWatch {
         {
             interruptedCommits.append(InterruptedCommit(node: sender, from: commit.first, to: now))
         }
-        (commit.sequence, commit.first, commit.last) = (sequence, now, now)
+        commit.sequence = sequence
+        commit.first = now
+        commit.last = now
         commit.senders.insert(sender)
     }
 
     private mutating func processJoin(_ packet: Dissection, from sender: UInt32) {
-        let (now, facts) = (Moment(packet), packet.facts)
+        let now = Moment(packet)
+        let facts = packet.facts
         var state = nodeStates[sender] ?? NodeState()
         defer {
             state.ring = nodeStates[sender]?.ring
@@ -174,7 +178,8 @@ struct MembershipWatch {
             if state.leave.map({ now.time - $0.time > Threshold.leaveCopies }) ?? true {
                 leaves.append((sender, now))
             }
-            (state.leave, state.joins) = (now, nil)
+            state.leave = now
+            state.joins = nil
             return widenFirst(by: [sender])
         }
         let failed = Set(facts.failed)
@@ -251,7 +256,11 @@ struct MembershipWatch {
             if id == first?.id { first = rings[id] }
         }
         // While it gathers, a node still sends the token of its old ring again.
-        if packet.facts.repetition == nil { (state.ring, state.lastInRing, state.joins) = (id, now, nil) }
+        if packet.facts.repetition == nil {
+            state.ring = id
+            state.lastInRing = now
+            state.joins = nil
+        }
         nodeStates[sender] = state
     }
 
@@ -322,7 +331,8 @@ struct MembershipWatch {
                 moment: now
             )
         )
-        (gathering, accused) = (nil, [:])
+        gathering = nil
+        accused = [:]
     }
 }
 

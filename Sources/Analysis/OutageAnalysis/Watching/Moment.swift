@@ -10,7 +10,10 @@ public struct Moment: Sendable, Hashable {
     init(_ packet: Dissection) { self.init(time: packet.time, frame: packet.frame) }
 
     /// Absurd times are clamped, so that sums and differences cannot overflow.
-    init(time: Int64, frame: Int = 0) { (self.time, self.frame) = (min(max(time, 0), 1 << 62 - 1 << 50), frame) }
+    init(time: Int64, frame: Int = 0) {
+        self.time = min(max(time, 0), 1 << 62 - 1 << 50)
+        self.frame = frame
+    }
 }
 
 /// Durations, in nanoseconds.
@@ -25,11 +28,17 @@ struct Period {
     var last: Moment
     var count = 1
 
-    init(_ moment: Moment) { (first, last) = (moment, moment) }
+    init(_ moment: Moment) {
+        first = moment
+        last = moment
+    }
 
     var duration: Int64 { last.time - first.time }
 
-    mutating func extend(to moment: Moment) { (last, count) = (moment, count + 1) }
+    mutating func extend(to moment: Moment) {
+        last = moment
+        count += 1
+    }
 }
 
 /// A list that stops growing at a limit, and counts what it had to leave out.
@@ -64,7 +73,8 @@ extension Bounded<Period> {
 extension Array {
     /// The elements from the first one whose `time` is at least `start`. They must be sorted by that time.
     func from(_ start: Int64, by time: (Element) -> Int64) -> ArraySlice<Element> {
-        var (low, high) = (0, count)
+        var low = 0
+        var high = count
         while low < high {
             let middle = (low + high) / 2
             if time(self[middle]) < start { low = middle + 1 } else { high = middle }

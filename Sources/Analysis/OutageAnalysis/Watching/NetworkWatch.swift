@@ -117,7 +117,8 @@ struct NetworkWatch {
     }
 
     mutating func processSegment(_ packet: Dissection) {
-        let (content, now) = (packet.content, Moment(packet))
+        let content = packet.content
+        let now = Moment(packet)
         guard let source = content.source, let destination = content.destination else { return }
         if content.destinationPort == Self.quorumPort, content.length > 0 || content.flags.contains(.synchronise) {
             guard quorumClients[source] != nil || quorumClients.count < Self.limit else { return }
@@ -132,7 +133,8 @@ struct NetworkWatch {
             var client = quorumClients.removeValue(forKey: destination)
         {
             if let outage = client.openOutage { client.outages.append((outage, now)) }
-            (client.attempts, client.connects) = (nil, 0)
+            client.attempts = nil
+            client.connects = 0
             quorumClients[destination] = client
         }
     }
@@ -173,8 +175,12 @@ private struct LinkHeader {
         guard bytes.count >= 20 else { return }
         switch frame.linkType {
         case .ethernet: source = Self.hardware(bytes, at: 6)
-        case .linuxCooked: (type, source) = (bytes[1], bytes[5] == 6 ? Self.hardware(bytes, at: 6) : nil)
-        case .linuxCooked2: (type, source) = (bytes[10], bytes[11] == 6 ? Self.hardware(bytes, at: 12) : nil)
+        case .linuxCooked:
+            type = bytes[1]
+            source = bytes[5] == 6 ? Self.hardware(bytes, at: 6) : nil
+        case .linuxCooked2:
+            type = bytes[10]
+            source = bytes[11] == 6 ? Self.hardware(bytes, at: 12) : nil
         default: break
         }
         if source == 0 { source = nil }

@@ -42,7 +42,8 @@ struct NodeDirectory {
     /// Learns the sender's node id from a packet, and returns it.
     mutating func process(_ packet: Dissection, _ kind: PacketKind) -> UInt32? {
         guard let source = packet.content.source, packet.dialect != nil else { return nil }
-        let (isOwn, isMcast) = (kind.namesSender, kind == .mcast)
+        let isOwn = kind.namesSender
+        let isMcast = kind == .mcast
         var entry = entries[source]
         // A leave message of corosync 2 may name its sender only in the failed list.
         let leaver =

@@ -48,13 +48,17 @@ struct PingGuess {
 
     private mutating func processPing(_ moment: Moment) -> [Event] {
         let earlier = decide()
-        (ownPing, lateAnswer, sincePrompt) = (moment, nil, sincePrompt + 1)
+        ownPing = moment
+        lateAnswer = nil
+        sincePrompt += 1
         return earlier + [Event(isOwn: true, moment: moment)]
     }
 
     private mutating func processPong(_ moment: Moment) -> [Event] {
         guard let ping = undecided else { return [] }
-        (undecided, lateAnswer, sincePrompt) = (nil, nil, moment.time - ping.time <= Self.prompt ? 0 : sincePrompt + 1)
+        undecided = nil
+        lateAnswer = nil
+        sincePrompt = moment.time - ping.time <= Self.prompt ? 0 : sincePrompt + 1
         return [Event(isOwn: false, moment: ping), Event(isOwn: false, moment: moment, answers: ping)]
     }
 

@@ -65,7 +65,10 @@ struct PlaceWatch {
         if seen.count == count {
             round += 1
             roundFrame = packet.frame
-            if round == 1 { (firstFrame, since) = (packet.frame, Moment(packet)) }
+            if round == 1 {
+                firstFrame = packet.frame
+                since = Moment(packet)
+            }
             seen.removeAll(keepingCapacity: true)
         }
         let flow = Flow(place: packet.input, source: source, destination: destination)
@@ -74,7 +77,9 @@ struct PlaceWatch {
         if passage.round != round {
             passage.packets += passage.recent
             passage.known += passage.recentKnown
-            (passage.recent, passage.recentKnown, passage.round) = (0, 0, round)
+            passage.recent = 0
+            passage.recentKnown = 0
+            passage.round = round
         }
         passage.recent += 1
         if let earlier = packet.earlierRecording, earlier.input != packet.input, earlier.frame >= firstFrame {
@@ -82,7 +87,8 @@ struct PlaceWatch {
             passage.shortest = min(passage.shortest, earlier.delay)
             passage.total += earlier.delay
             if earlier.delay > passage.longest {
-                (passage.longest, passage.longestFrame) = (earlier.delay, packet.frame)
+                passage.longest = earlier.delay
+                passage.longestFrame = packet.frame
             }
         }
         flows[flow] = passage

@@ -60,7 +60,9 @@ struct QuorumWatch {
         // Node 0 is the quorum device.
         if node == 0, votes > 0 { deviceVotes = votes }
         guard node == UInt64(carried.sender) else { return }
-        let (quorate, deviceRegistered, deviceVote): (UInt64, UInt64, UInt64) = (1, 16, 64)
+        let quorate: UInt64 = 1
+        let deviceRegistered: UInt64 = 16
+        let deviceVote: UInt64 = 64
         let state = State(
             isQuorate: flags & quorate != 0,
             votes: votes,
@@ -71,7 +73,8 @@ struct QuorumWatch {
     }
 
     private mutating func processVersion(_ carried: CarriedMessage, _ packet: Dissection) {
-        let (tree, nodes) = (packet.tree, carried.contentNodes)
+        let tree = packet.tree
+        let nodes = carried.contentNodes
         // Reason 0 is the synchronisation of a new ring. During a reload the values differ for a moment.
         guard tree.number("reason", in: nodes) == 0,
             tree.text("value", in: nodes) == Array("totem.config_version".utf8),

@@ -87,14 +87,21 @@ struct RotationWatch {
         return lastResend.flatMap { $0.frame > pass.frame ? $0 : nil }
     }
 
-    mutating func processHoldCancel(at now: Moment) { (lastHoldCancel, wakeUp) = (now, wakeUp ?? now) }
+    mutating func processHoldCancel(at now: Moment) {
+        lastHoldCancel = now
+        wakeUp = wakeUp ?? now
+    }
 
     mutating func processMergeDetect(_ packet: Dissection) {
         if packet.ring == start?.ring, packet.facts.repetition == nil { mergeDetects += 1 }
     }
 
     /// After a leave, this vantage point may see no token for a long time.
-    mutating func processLeave() { (lastPass, start, joins) = (nil, nil, nil) }
+    mutating func processLeave() {
+        lastPass = nil
+        start = nil
+        joins = nil
+    }
 
     mutating func processJoin(at now: Moment) {
         hasGathered = true
@@ -103,7 +110,8 @@ struct RotationWatch {
 
     mutating func processToken(_ packet: Dissection, from sender: UInt32) {
         guard let ring = packet.ring else { return }
-        let (now, facts) = (Moment(packet), packet.facts)
+        let now = Moment(packet)
+        let facts = packet.facts
         if facts.repetition != nil {
             // A hold cancel makes the representative send its token again, whether or not it still has it.
             let isCalledFor = sender == ring.representative && now.time - lastHoldCancel.time < Self.slow
@@ -128,7 +136,10 @@ struct RotationWatch {
         {
             idleTimeouts.append(Timeout(representative: start.ring.representative, from: lastPass, to: now))
         }
-        (lastPass, joins, lastHop, mergeDetects) = (now, nil, facts.tokenSequence, 0)
+        lastPass = now
+        joins = nil
+        lastHop = facts.tokenSequence
+        mergeDetects = 0
         processHop(packet, in: ring)
         processRequests(facts, at: now)
         if let start, start.ring == ring {

@@ -22,7 +22,10 @@ struct TokenWatch {
         mutating func add(_ duration: Int64, from first: Moment, to last: Moment) {
             count += 1
             total &+= duration
-            if duration > longest { (longest, longestFrames) = (duration, (first.frame, last.frame)) }
+            if duration > longest {
+                longest = duration
+                longestFrames = (first.frame, last.frame)
+            }
         }
     }
 

@@ -51,7 +51,10 @@ struct TrafficWatch {
 
         /// Returns whether there have been enough.
         mutating func process(_ length: Int, at now: Moment) -> Bool {
-            if now.time - since > within { (since, bits) = (now.time, 0) }
+            if now.time - since > within {
+                since = now.time
+                bits = 0
+            }
             bits |= 1 << UInt64(length / 16 % 61)
             guard bits.nonzeroBitCount >= enough else { return false }
             bits = 0
@@ -192,9 +195,8 @@ struct TrafficWatch {
         }
         var packets = Period(now)
         packets.count = 0
-        let (sender, receiver) = (
-            index(of: route.source), route.destination.isForMany ? nil : index(of: route.destination)
-        )
+        let sender = index(of: route.source)
+        let receiver = route.destination.isForMany ? nil : index(of: route.destination)
         flows.append(Flow(sender: sender, receiver: receiver, packets: packets))
         routes[route] = flows.count - 1
         return flows.count - 1
@@ -205,7 +207,8 @@ struct TrafficWatch {
         let now = Moment(packet)
         guard let flow = flow(route, at: now) else { return false }
         flows[flow].packets.extend(to: now)
-        let (index, length) = (flows[flow].sender, packet.content.length)
+        let index = flows[flow].sender
+        let length = packet.content.length
         noteReturn(of: index, at: now)
         noteProfile(of: index, packet, kind, receiver: flows[flow].receiver)
         let mayBePing =
@@ -264,7 +267,9 @@ struct TrafficWatch {
         }
         if route.source == route.destination {
             if !Self.isFromOwnSocket(packet.content) {
-                (senders[index].lastOwnToken, senders[index].hasSettled, senders[index].run) = (now.time, true, nil)
+                senders[index].lastOwnToken = now.time
+                senders[index].hasSettled = true
+                senders[index].run = nil
             }
         } else if kind == .unreadable, flows[flow].receiver == nil || Self.isFromOwnSocket(packet.content) {
             noteBeacon(length, of: index, at: now)
@@ -288,7 +293,10 @@ struct TrafficWatch {
     }
 
     private mutating func noteReturn(of index: Int, at now: Moment) {
-        defer { (senders[index].last, senders[index].pings) = (now, nil) }
+        defer {
+            senders[index].last = now
+            senders[index].pings = nil
+        }
         let last = senders[index].last
         if let last {
             let length = now.time - last.time
@@ -327,7 +335,8 @@ struct TrafficWatch {
     }
 
     private mutating func noteProfile(of index: Int, _ packet: Dissection, _ kind: PacketKind, receiver: Int?) {
-        let (now, content) = (Moment(packet), packet.content)
+        let now = Moment(packet)
+        let content = packet.content
         var protection = kind == .unreadable ? Protection.unreadable : .none
         if kind != .unreadable, let envelope = packet.envelope, envelope.scheme.needsKey {
             protection = .opened(envelope.scheme, key: envelope.keyName)
@@ -335,8 +344,8 @@ struct TrafficWatch {
         // The answer to a probe of the path MTU is shorter than a ping, by one block of the cipher. With SHA-1 or MD5
         // no ping is so short.
         let known = senders[index].profile?.shortest
-        let isProbeAnswer =
-            kind == .unreadable && (content.length == 48 || content.length == 52 || (content.length == 64 && known == 80))
+        let hasProbeAnswerLength = content.length == 48 || content.length == 52 || (content.length == 64 && known == 80)
+        let isProbeAnswer = kind == .unreadable && hasProbeAnswerLength
         let fresh = Profile(
             protection: protection,
             dialect: packet.dialect,
@@ -395,7 +404,11 @@ struct TrafficWatch {
     /// Over knet, tokens are mixed with messages. But the shortest token is three blocks longer than a ping, and a
     /// retransmit list that is never served lets it grow block by block.
     private mutating func noteGrowth(_ length: Int, after ping: Int, of flow: Int, at now: Moment) {
-        guard length - 48 != ping else { return (flows[flow].growingToken, flows[flow].tokenRun) = (length, nil) }
+        guard length - 48 != ping else {
+            flows[flow].growingToken = length
+            flows[flow].tokenRun = nil
+            return
+        }
         if length - 16 > ping { flows[flow].lastMessage = now.time }
         let known = flows[flow].growingToken
         guard known > 0, length == known || length == known + 16 || length == known + 32 else { return }
@@ -438,13 +451,13 @@ struct TrafficWatch {
         } else {
             senders[index].gatherings.append(joins)
         }
-        (lastGathering, senders[index].hasSettled) = (joins.last.time, false)
+        lastGathering = joins.last.time
+        senders[index].hasSettled = false
     }
 
     private mutating func noteSize(_ length: Int, of index: Int, at now: Moment) {
-        let (isQuick, isSlow) = (
-            senders[index].sizes.process(length, at: now), senders[index].slowSizes.process(length, at: now)
-        )
+        let isQuick = senders[index].sizes.process(length, at: now)
+        let isSlow = senders[index].slowSizes.process(length, at: now)
         guard isQuick || isSlow else { return }
         senders[index].bursts.note(now, pause: DaemonTime.reaction)
         senders[index].hasSettled = true

@@ -29,11 +29,17 @@ struct UnreadableTokenWatch {
 
     /// A hold cancel is two cipher blocks shorter than a token.
     mutating func processMessage(length: Int, at now: Moment) {
-        if call == nil, length == shortest - 32 { (call, tokensSinceCall) = (now, 0) }
+        if call == nil, length == shortest - 32 {
+            call = now
+            tokensSinceCall = 0
+        }
     }
 
     mutating func processToken(_ route: TrafficWatch.Route, length: Int, at now: Moment) {
-        defer { (last, shortest) = ((route, length), min(shortest, length)) }
+        defer {
+            last = (route, length)
+            shortest = min(shortest, length)
+        }
         guard let last else { return }
         // Each entry of the retransmit list has 34 bytes. A commit token is longer than a token with four of them.
         if last.length == shortest, length > shortest, length - shortest <= 144 { requests.append((route.source, now)) }

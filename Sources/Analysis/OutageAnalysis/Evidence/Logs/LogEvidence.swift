@@ -22,7 +22,10 @@ struct LogEvidence {
         _ timeouts: Timeouts
     ) {
         self.timeouts = timeouts
-        (self.log, self.configured, self.roster, self.wording) = (log, configured, roster, wording)
+        self.log = log
+        self.configured = configured
+        self.roster = roster
+        self.wording = wording
     }
 
     mutating func add(to evidence: inout Evidence) {

@@ -46,7 +46,8 @@ struct LoggedOutsiders {
             evidence.observations.append(apart)
         }
         for state in rejecting {
-            let (first, last) = (state.rejections[0], state.rejections[state.rejections.count - 1])
+            let first = state.rejections[0]
+            let last = state.rejections[state.rejections.count - 1]
             let senders: [Host] = sender.flatMap { IPAddress($0) }.map { [roster[$0]] } ?? []
             // A node that has met no peer, and rejects several hosts, is the one that differs.
             let isOddOne =

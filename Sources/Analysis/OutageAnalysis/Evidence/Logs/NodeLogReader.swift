@@ -16,7 +16,9 @@ struct NodeLogReader {
 
     init(_ log: ClusterLog, _ roster: Roster, _ wording: Wording, _ timeouts: Timeouts) {
         self.timeouts = timeouts
-        (self.roster, self.wording, quotes) = (roster, wording, LogQuotes(roster: roster, wording: wording))
+        self.roster = roster
+        self.wording = wording
+        quotes = LogQuotes(roster: roster, wording: wording)
         tokenLosses = log.events.filter { $0.kind == .tokenLost }.map { Moment(time: $0.time) }
         hasLinks = log.events.contains(where: Self.isAboutLink)
         hasAllLogs = Set(log.events.map { roster[$0] }).isSuperset(of: roster.members)
@@ -44,7 +46,8 @@ struct NodeLogReader {
         _ state: inout NodeLogState,
         _ evidence: inout Evidence
     ) {
-        let (host, now) = (state.host, Moment(time: event.time))
+        let host = state.host
+        let now = Moment(time: event.time)
         func note(
             _ sign: Sign,
             about hosts: [Host]? = nil,
@@ -77,9 +80,14 @@ struct NodeLogReader {
             note(state.isRunning == true ? .restarted : .appeared, after: DaemonTime.start)
             stop(&state, at: now, &evidence)
             if state.met.count > 1 { state.former = (state.settings, state.met.subtracting([host])) }
-            (state.isRunning, state.started, state.members, state.met, state.settings) = (true, event, [], [], [:])
+            state.isRunning = true
+            state.started = event
+            state.members = []
+            state.met = []
+            state.settings = [:]
             if let major = version?.first(where: \.isNumber) { state.settings[.version] = String(major) }
-            (state.listed, state.rejections) = ([], [])
+            state.listed = []
+            state.rejections = []
         case .stopping:
             if state.isRunning != false { note(.saidGoodbye, after: DaemonTime.stop) }
             stop(&state, at: now, &evidence)
@@ -120,7 +128,8 @@ struct NodeLogReader {
             state.members = Set(nodes.map(Host.node))
             state.met.formUnion(nodes.map(Host.node))
             if let last = state.views.indices.last {
-                (state.views[last].members, state.views[last].isBrief) = (sorted.map(Host.node), false)
+                state.views[last].members = sorted.map(Host.node)
+                state.views[last].isBrief = false
             }
         case .quorum(let isQuorate):
             if !isQuorate, state.isRunning != false, state.isQuorate || state.started == nil {
@@ -220,8 +229,10 @@ struct NodeLogReader {
         guard case .membership(let representative, let sequence, let joinedIDs, let leftIDs) = event.kind else {
             return
         }
-        let (host, now) = (state.host, Moment(time: event.time))
-        let (joined, left) = (joinedIDs.map(Host.node), leftIDs.map(Host.node))
+        let host = state.host
+        let now = Moment(time: event.time)
+        let joined = joinedIDs.map(Host.node)
+        let left = leftIDs.map(Host.node)
         var failed = state.tokenLost == nil ? [] : left
         for next in following.prefix(4) where !left.isEmpty {
             if case .membership = next.kind { break }
@@ -324,7 +335,9 @@ struct NodeLogReader {
         state.warnings = 0
         // A complete ring is no sign that the node ran while others missed it.
         if !members.isSuperset(of: roster.members) { state.activity.append(now) }
-        (state.members, state.tokenLost, state.isRunning) = (members, nil, state.isRunning ?? true)
+        state.members = members
+        state.tokenLost = nil
+        state.isRunning = state.isRunning ?? true
     }
 
     private func processLink(
@@ -344,7 +357,9 @@ struct NodeLogReader {
             // One working link ends the loss of the peer.
             for (other, var open) in state.openLinks[peer] ?? [:] where open.link == nil {
                 evidence.breaks.append(open.ended(at: now))
-                (open.link, open.onset, open.lastContact) = (Int(other), now, nil)
+                open.link = Int(other)
+                open.onset = now
+                open.lastContact = nil
                 state.openLinks[peer]?[other] = open
             }
         } else if state.openLinks[peer]?[link] == nil, state.isRunning != false {
@@ -404,15 +419,21 @@ struct NodeLogReader {
     private func stop(_ state: inout NodeLogState, at now: Moment, isEnd: Bool = false, _ evidence: inout Evidence) {
         for var open in Array(state.open.values) + state.openLinks.values.flatMap(\.values)
         where open.isFault(at: now, timeouts) {
-            (open.until, open.isOpen) = (now, isEnd)
+            open.until = now
+            open.isOpen = isEnd
             evidence.breaks.append(open)
         }
         for ring in state.faultyRings.keys { closeRing(ring, at: now, &state, &evidence) }
         closeDevice(at: now, &state, &evidence)
         evidence.observations += state.lateTokens
-        (state.open, state.openLinks, state.lateTokens) = ([:], [:], [])
+        state.open = [:]
+        state.openLinks = [:]
+        state.lateTokens = []
         if !isEnd {
-            (state.isRunning, state.isQuorate, state.hasLostQuorum, state.tokenLost) = (false, false, false, nil)
+            state.isRunning = false
+            state.isQuorate = false
+            state.hasLostQuorum = false
+            state.tokenLost = nil
         }
     }
 
@@ -481,7 +502,8 @@ extension Break {
 
     fileprivate func ended(at moment: Moment) -> Break {
         var ended = self
-        (ended.until, ended.isOpen) = (moment, false)
+        ended.until = moment
+        ended.isOpen = false
         return ended
     }
 }
