@@ -8,13 +8,13 @@ import WireFormat
 /// A silence counts only where the vantage point would have seen an answer: the host was pinged, an ICMP error
 /// concerned it, or the ring was gathering, when every member sends to every other.
 struct PresenceEvidence {
-    private let analysis: CaptureAnalysis
-    private let roster: Roster
+    let analysis: CaptureAnalysis
+    let roster: Roster
     private let wording: Wording
-    private let timeouts: Timeouts
-    private let end: Moment
-    private let gaps: [IPAddress: [TrafficWatch.Gap]]
-    private let icmpErrors: [IPAddress: [(key: NetworkWatch.ICMPError, value: Bounded<Period>)]]
+    let timeouts: Timeouts
+    let end: Moment
+    let gaps: [IPAddress: [TrafficWatch.Gap]]
+    let icmpErrors: [IPAddress: [(key: NetworkWatch.ICMPError, value: Bounded<Period>)]]
     private let gatherings: GatheringEvidence
     private let redundancy: RedundantRingEvidence
     private let stalls: [(from: Moment, to: Moment)]
@@ -28,7 +28,7 @@ struct PresenceEvidence {
     static let silentPings = 3
     private static let silence = 1400 * Span.millisecond
 
-    private static func isBreak(_ pings: Period) -> Bool { pings.count >= silentPings && pings.duration >= silence }
+    static func isBreak(_ pings: Period) -> Bool { pings.count >= silentPings && pings.duration >= silence }
 
     init(_ analysis: CaptureAnalysis, _ roster: Roster, _ wording: Wording, _ timeouts: Timeouts) {
         self.analysis = analysis
@@ -77,7 +77,7 @@ struct PresenceEvidence {
 
     // MARK: Silence
 
-    private func errors(_ failure: ICMPMessage.Failure, about address: IPAddress, _ from: Int64, _ until: Int64)
+    func errors(_ failure: ICMPMessage.Failure, about address: IPAddress, _ from: Int64, _ until: Int64)
         -> [Period]
     {
         // An error for a port that the host is not configured to use is no evidence about its daemon.
@@ -397,7 +397,7 @@ struct PresenceEvidence {
 
     /// Whether the address was silent at `time` for long enough to make a break. A shorter gap may lie between two of
     /// its own pings.
-    private func isGone(_ address: IPAddress, at time: Int64) -> Bool {
+    func isGone(_ address: IPAddress, at time: Int64) -> Bool {
         gap(of: address, from: time, until: time)?.pings.map(Self.isBreak) ?? false
     }
 
@@ -411,159 +411,11 @@ struct PresenceEvidence {
         }.first
     }
 
-    /// A ring's sequence number grows by 4 with each ring, and by 1 when corosync starts (totemsrp.c:5132@cs3).
-    private func comeback(_ gap: TrafficWatch.Gap, _ sender: TrafficWatch.Sender, hasOutlasted: Bool) -> (Sign, String)?
-    {
-        guard gap.after != nil else { return nil }
-        let former = analysis.membership.formerSequence
-        let known =
-            gap.ringBefore
-            ?? analysis.membership.first.flatMap { first in
-                roster[sender.address].node.map(first.members.contains) == true ? first.id.sequence : nil
-            } ?? (gap.before == nil && hasOutlasted && gap.ringAfter == former ? former : nil)
-        guard let before = known, let after = gap.ringAfter else {
-            return hasOutlasted && isBackWithoutStart(gap, sender)
-                ? (.resumed, "came back without the first join of a start") : nil
-        }
-        if after == before { return hasOutlasted ? (.resumed, "came back still in its old ring") : nil }
-        // The other nodes adopt the ring number of a node that has just started.
-        if after > before, (after - before) % 4 != 0, hasAnotherStarted(than: sender.address, in: gap) { return nil }
-        if after < before || (after - before) % 4 != 0 {
-            return (.restarted, "came back with the ring number of a fresh start")
-        }
-        let countsStarts = sender.profile?.dialect == .corosync3 || sender.profile?.dialect == .corosync2
-        return countsStarts ? (.ranOn, "came back from a ring of its own") : nil
-    }
-
-    private func hasAnotherStarted(than address: IPAddress, in gap: TrafficWatch.Gap) -> Bool {
-        let from = (gap.before?.time ?? 0) - Threshold.inheritedRingNumber
-        let until = gap.after?.time ?? 0
-        guard errors(.portUnreachable, about: address, gap.before?.time ?? 0, until).isEmpty else { return false }
-        let starts = analysis.membership.starts.all.from(from, by: \.moment.time).prefix { $0.moment.time < until }
-        // Over knet, the first joins of a start are never sent. But the next ring shows who is new.
-        let next = analysis.membership.changes.all.from(until, by: \.moment.time).first
-        let newcomers = next.map { $0.departures.isEmpty ? $0.joined.map(Host.node) : [] } ?? []
-        return starts.contains { Host.node($0.node) != roster[address] }
-            || !newcomers.isEmpty && !newcomers.contains(roster[address])
-            || icmpErrors.keys.contains {
-                roster[$0] != roster[address] && !errors(.portUnreachable, about: $0, from, until).isEmpty
-            }
-    }
-
-    /// The first join of a start is sure to be captured only on the node itself, and over knet it is never sent.
-    private func isBackWithoutStart(_ gap: TrafficWatch.Gap, _ sender: TrafficWatch.Sender) -> Bool {
-        let host = roster[sender.address]
-        guard let after = gap.after, gap.ringAfter != nil, roster.recorders.contains(host), !analysis.usesKnet else {
-            return false
-        }
-        return !analysis.membership.starts.all.from(after.time - DaemonTime.reaction, by: \.moment.time).prefix {
-            $0.moment.time < after.time + DaemonTime.reaction
-        }
-        .contains { $0.node == host.node }
-    }
-
     private func reconfiguration(around moment: Moment) -> Moment? {
         analysis.traffic.senders.lazy.compactMap {
             $0.bursts.all.overlapping(moment.time - Threshold.leaveToRing, moment.time + Threshold.leaveToRing)
                 .first?.first
         }.first
-    }
-
-    // MARK: Hosts that are heard
-
-    private func addUnansweredPings(to evidence: inout Evidence) {
-        let links = analysis.usableLinks(roster)
-        let silences = links.mapValues { $0.silences.filter { Self.isBreak($0.pings) } }
-        func isUnanswered(_ route: TrafficWatch.Route, at time: Int64) -> Bool {
-            silences[route]?.from(time) { $0.end?.time ?? .max }.first.map { $0.pings.first.time <= time } ?? false
-        }
-        let byHosts = Dictionary(grouping: links.keys) { [roster[$0.source], roster[$0.destination]] }
-        for (route, list) in silences.sorted(by: {
-            ($0.key.source, $0.key.destination) < ($1.key.source, $1.key.destination)
-        }) {
-            let asker = roster[route.source]
-            let target = roster[route.destination]
-            let reverse = TrafficWatch.Route(source: route.destination, destination: route.source)
-            for (pings, answer) in list {
-                let middle = pings.first.time + pings.duration / 2
-                let late = pings.last.time - min(Threshold.lastPings, pings.duration / 4)
-                // A target that sent nothing at all is reported by `PresenceEvidence` already.
-                if isGone(route.destination, at: middle), answer != nil || isGone(route.destination, at: late) {
-                    continue
-                }
-                // knet sends data only over links that are up. So these pings were guessed wrongly.
-                let carrying = [route, reverse].count {
-                    analysis.traffic.routes[$0].map { analysis.traffic.flows[$0].lastData > late } ?? false
-                }
-                if answer == nil, links[route]?.number == nil,
-                    carrying >= (pings.duration >= Threshold.staleLink ? 1 : 2)
-                {
-                    continue
-                }
-                let isTotal = (byHosts[[asker, target]] ?? []).allSatisfy { $0 == route || isUnanswered($0, at: late) }
-                // A restart can be so short that it shows on one link only.
-                if !isTotal, let answer,
-                    !errors(.portUnreachable, about: route.destination, pings.first.time, answer.time).isEmpty
-                {
-                    continue
-                }
-                // The pings of a node's downtime are explained. Those that go unanswered after its start are another
-                // fault.
-                let restart = [route.source, route.destination].compactMap { address in
-                    gaps[address]?.from(pings.first.time - HostTime.icmpInterval) { $0.after?.time ?? .max }.prefix(16)
-                        .last {
-                            gap in
-                            guard let after = gap.after, after.time < pings.last.time - timeouts.linksUp else {
-                                return false
-                            }
-                            return !errors(.portUnreachable, about: address, gap.before?.time ?? 0, after.time).isEmpty
-                        }?.after
-                }.max { $0.time < $1.time }
-                let hasWorked = restart == nil && links[route]?.firstPong.map { $0.time < pings.first.time } ?? false
-                evidence.breaks.append(
-                    Break(
-                        asker: asker,
-                        target: target,
-                        manner: isUnanswered(reverse, at: late) || links[reverse] == nil ? .mutual : .oneWay,
-                        link: isTotal ? nil : roster.link(of: route.destination),
-                        lastContact: hasWorked ? pings.first : nil,
-                        onset: restart.map { Moment(time: $0.time + Threshold.firstPings, frame: $0.frame) }
-                            ?? pings.first,
-                        until: answer ?? end,
-                        isOpen: answer == nil
-                    )
-                )
-            }
-        }
-    }
-
-    private func addRejections(to evidence: inout Evidence) {
-        for (icmpError, periods) in icmpErrors.values.joined() {
-            let path = "from \(icmpError.source) to \(icmpError.destination):\(icmpError.port)"
-            let hosts = [roster[icmpError.destination]]
-            let route = TrafficWatch.Route(source: icmpError.source, destination: icmpError.destination)
-            let lastSent =
-                analysis.traffic.routes[route].map { analysis.traffic.flows[$0].packets.last.time } ?? end.time
-            for period in periods.all {
-                if icmpError.failure == .prohibited {
-                    let text = "\(icmpError.reporter) rejected packets \(path) as administratively prohibited"
-                    // The firewall rule is assumed to persist until a packet passes. A sender that has dropped the host
-                    // triggers no more errors.
-                    let until = lastSent - period.last.time < Threshold.lastRejection ? end : period.last
-                    evidence.observations.append(
-                        Observation(.rejectedByFirewall, hosts, from: period.first, until: until, text)
-                    )
-                } else if icmpError.failure == .tooBig, !analysis.usesKnet {
-                    // knet discovers the path MTU automatically, and triggers such errors on purpose.
-                    let text =
-                        "packets \(path) are too big"
-                        + (analysis.network.pathMTUs[icmpError].map { " for an MTU of \($0)" } ?? "")
-                    evidence.observations.append(
-                        Observation(.tooBig, hosts, from: period.first, until: period.last, text)
-                    )
-                }
-            }
-        }
     }
 }
 
@@ -594,16 +446,6 @@ private enum Threshold {
     static let briefMembership = 5 * Span.second
     /// A running node would have answered packets that kept arriving for this long.
     static let ignoredPackets = 2 * Span.second
-    /// A start this long before a silence can still have set the ring number that ends it.
-    static let inheritedRingNumber = 20 * Span.second
     /// The burst of a new ring is this close to the last packet of a node that leaves.
     static let leaveToRing = 1500 * Span.millisecond
-    /// The state of a break is judged this long before its last ping, which may have crossed the repair.
-    static let lastPings = Span.second
-    /// knet has stopped sending data over a link whose pings went unanswered for this long.
-    static let staleLink = 8 * Span.second
-    /// A daemon that has started answers pings after this time.
-    static let firstPings = 1500 * Span.millisecond
-    /// The ICMP rate limit can suppress the errors for packets within this time.
-    static let lastRejection = 1500 * Span.millisecond
 }
