@@ -1,13 +1,16 @@
 import CBuild
 
-/// What `ringbridge --version` prints.
+/// The output of `ringbridge --version`.
 enum Version {
-    /// The next release, or the one that this is.
-    static let number = "0.1.0"
+    /// The latest release. scripts/version reads this line.
+    static let number = "0.2.0"
 
-    /// `0.1.0 (9a8a715...)`; `+` behind the commit says that files had been changed since.
+    /// The number and the commit, as in `0.2.0 (1a2b3c4d5e6f)`; `+` after the commit marks uncommitted changes.
+    ///
+    /// The driver runs a node's installed program only if this text matches, so it must differ between commits.
     static var text: String {
-        let commit = String(cString: build_commit())
+        let archived = String(String(cString: archived_commit()).prefix(12))
+        let commit = archived.isEmpty ? String(cString: build_commit()) : archived
         return commit.isEmpty ? number : "\(number) (\(commit))"
     }
 }
