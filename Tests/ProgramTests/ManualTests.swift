@@ -32,7 +32,7 @@ import Testing
 
     init() throws {
         folder = try TemporaryFolder()
-        let configuration = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(path: "../../docs/configuration.md")
+        let configuration = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appending(path: "../../docs/reference/configuration.md")
         let result = try run([BuiltProgram.path, "manual", folder.path, "--configuration", configuration.path])
         try #require(result.status == 0, "\(result.output)")
     }
@@ -78,6 +78,13 @@ import Testing
             )
         )
         #expect(text.contains(".Sh FILES\n.Bl -tag -width Ds\n.It Pa \"\\&/run/ringbridge/*.sock\"\n"))
+    }
+
+    @Test(arguments: ["upgrade", "analyze", "decode", "check", "convert", "status", "compat", "run", "relay", "record"])
+    func mainCommandsHaveExamplesAndNameAnInstalledPage(command: String) throws {
+        let text = try page("man1/ringbridge-\(command).1")
+        #expect(text.contains(".Sh EXAMPLES\n.Bd -literal"))
+        #expect(text.contains(".Pa /usr/share/doc/ringbridge/docs/"))
     }
 
     @Test func configurationFilesHaveTheirKeys() throws {

@@ -14,15 +14,22 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// `ringbridge analyze`: what happened to a cluster, from its packets and logs.
+/// `ringbridge analyze`: diagnoses an outage from packets and logs.
 struct AnalyzeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "analyze",
-        abstract: "Diagnose a cluster's outage from captures and logs.",
+        abstract: "Diagnose a cluster outage from captures, logs or sosreports.",
         discussion: """
-            Reports each incident with its cause, the evidence, who was fenced and which services were down, worst first. Where the evidence cannot decide, it lists \
-            the possible causes and what to record next. Several captures are treated as one cluster, recorded on different hosts. See \
+            Reads packet captures, logs, or archives such as sosreport, supportconfig and crm_report, in any \
+            combination. Reports each incident, worst first, with its cause, the evidence, the fenced nodes and the \
+            services that were down. If the evidence is inconclusive, it lists the possible causes and what to capture \
+            next. Several captures are treated as one cluster, recorded on different hosts. See \
             \(Documentation.path("docs/analysis/outages.md")).
+
+            Examples:
+              ringbridge analyze sosreport-node1.tar.xz sosreport-node2.tar.xz
+              ringbridge analyze node1.pcap --log node2/messages --html outage.html
+              journalctl -o json --since yesterday | ringbridge analyze -
             """
     )
 
@@ -51,13 +58,13 @@ struct AnalyzeCommand: ParsableCommand {
     )
     var recordedOn: [String] = []
 
-    @OptionGroup(title: "List of log lines")
+    @OptionGroup(title: "Log timeline")
     var timeline: TimelineOptions
 
     @Flag(name: .customLong("explain"), help: "Print the signs and rules behind each finding.")
     var explains = false
 
-    @Flag(name: .customLong("local-time"), help: "Give times in the local time zone instead of UTC.")
+    @Flag(name: .customLong("local-time"), help: "Show times in the local time zone instead of UTC.")
     var usesLocalTime = false
 
     @Flag(name: .customLong("mask-addresses"), help: "Replace IP addresses and leave out the content of messages, for a public ticket.")
@@ -79,7 +86,7 @@ struct AnalyzeCommand: ParsableCommand {
     }
 
     func run() throws {
-        // The input comes from other people. A live capture drops its own capabilities once it is open.
+        // The input is untrusted. A live capture drops its own capabilities once it is open.
         let needed: Privileges = input.interfaces.isEmpty ? .files : [.files, .frames, .network]
         if let warning = needed.keep() { StandardError.report("ringbridge: \(warning)") }
         let keys = try keys.load()
@@ -90,14 +97,17 @@ struct AnalyzeCommand: ParsableCommand {
         let cluster =
             try configuration.map { try Self.cluster(in: try ConfigurationFile.text(of: $0), file: $0) } ?? Self.commonCluster(in: log)
         let offsets = input.paths.count > 1 ? ClockAlignment.offsets(of: input.paths) : []
-        var opened = input.paths.isEmpty && input.interfaces.isEmpty ? nil : try input.open(offsets: offsets.map { $0 ?? 0 })
+        let hasOnlyLogs = input.paths.isEmpty && input.interfaces.isEmpty
+        var opened = hasOnlyLogs ? nil : try input.open(offsets: offsets.map { $0 ?? 0 })
         defer { opened?.finish() }
         var analysis = CaptureAnalysis(inputs: opened?.source.inputs ?? [], clockOffsets: offsets, keepsPackets: page != nil)
-        (analysis.cluster, analysis.recordedOn) = (cluster, recordedOn)
-        (analysis.usesLocalTime, analysis.hidesContent) = (usesLocalTime, masksAddresses)
+        analysis.cluster = cluster
+        analysis.recordedOn = recordedOn
+        analysis.usesLocalTime = usesLocalTime
+        analysis.hidesContent = masksAddresses
         analysis.explains = explains
         analysis.timelineFilter = try timeline.filter()
-        // What came before the damage in a capture is worth a report.
+        // If a capture is damaged, still report the packets before the damage.
         let failure = opened.flatMap { first in
             Self.dissect(first.source, keys: keys) { dissection, packet in
                 analysis.take(dissection, frame: packet)
@@ -116,19 +126,19 @@ struct AnalyzeCommand: ParsableCommand {
         }
         try timeline.check(against: analysis)
         if input.interfaces.isEmpty, input.paths.allSatisfy(Self.isRegularFile), var chapters = ChapterPackets(analysis) {
-            let again = try input.open(offsets: offsets.map { $0 ?? 0 })
-            _ = Self.dissect(again.source, keys: keys) { chapters.take($0, frame: $1) }
+            let reopened = try input.open(offsets: offsets.map { $0 ?? 0 })
+            _ = Self.dissect(reopened.source, keys: keys) { chapters.take($0, frame: $1) }
             analysis.chapterPackets = chapters
         }
         do { try write(analysis) } catch is StandardOutput.Closed { return }
         if let failure {
-            opened?.tellOtherFailures()
+            opened?.reportOtherFailures()
             throw failure
         }
     }
 
-    /// Returns the error that ended the reading, if one did.
-    private static func dissect(_ source: any PacketSource, keys: [SecurityKey], _ take: (Dissection, CapturedPacket) -> Void) -> (
+    /// Returns the error that stopped the reading, if any.
+    private static func dissect(_ source: any PacketSource, keys: [SecurityKey], _ handle: (Dissection, CapturedPacket) -> Void) -> (
         any Error
     )? {
         var dissector = PacketDissector(source: source, keys: keys)
@@ -137,7 +147,7 @@ struct AnalyzeCommand: ParsableCommand {
         do {
             while let packet = try source.next() {
                 dissector.dissect(packet, into: dissection)
-                take(dissection, packet)
+                handle(dissection, packet)
             }
         } catch {
             return error
@@ -160,7 +170,7 @@ struct AnalyzeCommand: ParsableCommand {
         if isJSON {
             text.append(try JSON.indented(analysis.reportWithSymptoms()))
         } else {
-            analysis.report().append(to: &text, listsAllLines: timeline.isAskedFor)
+            analysis.report().append(to: &text, listsAllLines: timeline.isRequested)
         }
         var output = StandardOutput()
         output.text.append(finished(text))
@@ -178,8 +188,8 @@ struct AnalyzeCommand: ParsableCommand {
         return texts.max { ($0.value.count, $0.key) < ($1.value.count, $1.key) }.flatMap { try? cluster(in: $0.key, file: "corosync.conf") }
     }
 
-    /// Reads a file of corosync 3 or 2. Its faults may be what is being looked for, so they are tolerated. Host names are not resolved,
-    /// since this is seldom a node of that cluster.
+    /// Reads a file of corosync 3 or 2. Errors in it are tolerated, since they may have caused the outage. Host names
+    /// are not resolved, since this is seldom a node of that cluster.
     private static func cluster(in text: String, file: String) throws -> ClusterDescription {
         var conf = try CorosyncConf(tolerating: text, file: file, generation: .corosync3, knownIDs: [:])
         if !conf.unread.isEmpty, let older = try? CorosyncConf(tolerating: text, file: file, generation: .corosync2, knownIDs: [:]),
@@ -192,14 +202,15 @@ struct AnalyzeCommand: ParsableCommand {
                 .init(id: $0.id, name: $0.pacemakerName, addresses: $0.addresses.map { IPAddress($0) }, votes: $0.votes)
             }
         )
-        (cluster.token, cluster.expectedVotes) = (conf.timers.token.nanoseconds, conf.configuredExpectedVotes)
+        cluster.token = conf.timers.token.nanoseconds
+        cluster.expectedVotes = conf.configuredExpectedVotes
         cluster.isTwoNode = conf.quorumOptions.twoNode
         cluster.survivesWithoutMajority = conf.quorumOptions.tieBreaker != nil || conf.quorumOptions.lastManStanding
         cluster.hasQuorumDevice = conf.entries["quorum.device.model"] != nil
         cluster.settings["port"] = "\(conf.port)"
         cluster.settings["timeouts"] = "\(conf.timers.token.nanoseconds / 1_000_000) ms"
         cluster.settings["nodelist"] = conf.nodes.map(\.id).sorted().map { "\($0)" }.joined(separator: " ")
-        // What secauth implies depends on the version.
+        // The cipher and hash that secauth implies depend on the version.
         let implied: String? = conf.entries["totem.secauth"] == nil ? "none" : nil
         cluster.settings["cipher"] = conf.entries["totem.crypto_cipher"]?.value ?? implied
         cluster.settings["hash"] = conf.entries["totem.crypto_hash"]?.value ?? implied

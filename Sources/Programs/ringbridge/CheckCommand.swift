@@ -5,15 +5,21 @@ import PacemakerPreflight
 import Preflight
 import Reporting
 
-/// `ringbridge check`: whether an upgrade can begin.
+/// `ringbridge check`: the preflight checks.
 struct CheckCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "check",
         abstract: "Run the preflight checks for a rolling upgrade.",
         discussion: """
-            Run it as root before the first node is upgraded: on a node, or with --config on the bridge's host. It changes nothing, and \
-            sends no packets without --network. Exit status: 0 the upgrade can begin, 1 a check failed, 2 a file or an argument cannot be \
-            used. See \(Documentation.path("docs/reference/preflight.md")).
+            Checks the two corosync.conf files and Pacemaker's configuration for an upgrade with the relay, or \
+            bridge.yaml for one with the bridge. Run it as root before the first node is upgraded: on a node, or with \
+            --config on the bridge's host. It changes nothing, and sends no packets without --network. Exit status: 0 \
+            the upgrade can begin, 1 a check failed, 2 a file or an argument cannot be used. See \
+            \(Documentation.path("docs/reference/preflight.md")).
+
+            Examples:
+              ringbridge check --old /etc/corosync/corosync.conf --new corosync3.conf
+              ringbridge check --config bridge.yaml --network
             """
     )
 
@@ -59,7 +65,7 @@ struct CheckCommand: ParsableCommand {
         var plan = try PreflightInput(old: old, new: new, pacemaker: cib, first: first)
         plan.pacemakerTarget = try target.read(for: cib)
         var report = plan.check()
-        // What the relay does not take is told by the checks already.
+        // If the relay rejects the files, the checks have already reported why.
         guard let settings = plan.relay else { return report }
         if network { report.results += NetworkSurvey.run(settings) }
         return report

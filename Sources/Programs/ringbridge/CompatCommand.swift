@@ -9,10 +9,15 @@ struct CompatCommand: ParsableCommand {
         commandName: "compat",
         abstract: "Test whether two builds of corosync can share a cluster.",
         discussion: """
-            Runs mixed clusters of the builds in namespaces, through upgrades and faults, and prints a matrix of the results and the \
-            differences on the wire. A build is an install prefix, a root directory such as /, or 'ours' for Ringbridge's own member. Needs \
-            root, iproute2 and nftables. Exit status: 0 every cell passed, is unsupported, or has its known result, 1 a cell has another \
-            result, 2 the arguments cannot be used or the laboratory failed. See \(Documentation.path("docs/reference/compat.md")).
+            Runs mixed clusters of the builds in namespaces, through upgrades and faults, and prints a matrix of the \
+            results and the differences on the wire. A build is an install prefix, a root directory such as /, or \
+            'ours' for Ringbridge's own member. Needs root, iproute2 and nftables. Exit status: 0 every cell passed, \
+            is unsupported, or has its known result, 1 a cell has another result, 2 the arguments cannot be used or \
+            the laboratory failed. See \(Documentation.path("docs/reference/compat.md")).
+
+            Examples:
+              ringbridge compat --old / --new /opt/new --output results
+              ringbridge compat form kill --old / --new ours
             """
     )
 
@@ -67,7 +72,9 @@ struct CompatCommand: ParsableCommand {
     var list = false
 
     func validate() throws {
-        guard list || (build.isEmpty ? old != nil && new != nil : old == nil && new == nil) else {
+        let hasOnlyPair = build.isEmpty && old != nil && new != nil
+        let hasOnlyNamedBuilds = !build.isEmpty && old == nil && new == nil
+        guard list || hasOnlyPair || hasOnlyNamedBuilds else {
             throw ValidationError("name the builds with either --old and --new, or --build")
         }
         guard !all || profile.isEmpty else { throw ValidationError("--all selects every profile; leave out --all or --profile") }
@@ -92,7 +99,8 @@ struct CompatCommand: ParsableCommand {
         matrix.selection.representative = representative
         matrix.selection.throughRelay = relay
         matrix.known = try expect.map { try KnownResults(contentsOf: $0) }
-        (matrix.repetitions, matrix.timeout) = (repetitions, timeout)
+        matrix.repetitions = repetitions
+        matrix.timeout = timeout
         if let jobs { matrix.jobs = jobs }
         let report = try matrix.run { StandardError.write($0 + "\n") }
         StandardError.write("written: \(directory)/index.html, results.json, junit.xml, matrix.txt, known.yaml\n\n")

@@ -5,14 +5,19 @@ import PacemakerPreflight
 import Preflight
 import Reporting
 
-/// `ringbridge convert`: a corosync.conf for corosync 3 from that of corosync 2.
+/// `ringbridge convert`: writes the corosync.conf of upgraded nodes.
 struct ConvertCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "convert",
-        abstract: "Convert the corosync.conf of a corosync 2 cluster for corosync 3.",
+        abstract: "Convert a corosync.conf from corosync 2 to 3, or from udpu to knet.",
         discussion: """
-            For a rolling upgrade. Writes the new file to standard output, and what changed, why, and what is left to do to standard \
-            error. It never overwrites its input. Run it once, and copy the result to every node. See \(Documentation.path("docs/reference/preflight.md")).
+            Prepares a rolling upgrade with the relay, from corosync 2 or from corosync 3 over udpu. Writes the new \
+            file to standard output, and the changes, their reasons and the remaining tasks to standard error. It \
+            never overwrites its input. Run it once, and copy the result to every node. See \
+            \(Documentation.path("docs/reference/preflight.md")).
+
+            Example:
+              ringbridge convert /etc/corosync/corosync.conf --output corosync3.conf
             """
     )
 
@@ -68,9 +73,9 @@ struct ConvertCommand: ParsableCommand {
     }
 
     private static func print(_ text: String) throws {
-        // Comments may hold anything; a file gets them as they are.
-        let isShown = isatty(STDOUT_FILENO) == 1
-        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { isShown ? String($0).visible : String($0) }
+        // Comments may contain control characters, which are escaped only for a terminal.
+        let isTerminal = isatty(STDOUT_FILENO) == 1
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { isTerminal ? String($0).visible : String($0) }
         Swift.print(lines.joined(separator: "\n"), terminator: "")
         guard fflush(nil) == 0 else {
             throw ConfigurationError(
@@ -82,7 +87,7 @@ struct ConvertCommand: ParsableCommand {
     }
 }
 
-/// What the commands before an upgrade know of Pacemaker.
+/// The source of Pacemaker's CIB for `convert`, `check` and `rehearse`.
 struct PacemakerOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
@@ -93,6 +98,6 @@ struct PacemakerOptions: ParsableArguments {
     )
     var cib: String?
 
-    /// What there is; nil when the operator names none and this host has none that may be read.
+    /// Returns nil if --cib is not given and this host has no readable CIB.
     func read() throws -> PacemakerCIB? { try PacemakerCIB.named(cib) }
 }

@@ -8,11 +8,18 @@ import TotemSecurity
 struct DecodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "decode",
-        abstract: "Decode cluster packets from capture files or a live interface.",
+        abstract: "Decode Totem, knet and cman packets from capture files or a live interface.",
         discussion: """
-            Reads pcap and pcapng files, plain or compressed, or captures live, and decodes every packet. It prints one line per packet; \
-            -V adds all fields, -x a hex dump, and -T and -e select machine-readable output. -Y filters, -z prints statistics. Options \
-            follow tshark's. `ringbridge fields` lists the names for -e and -Y. See \(Documentation.path("docs/analysis/decoding.md")).
+            Reads pcap and pcapng files, plain or compressed, or captures live, and decodes every packet. It prints \
+            one line per packet; -V adds all fields, -x a hex dump, and -T and -e select machine-readable output. -Y \
+            filters, -z prints statistics. Options follow tshark's. `ringbridge fields` lists the names for -e and -Y. \
+            See \(Documentation.path("docs/analysis/decoding.md")).
+
+            Examples:
+              ringbridge decode -V -c 12 cluster.pcap
+              ringbridge decode -i eth0 --key /etc/corosync/authkey
+              ringbridge decode cluster.pcap -Y cpg.procjoin
+              ringbridge decode cluster.pcap -q -z ring -z members
             """
     )
 
@@ -50,12 +57,12 @@ struct DecodeCommand: ParsableCommand {
             try decode(&input, &run)
             try run.end()
         } catch is StandardOutput.Closed {
-            // Whoever read it has seen enough.
+            // The reader has closed the pipe, as `head` does.
             return
         } catch {
-            // What was decoded before the error comes out before it is told.
+            // Print the packets that were decoded before reporting the error.
             try run.end()
-            input.tellOtherFailures()
+            input.reportOtherFailures()
             throw error
         }
     }
@@ -67,19 +74,19 @@ struct DecodeCommand: ParsableCommand {
     }
 
     private func decode(_ input: inout OpenedInput, _ run: inout DecodeRun) throws {
-        // Reading an option goes through its wrapper, too dear to do for every packet.
+        // Reading an option goes through its wrapper, which is too slow for every packet.
         let limit = limit
         let source = input.source
-        /// False when it was the last one that is wanted.
-        func take(_ packet: CapturedPacket) throws -> Bool {
-            try run.take(packet)
+        /// Returns false once the limit of -c is reached.
+        func handle(_ packet: CapturedPacket) throws -> Bool {
+            try run.process(packet)
             input.showProgress(frame: packet.frame)
             return packet.frame != limit
         }
         while true {
             switch try source.receive() {
-            case .packet(let packet): guard try take(packet), try source.receiveHeld(take) else { return }
-            // Nothing comes for a while: what came is shown now.
+            case .packet(let packet): guard try handle(packet), try source.receiveHeld(handle) else { return }
+            // Do not hold back buffered output while the input is idle.
             case .idle: try run.flush()
             case .end: return
             }
@@ -94,14 +101,14 @@ private struct DecodeRun {
     private var filter: DisplayFilter?
     private var renderer: (any PacketRenderer)?
     private var statistics: [any PacketStatistics]
-    /// Where packets are written that the filter admits.
+    /// The file of -w, for the packets that match the filter.
     private let file: String?
     private var writer: PacketFileWriter?
     private let source: any PacketSource
     private var output = StandardOutput()
 
     init(output: DecodeOutput, displayFilter: String?, source: any PacketSource, keys: [SecurityKey]) throws {
-        // Made only where names are looked up: that takes longer than reading a small file.
+        // Building the catalogue takes longer than decoding a small file, so do it only if a name is looked up.
         lazy var catalogue = FieldCatalogue()
         filter = try displayFilter.map { try DisplayFilter($0, catalogue: catalogue) }
         renderer = try output.makeRenderer(catalogue, captureFile: source.inputs.joined(separator: ", "))
@@ -120,7 +127,7 @@ private struct DecodeRun {
     }
 
     @inline(__always)
-    mutating func take(_ packet: CapturedPacket) throws {
+    mutating func process(_ packet: CapturedPacket) throws {
         let dissection = dissection
         dissector.dissect(packet, into: dissection)
         if filter?.admits(dissection) == false { return }
@@ -152,7 +159,7 @@ private struct DecodeRun {
     }
 }
 
-/// The file of `-w`: pcap, or pcapng where that is wanted or packets of several live interfaces are to keep their names.
+/// The file of `-w`: pcapng if its name ends in .pcapng or several interfaces are captured, and otherwise pcap.
 private enum PacketFileWriter {
     case pcap(CaptureWriter)
     case pcapng(PcapngWriter)

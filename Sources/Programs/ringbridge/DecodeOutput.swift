@@ -2,13 +2,13 @@ import ArgumentParser
 import Dissection
 import OutageAnalysis
 
-/// What `decode` writes: the options that are tshark's own.
+/// The output options of `decode`, which follow tshark's.
 struct DecodeOutput: ParsableArguments {
     enum Format: String, ExpressibleByArgument, CaseIterable {
         case text, fields, csv, json, ndjson, ek, pdml, sequence
     }
 
-    @Option(name: .customShort("T"), help: "text, fields, csv, json, ndjson, ek, pdml, or sequence: arrows between the nodes.")
+    @Option(name: .customShort("T"), help: "The output format; sequence draws arrows between the nodes.")
     var format = Format.text
 
     @Flag(name: .customShort("V"), help: "With -T text: show all fields of every packet.")
@@ -23,7 +23,10 @@ struct DecodeOutput: ParsableArguments {
     @Option(
         name: .customShort("E"),
         help: ArgumentHelp(
-            "For -T fields: header=y, separator=,|/t|/s, occurrence=f|l|a, aggregator=,|/s, quote=d|s|n, bom=y; repeatable.",
+            """
+            For -T fields: header=y, separator=,|/t|/s, occurrence=f|l|a, aggregator=,|/s, quote=d|s|n, bom=y; \
+            repeatable.
+            """,
             valueName: "key=value"
         )
     )
@@ -38,7 +41,10 @@ struct DecodeOutput: ParsableArguments {
     @Option(
         name: .customShort("t"),
         help:
-            "Timestamps: r since the first packet, a or u UTC time, ad or ud with the date, d or dd since the previous packet, e epoch."
+            """
+            Timestamps: r since the first packet, a or u UTC time, ad or ud with the date, d or dd since the previous \
+            packet, e epoch.
+            """
     )
     var times = TextRenderer.TimeColumn.relative
 
@@ -47,7 +53,7 @@ struct DecodeOutput: ParsableArguments {
 
     @Option(
         name: .customShort("w"),
-        help: ArgumentHelp("Write the packets to a capture file (pcap) instead of printing them.", valueName: "file"),
+        help: ArgumentHelp("Write the packets to a pcap or .pcapng file instead of printing them.", valueName: "file"),
         completion: .file()
     )
     var file: String?
@@ -74,7 +80,8 @@ struct DecodeOutput: ParsableArguments {
     var statistics: [StatisticsChoice] = []
 
     func validate() throws {
-        guard format == .text || !(showsFields || showsBytes || openedProtocols != nil) else {
+        let hasTextOptions = showsFields || showsBytes || openedProtocols != nil
+        guard format == .text || !hasTextOptions else {
             throw ValidationError("-V, -O and -x apply only to -T text; -T ndjson has all fields")
         }
         guard !isLocalTime || (format == .text && [.relative, .absolute, .absoluteWithDate].contains(times)) else {
@@ -91,7 +98,7 @@ struct DecodeOutput: ParsableArguments {
         _ = try options()
     }
 
-    /// What shows packets; nil when none are to be shown.
+    /// Returns nil if no packets are printed.
     func makeRenderer(_ catalogue: @autoclosure () -> FieldCatalogue, captureFile: String) throws -> (any PacketRenderer)? {
         if isQuiet || file != nil { return nil }
         switch format {
@@ -120,7 +127,7 @@ struct DecodeOutput: ParsableArguments {
         }
     }
 
-    /// What -E says.
+    /// Parses -E.
     private func options() throws -> FieldsRenderer.Options {
         var options = FieldsRenderer.Options()
         for option in fieldOptions {

@@ -6,8 +6,12 @@ import FoundationEssentials
 struct DemoCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
-        abstract: "Show an upgrade: a legacy cluster, a Totem ring and the bridge, as processes on this host.",
-        discussion: "Needs no root and no configuration, and takes less than a minute. Exit status: 0 every check passed, 1 a check failed."
+        abstract: "Demonstrate the relay and the bridge with small clusters on this host.",
+        discussion: """
+            Upgrades a node from corosync 2 to 3 through the relay, and a node from cman to corosync across the \
+            bridge. The nodes are Ringbridge's own members, on the loopback interface. Needs no root and no \
+            configuration, and takes less than a minute. Exit status: 0 every check passed, 1 a check failed.
+            """
     )
 
     @Option(
@@ -21,7 +25,7 @@ struct DemoCommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Show only the bridge from a legacy cluster to this ring: \(DemoRing.allCases.map(\.rawValue).joined(separator: ", ")).",
+            "Show only the bridge, from cman to this kind of ring.",
             valueName: "ring"
         )
     )

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Dissection
 
-/// `ringbridge dialects`: what can be decoded.
+/// `ringbridge dialects`: lists the protocols that the decoder knows.
 struct DialectsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dialects",

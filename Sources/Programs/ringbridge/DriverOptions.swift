@@ -9,7 +9,7 @@ struct PlanArgument: ParsableArguments {
     var directory: String
 }
 
-/// The checks that the administrator overrides. Given to `plan`, they hold for all runs.
+/// The checks that the administrator overrides. Given to `plan`, they apply to all runs.
 struct CheckOverrides: ParsableArguments {
     private static let acceptable = Check.acceptable.map(\.rawValue).joined(separator: ", ")
 
@@ -33,7 +33,7 @@ struct CheckOverrides: ParsableArguments {
     }
 }
 
-/// What `apply`, `rollback` and `finish` share.
+/// The options that `apply`, `rollback` and `finish` share.
 struct DriverOptions: ParsableArguments {
     private static let defaults = Driver.Options()
 
@@ -82,7 +82,7 @@ struct DriverOptions: ParsableArguments {
         return options
     }
 
-    /// Runs `body` as the plan's only driver, and exits with its outcome. `release` corrects the plan's.
+    /// Runs `body` as the plan's only driver, and exits with its outcome. `release` replaces the plan's release.
     func run(_ options: Driver.Options, node: String? = nil, release: String? = nil, _ body: (Driver) throws -> DriverOutcome) throws {
         try withPlan(node: node) { directory, rollout, display in
             try directory.acquire()

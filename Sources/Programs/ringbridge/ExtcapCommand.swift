@@ -5,16 +5,16 @@ import Glibc
 import Reporting
 import TotemSecurity
 
-/// `ringbridge extcap`: an interface of Wireshark that has a cluster's packets only.
+/// `ringbridge extcap`: capture interfaces for Wireshark that show only cluster packets.
 ///
-/// Wireshark starts every program of its extcap folder with options alone, and reads what it answers (extcap(4)).
+/// Wireshark runs each program in its extcap directory without a subcommand, and parses the output (extcap(4)).
 struct ExtcapCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "extcap",
         abstract: "Provide Wireshark with capture interfaces that show only cluster traffic.",
         discussion: """
-            Wireshark runs this command through a link to ringbridge in its extcap directory, which `tshark -G folders` shows. See \
-            \(Documentation.path("docs/analysis/wireshark.md")).
+            Wireshark runs this command through a link to ringbridge in its extcap directory, which `tshark -G \
+            folders` shows. See \(Documentation.path("docs/analysis/wireshark.md")).
             """
     )
 
@@ -48,10 +48,10 @@ struct ExtcapCommand: ParsableCommand {
     @OptionGroup(title: "Keys")
     var keys: KeyOptions
 
-    /// What the names of interfaces begin with, so that Wireshark tells them from its own.
+    /// Distinguishes our interfaces from Wireshark's own.
     private static let prefix = "ringbridge-"
 
-    /// `arguments` with the name of this command, where Wireshark gave them.
+    /// Prepends this command's name if `arguments` come from Wireshark.
     static func named(_ arguments: [String]) -> [String] {
         guard let first = arguments.first, first.hasPrefix("--extcap-") || first == "--capture" else { return arguments }
         return [configuration.commandName ?? ""] + arguments
@@ -64,9 +64,9 @@ struct ExtcapCommand: ParsableCommand {
             throw ValidationError("there is no interface \(interface); --extcap-interfaces lists the interfaces")
         }
         let device = String(interface.dropFirst(Self.prefix.count))
-        if listsLinkTypes { return try tellLinkType(of: device) }
+        if listsLinkTypes { return try printLinkType(of: device) }
         if listsOptions { return listOptions() }
-        // Wireshark also asks whether a filter is right, by a call without --capture. The capture says it.
+        // Wireshark validates a filter by a call without --capture. Accept it here: the capture reports any error.
         guard captures else { return }
         guard let output else { throw ValidationError("--fifo is missing: name the pipe to write the packets to") }
         try capture(device, to: output)
@@ -79,7 +79,7 @@ struct ExtcapCommand: ParsableCommand {
         }
     }
 
-    private func tellLinkType(of device: String) throws {
+    private func printLinkType(of device: String) throws {
         var options = LiveCapture.Options()
         options.isPromiscuous = false
         let capture = try LiveCapture(interface: device, options: options, stop: StopSignals())
@@ -87,7 +87,7 @@ struct ExtcapCommand: ParsableCommand {
         print("dlt {number=\(number)}{name=\(name)}{display=\(text)}")
     }
 
-    /// Number and name in libpcap, and what Wireshark shows (pcap-linktype(7)).
+    /// Number and name in libpcap, and the label in Wireshark (pcap-linktype(7)).
     private static func description(of linkType: LinkType) -> (number: Int32, name: String, text: String) {
         switch linkType {
         case .ethernet: (1, "EN10MB", "Ethernet")
@@ -121,23 +121,23 @@ struct ExtcapCommand: ParsableCommand {
         let dissection = Dissection()
         while let packet = try capture.next() {
             dissector.dissect(packet, into: dissection)
-            // A filter of one's own is taken at its word.
-            if filter?.isEmpty != false, dissection.isOfNoCluster { continue }
+            // With a filter from the user, keep every packet that it matches.
+            if filter?.isEmpty != false, dissection.isUnrelatedTraffic { continue }
             if try !writer.write(decrypted: dissection) { try writer.write(packet) }
         }
     }
 }
 
 extension Dissection {
-    /// Whether it is a whole datagram on a cluster's port that no cluster sent.
-    fileprivate var isOfNoCluster: Bool { content.kind == .datagram && dialect == nil && message.description == "unknown" }
+    /// Whether it is a whole datagram on a cluster's port, but of no cluster protocol.
+    fileprivate var isUnrelatedTraffic: Bool { content.kind == .datagram && dialect == nil && message.description == "unknown" }
 }
 
 extension CaptureWriter {
-    /// What corosync 2 puts in front of packets that are not encrypted (docs/protocol/totem-security.md#corosync-2).
+    /// corosync 2's header for unencrypted packets (docs/protocol/totem-security.md#corosync-2).
     private static let plainHeader: [UInt8] = [0xFE, 0xFE, 0, 0]
 
-    /// Writes what a key has opened, as the datagram that its sender would have sent without one. False where no key has.
+    /// Writes a decrypted packet as if it had been sent without encryption. Returns false if it was not decrypted.
     fileprivate func write(decrypted packet: Dissection) throws(CaptureError) -> Bool {
         guard let source = packet.content.sourceEndpoint, let destination = packet.content.destinationEndpoint,
             let run = packet.tree.runs.firstIndex(where: { $0.origin == .decrypted })

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Dissection
 
-/// `ringbridge fields`: every name that packets can be asked for.
+/// `ringbridge fields`: lists the field names for filters and output.
 struct FieldsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fields",

@@ -10,12 +10,16 @@ struct GatewayCommand: ParsableCommand {
         commandName: "gateway",
         abstract: "Carry CPG groups between two independent rings, on one network or across a WAN.",
         discussion: """
-            Joins each ring as a member without votes. Keeps each sender's order and causal order, but no total order, so it is not for \
-            Pacemaker, the DLM or pmxcfs. Exit status: 0 stopped, 1 an address or a file is unavailable, 2 the configuration or a ring is \
-            unsuitable, or another gateway carries the groups. See \(Documentation.path("docs/upgrade/gateway.md")).
+            Joins each ring as a member without votes. Keeps each sender's order and causal order, but no total order, \
+            so it is not for Pacemaker, the DLM or pmxcfs. Exit status: 0 stopped, 1 an address or a file is \
+            unavailable, 2 the configuration or a ring is unsuitable, or another gateway carries the groups. See \
+            \(Documentation.path("docs/upgrade/gateway.md")).
 
             Files:
               /etc/ringbridge/NAME.yaml  the configuration of the service ringbridge-gateway@NAME
+
+            Example:
+              ringbridge gateway --config /etc/ringbridge/site.yaml --check
             """
     )
 
@@ -30,7 +34,7 @@ struct GatewayCommand: ParsableCommand {
         do {
             try GatewayProcess.run(GatewaySettings(contentsOf: config))
         } catch  where error is SystemCallError || (error as? ConfigurationError)?.canPass == true {
-            // systemd restarts after this status: at boot, an address or the name service may not be there yet.
+            // systemd restarts after this status: at boot, an address or the name service may not be available yet.
             StandardError.report("ringbridge: \(error)")
             throw ExitCode(1)
         }

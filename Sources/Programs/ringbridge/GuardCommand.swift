@@ -2,16 +2,17 @@ import ArgumentParser
 import RelayProgram
 import Reporting
 
-/// `ringbridge guard`: no corosync without its relay.
+/// `ringbridge guard`: the relay's watchdog.
 struct GuardCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "guard",
-        abstract: "Replace a relay that has crashed or hangs, and fail the node if that does not work.",
+        abstract: "Watchdog for the relay: replace a relay that crashes or hangs, or else fail the node.",
         discussion: """
-            A node that is cut off could stay quorate and have healthy ones fenced. If no relay comes back in time, the guard therefore kills \
-            corosync. If SBD or a DLM lockspace is active, it also resets the host, so that the node cannot write after it counts as fenced. \
-            It reads the same files as the relay. Exit status: 0 it was stopped, 1 the system is temporarily out of resources, 2 a file \
-            cannot be used. See \(Documentation.path("docs/upgrade/relay.md")).
+            A node that is cut off could stay quorate and have healthy ones fenced. If no relay comes back in time, \
+            the guard therefore kills corosync. If SBD or a DLM lockspace is active, it also resets the host, so that \
+            the node cannot write after it counts as fenced. It reads the same files as the relay. Exit status: 0 it \
+            was stopped, 1 the system is temporarily out of resources, 2 a file cannot be used. See \
+            \(Documentation.path("docs/upgrade/relay.md")).
 
             Files:
               /etc/corosync/corosync-old.conf  the --old file of the systemd services
@@ -27,7 +28,10 @@ struct GuardCommand: ParsableCommand {
     var new: String
 
     @Flag(
-        help: "Never reset the host; only keep corosync from starting again. Stopping the cluster stack afterwards can then destroy data."
+        help: """
+            Never reset the host; only keep corosync from starting again. Stopping the cluster stack afterwards can \
+            then destroy data.
+            """
     )
     var noReset = false
 

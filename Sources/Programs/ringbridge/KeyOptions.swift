@@ -1,7 +1,7 @@
 import ArgumentParser
 import TotemSecurity
 
-/// The options that say with which keys encrypted packets are opened.
+/// The options that name the keys for decrypting packets.
 struct KeyOptions: ParsableArguments {
     @Option(
         name: .customLong("key"),
@@ -23,7 +23,7 @@ struct KeyOptions: ParsableArguments {
     )
     var clusterNames: [String] = []
 
-    /// All keys, in the order of the options, after what is odd about them was told on the standard error.
+    /// Returns all keys in the order of the options, and prints any warnings about them to standard error.
     func load() throws(SecurityKeyFile.Failure) -> [SecurityKey] {
         var keys: [SecurityKey] = []
         var warnings: [String] = []

@@ -4,12 +4,15 @@ import Configuration
 import Reporting
 import TotemWire
 
-/// The options that say which logs to read, and what their times mean.
+/// The options that select logs, and interpret their timestamps.
 struct LogOptions: ParsableArguments {
     @Option(
         name: .customLong("log"),
         help: ArgumentHelp(
-            "A log file, directory or archive, such as a sosreport; repeatable. NODE is the name or id of the node that wrote it.",
+            """
+            A log file, directory or archive, such as a sosreport; repeatable. NODE is the name or id of the node that \
+            wrote it.
+            """,
             valueName: "[node=]path"
         ),
         completion: .file()
@@ -74,7 +77,9 @@ struct LogOptions: ParsableArguments {
         if let year, !LogReader.years.contains(year) {
             throw ValidationError("--log-year \(year): give a year from \(LogReader.years.lowerBound) to \(LogReader.years.upperBound)")
         }
-        (reader.year, reader.since, reader.until) = (year, try Self.time(since, of: "--log-since"), try Self.time(until, of: "--log-until"))
+        reader.year = year
+        reader.since = try Self.time(since, of: "--log-since")
+        reader.until = try Self.time(until, of: "--log-until")
         return reader
     }
 

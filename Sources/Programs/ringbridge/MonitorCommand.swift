@@ -3,14 +3,18 @@ import LinuxRuntime
 import MonitorProgram
 import Reporting
 
-/// `ringbridge monitor`: a bridge or relay for browsers and monitoring systems.
+/// `ringbridge monitor`: serves the status to browsers and monitoring systems.
 struct MonitorCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "monitor",
-        abstract: "Serve an admin page, metrics and events of a running bridge or relay.",
+        abstract: "Serve the status page, metrics and events of a bridge, a relay or a cluster node.",
         discussion: """
-            Serves read-only HTTP on this host: / is a status page, /metrics is for Prometheus, /events reports events, and /healthz shows \
-            whether the bridge or relay is running. Logs to standard error. See \(Documentation.path("docs/monitoring.md")).
+            Serves read-only HTTP on this host: / is a status page, /status is its JSON, /metrics is for Prometheus, \
+            /events streams events, and /healthz shows whether the bridge or relay is running. Logs to standard error. \
+            See \(Documentation.path("docs/monitoring.md")).
+
+            Example:
+              ringbridge monitor --listen 127.0.0.1:9809
             """
     )
 

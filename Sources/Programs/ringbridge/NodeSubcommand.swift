@@ -4,16 +4,17 @@ import Configuration
 import NodeProgram
 import Reporting
 
-/// `ringbridge node`: one member by itself, with a line interface.
+/// `ringbridge node`: a standalone member, with a line interface.
 struct NodeSubcommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "node",
-        abstract: "Run one legacy or Totem member with a line interface.",
+        abstract: "Run one cman or Totem member that is controlled through standard input.",
         discussion: """
-            Reads commands from standard input, one per line: send PORT|GROUP NODE|all TEXT, burst COUNT PORT|GROUP NODE|all PREFIX, \
-            listen PORT, join GROUP, close PORT|GROUP, probe NODE PORT, barrier NAME NODES, members, quorum, expected VOTES, votes VOTES, \
-            track [off], status, kill NODE, leave [removed], start, reenable, reread, quit. Writes one line per event. At the end of its \
-            input, and at SIGTERM, it leaves its cluster cleanly. See \(Documentation.path("docs/reference/configuration.md")).
+            Reads commands from standard input, one per line: send PORT|GROUP NODE|all TEXT, burst COUNT PORT|GROUP \
+            NODE|all PREFIX, listen PORT, join GROUP, close PORT|GROUP, probe NODE PORT, barrier NAME NODES, members, \
+            quorum, expected VOTES, votes VOTES, track [off], status, kill NODE, leave [removed], start, reenable, \
+            reread, quit. Writes one line per event. At the end of its input, and at SIGTERM, it leaves its cluster \
+            cleanly. See \(Documentation.path("docs/reference/configuration.md")).
             """
     )
 
@@ -28,7 +29,10 @@ struct NodeSubcommand: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The dialect of a corosync.conf (default: corosync-3), or the Totem dialect under a cluster.conf's cman (default: none).",
+            """
+            The dialect of a corosync.conf (default: corosync-3), or the Totem dialect under a cluster.conf's cman \
+            (default: none).
+            """,
             valueName: "dialect"
         )
     )

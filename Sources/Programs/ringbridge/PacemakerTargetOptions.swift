@@ -1,7 +1,7 @@
 import ArgumentParser
 import PacemakerPreflight
 
-/// What `check` is told about the Pacemaker of old and upgraded nodes.
+/// The options of `check` that describe the Pacemaker of old and upgraded nodes.
 struct PacemakerTargetOptions: ParsableArguments {
     @Option(
         name: .customLong("pacemaker"),
@@ -34,7 +34,7 @@ struct PacemakerTargetOptions: ParsableArguments {
         }
     }
 
-    /// The target, with the tools that are at hand.
+    /// The target, with the tools that are available.
     func read(for cib: PacemakerCIB?) throws -> PacemakerTarget {
         guard let cib else {
             if given.contains(where: { $0 != nil }) {

@@ -3,9 +3,18 @@ import Captures
 import Glibc
 import LinuxRuntime
 
-/// The options that say where packets come from.
+/// The options that select the source of packets.
 struct PacketInput: ParsableArguments {
-    @Argument(help: ArgumentHelp("Capture files, merged by time; - is standard input.", valueName: "file"), completion: .file())
+    @Argument(
+        help: ArgumentHelp(
+            """
+            Capture files, which are merged by time; - is standard input. `analyze` also accepts log files, \
+            directories, and archives such as sosreports.
+            """,
+            valueName: "file"
+        ),
+        completion: .file()
+    )
     var files: [String] = []
 
     @Option(name: .customShort("r"), help: ArgumentHelp("A capture file, as with tshark.", valueName: "file"), completion: .file())
@@ -29,13 +38,13 @@ struct PacketInput: ParsableArguments {
     @Flag(inversion: .prefixedNo, help: "Show progress for large files. On by default if only standard error is a terminal.")
     var progress: Bool?
 
-    /// Says so when nothing is to be read.
+    /// Throws if neither a file nor an interface is named.
     func requireInput() throws {
         guard interfaces.isEmpty, paths.isEmpty else { return }
         throw ValidationError("no input: give a capture file, - for standard input, or -i INTERFACE")
     }
 
-    /// The files, in the order in which they count.
+    /// All files, those of -r first.
     var paths: [String] { read + files }
 
     func validate() throws {
@@ -59,10 +68,11 @@ struct PacketInput: ParsableArguments {
         if let snapLength, snapLength < 0 { throw ValidationError("-s needs a number of 0 or more") }
     }
 
-    /// Opens what the options name. Several files are merged; `offsets` are added to the times of each, in nanoseconds.
+    /// Opens the files or interfaces. Several files are merged; `offsets` are added to the times of each, in
+    /// nanoseconds.
     func open(offsets: [Int64] = []) throws(CaptureError) -> OpenedInput {
         if !interfaces.isEmpty {
-            // From here on what strangers send is read, which needs nothing of root but its files.
+            // The packets are untrusted, so once the capture is open, drop all of root's privileges except file access.
             defer { Privileges.files.keep() }
             var options = LiveCapture.Options()
             if let filter { options.filter = CaptureFilter(filter) }
@@ -81,7 +91,7 @@ struct PacketInput: ParsableArguments {
             let reader = try PacketReader(path: paths[0])
             return OpenedInput(source: reader, files: [reader], captures: [], progress: isShown ? ProgressLine() : nil)
         }
-        // One file that cannot be read does not take the others with it.
+        // An unreadable file must not prevent reading the others.
         var readers: [PacketReader] = []
         var sources: [any PacketSource] = []
         for (index, path) in paths.enumerated() {
@@ -97,9 +107,8 @@ struct PacketInput: ParsableArguments {
     }
 }
 
-/// What `PacketInput` opened.
+/// The files or live captures that `PacketInput` has opened.
 struct OpenedInput {
-    /// Where the packets come from.
     let source: any PacketSource
     fileprivate let files: [PacketReader]
     fileprivate let captures: [LiveCapture]
@@ -112,18 +121,18 @@ struct OpenedInput {
         self.progress = progress
     }
 
-    /// Tells of files that ended before their end while others went on, but for the first: that one ends the command.
-    func tellOtherFailures() {
+    /// Reports the read errors of merged files, except the first, which the command throws.
+    func reportOtherFailures() {
         guard let merged = source as? MergedPackets else { return }
         for failure in merged.failures.dropFirst() { StandardError.report("ringbridge: \(failure)") }
     }
 
-    /// Tells how far the files have been read when `frame` has been reached and it is time to.
+    /// Updates the progress line, at most once per second.
     mutating func showProgress(frame: Int) {
         progress?.update(frame: frame, files: files)
     }
 
-    /// Removes the progress line, and says of a live capture what was lost.
+    /// Removes the progress line, and prints each live capture's counters, including drops.
     mutating func finish() {
         progress?.remove()
         for capture in captures {
@@ -132,19 +141,18 @@ struct OpenedInput {
     }
 }
 
-/// One line on the standard error that is written over again and again.
+/// A line on standard error that is updated in place.
 private struct ProgressLine {
-    /// How often it looks at the clock, in packets, and writes, in seconds.
-    private static let packetsBetweenLooks = 8192
-    private static let interval = 1
+    private static let packetsPerClockCheck = 8192
+    private static let secondsPerUpdate = 1
 
     private var lastTime = time(nil)
     private var isShown = false
 
     mutating func update(frame: Int, files: [PacketReader]) {
-        guard frame % Self.packetsBetweenLooks == 0 else { return }
+        guard frame % Self.packetsPerClockCheck == 0 else { return }
         let now = time(nil)
-        guard now - lastTime >= Self.interval else { return }
+        guard now - lastTime >= Self.secondsPerUpdate else { return }
         lastTime = now
         let known = files.compactMap(\.progress)
         isShown = true
@@ -155,7 +163,7 @@ private struct ProgressLine {
     }
 
     mutating func remove() {
-        // The second part is the terminals' sequence that clears what is right of the cursor (ECMA-48, EL).
+        // ESC [ K erases the rest of the line (ECMA-48, EL).
         if isShown { StandardError.write("\r\u{1B}[K") }
         isShown = false
     }

@@ -6,7 +6,7 @@ import Preflight
 enum PageFile {
     private static let beginning = "<!DOCTYPE html>"
 
-    /// Refuses a file that is there already and is neither empty nor a page: `--html a.pcap b.pcap` is not to cost a recording.
+    /// Refuses an existing file unless it is empty or HTML, so that `--html a.pcap b.pcap` cannot destroy a capture.
     static func check(_ path: String) throws {
         let file = open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return }

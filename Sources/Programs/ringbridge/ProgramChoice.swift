@@ -2,14 +2,14 @@ import ArgumentParser
 import Configuration
 import StatusAPI
 
-/// Which bridge or relay of this host is asked.
+/// Selects the local bridge, relay or gateway to query.
 struct ProgramChoice: ParsableArguments {
     @Option(help: ArgumentHelp("The bridge's configuration, which names its socket.", valueName: "file"), completion: .file())
     var config: String?
 
     @Option(
         help: ArgumentHelp(
-            "The socket of a bridge, relay or gateway; without it and --config the only one in /run/ringbridge.",
+            "The socket of a bridge, relay or gateway; by default the only one in /run/ringbridge.",
             valueName: "path"
         ),
         completion: .file()

@@ -8,14 +8,19 @@ struct RecordCommand: ParsableCommand {
         commandName: "record",
         abstract: "Save a cluster's packets around each membership change.",
         discussion: """
-            Captures the cluster's traffic into a ring buffer in memory. When the local corosync reports a new ring or a change of quorum, or \
-            stops or hangs, the buffer and what follows are saved as a pcapng file for `ringbridge analyze`. SIGUSR1 saves it too. Logs to \
-            standard error. Exit status: 0 it was stopped, 1 the capture failed, 2 an option, the interface or the directory cannot be \
-            used. See \(Documentation.path("docs/analysis/recording.md")).
+            Captures the cluster's traffic into a ring buffer in memory. When the local corosync reports a new ring or \
+            a change of quorum, or stops or hangs, the buffer and what follows are saved as a pcapng file for \
+            `ringbridge analyze`. SIGUSR1 saves it too. Logs to standard error. Exit status: 0 it was stopped, 1 the \
+            capture failed, 2 an option, the interface or the directory cannot be used. See \
+            \(Documentation.path("docs/analysis/recording.md")).
 
             Files:
               /etc/corosync/corosync.conf     the ports that are captured
               /var/lib/ringbridge/recordings  the recordings
+
+            Examples:
+              systemctl enable --now ringbridge-recorder
+              ringbridge record -i eth0 --memory 256 --directory /var/tmp/recordings
             """
     )
 
@@ -59,8 +64,14 @@ struct RecordCommand: ParsableCommand {
 
     func run() throws {
         var settings = RecorderSettings()
-        (settings.interface, settings.filter, settings.snapLength, settings.configuration) = (interface, filter, snapLength, config)
-        (settings.directory, settings.mebibytes, settings.files, settings.secondsAfter) = (directory, memory, files, after)
+        settings.interface = interface
+        settings.filter = filter
+        settings.snapLength = snapLength
+        settings.configuration = config
+        settings.directory = directory
+        settings.mebibytes = memory
+        settings.files = files
+        settings.secondsAfter = after
         throw ExitCode(try RecorderProcess.run(settings))
     }
 }

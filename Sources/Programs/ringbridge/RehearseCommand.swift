@@ -11,9 +11,13 @@ struct RehearseCommand: ParsableCommand {
         commandName: "rehearse",
         abstract: "Simulate the upgrade and the rollback with your own files.",
         discussion: """
-            Plans the order of the nodes, then simulates every step and the rollback, also with injected faults. Needs no root, sends no \
-            packets and changes nothing. Exit status: 0 no critical finding, 1 at least one, 2 a file or an argument cannot be used. See \
-            \(Documentation.path("docs/reference/preflight.md")).
+            Plans the order of the nodes, then simulates every step and the rollback, also with injected faults. Needs \
+            no root, sends no packets and changes nothing. Exit status: 0 no critical finding, 1 at least one, 2 a \
+            file or an argument cannot be used. See \(Documentation.path("docs/reference/preflight.md")).
+
+            Examples:
+              ringbridge rehearse --old /etc/corosync/corosync.conf --new corosync3.conf
+              ringbridge rehearse --config bridge.yaml --html rehearsal.html
             """
     )
 
@@ -67,20 +71,20 @@ struct RehearseCommand: ParsableCommand {
         throw ExitCode(report.hasHeld ? 0 : 1)
     }
 
-    /// Says on a terminal how far it is.
+    /// Shows the progress only on a terminal.
     private static func showProgress(_ done: Int, of count: Int) {
         guard isatty(STDERR_FILENO) == 1 else { return }
         StandardError.write(done < count ? "\r\(done) of \(count) runs" : "\r\u{1B}[K")
     }
 
-    /// What the operator typed, without seeds.
+    /// The command line without its seeds, for the report.
     private var command: String {
         let options = [("--old", old), ("--new", new), ("--config", config), ("--cib", pacemaker.cib), ("--first", first)]
         let words = ["ringbridge", "rehearse"] + options.flatMap { option, value in value.map { [option, $0] } ?? [] }
         return words.map(Self.quoted).joined(separator: " ")
     }
 
-    /// `word` as a shell takes it for one word.
+    /// Quotes `word` for a shell if necessary.
     private static func quoted(_ word: String) -> String {
         let isPlain =
             !word.isEmpty

@@ -6,17 +6,23 @@ import Reporting
 struct RelayCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "relay",
-        abstract: "Run the relay beside the corosync 3 of an upgraded node.",
+        abstract: "Run the relay, which keeps an upgraded node in one ring with the old nodes.",
         discussion: """
-            Old nodes, with corosync 2 or with corosync 3 over udpu, and upgraded ones with corosync 3 form one ring. Start it before \
-            corosync, with the same two files on every upgraded node. Logs to standard error. SIGTERM stops it once corosync has exited. \
-            Exit status: 0 it was stopped, 1 another relay has taken over, 2 a file or a port cannot be used. See \(Documentation.path("docs/upgrade/relay.md")).
+            Translates between the local corosync 3 and the old nodes, which run corosync 2, or corosync 3 over udpu, \
+            so that all form one ring. `ringbridge upgrade` installs it for you, as ringbridge-relay.service. If you \
+            upgrade by hand, start it before corosync, with the same two files on every upgraded node. Logs to \
+            standard error. SIGTERM stops it once corosync has exited. Exit status: 0 it was stopped, 1 another relay \
+            has taken over, 2 a file or a port cannot be used. See \(Documentation.path("docs/upgrade/relay.md")).
 
             Files:
               /etc/corosync/corosync-old.conf  the --old file of the systemd services
               /etc/corosync/corosync.conf      the --new file of the systemd services
               /run/ringbridge                  the heartbeat, the saved settings, and the socket for `ringbridge status`
               /var/lib/ringbridge              the completion record, and recordings
+
+            Example:
+              ringbridge relay --old /etc/corosync/corosync-old.conf \\
+                  --new /etc/corosync/corosync.conf
             """
     )
 
@@ -39,7 +45,9 @@ struct RelayCommand: ParsableCommand {
 
     func run() throws {
         var launch = RelayLaunch(old: old, new: new)
-        (launch.node, launch.retries, launch.isStandIn) = (node, retry, standIn)
+        launch.node = node
+        launch.retries = retry
+        launch.isStandIn = standIn
         throw ExitCode(try launch.run())
     }
 }

@@ -1,15 +1,22 @@
 import ArgumentParser
 import CLinuxNet
 import Glibc
+import Reporting
 
-/// The command `ringbridge`.
 @main
 struct RingbridgeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ringbridge",
         abstract: "Rolling upgrades of corosync and Pacemaker clusters across incompatible wire protocols.",
         discussion: """
-            Exit status: 0 done, 1 a check failed, 2 the input or the arguments cannot be used. Errors are one line on standard error.
+            Upgrades or patches a cluster one node at a time, decodes its packets, and diagnoses its outages. Exit \
+            status: 0 done, 1 a check failed, 2 the input or the arguments cannot be used. Errors are one line on \
+            standard error. See \(Documentation.path("docs/README.md")).
+
+            Examples:
+              ringbridge demo
+              ringbridge upgrade plan --ssh root@node1 --patch --output december/
+              ringbridge analyze sosreport-node1.tar.xz sosreport-node2.tar.xz
             """,
         version: Version.text,
         groupedSubcommands: [
@@ -38,14 +45,15 @@ struct RingbridgeCommand: ParsableCommand {
             ),
             CommandGroup(
                 name: "Test",
-                subcommands: [CompatCommand.self, DemoCommand.self, NodeSubcommand.self, FixturesCommand.self, ManualCommand.self]
+                subcommands: [CompatCommand.self, DemoCommand.self, NodeSubcommand.self, FixturesCommand.self]
             ),
+            CommandGroup(name: "Installation", subcommands: [ManualCommand.self]),
         ]
     )
 
-    /// A starter may have closed some of the three. The next file to be opened would take its place, and get what is meant for the log.
+    /// The parent may have closed a standard descriptor. The next file would then get its number, and receive the log.
     private static func openStandardDescriptors() {
-        // The lowest free number is taken, so that all before it are open then.
+        // open(2) returns the lowest free descriptor, so all lower ones are open.
         while true {
             let number = open("/dev/null", O_RDWR)
             guard number >= 0, number <= STDERR_FILENO else {
@@ -55,10 +63,11 @@ struct RingbridgeCommand: ParsableCommand {
         }
     }
 
-    /// Exit codes: 0 done, 1 a check failed, 2 the input or the arguments are unusable. Errors are one line on the standard error.
+    /// Exit codes: 0 done, 1 a check failed, 2 the input or the arguments are unusable. Errors are one line on standard
+    /// error.
     static func main() {
         openStandardDescriptors()
-        // If the starter ignores it, no child's exit status can be read.
+        // If SIGCHLD were inherited as ignored, no child's exit status could be read.
         signal(SIGCHLD, SIG_DFL)
         linuxnet_resolve_without_modules()
         do {

@@ -7,16 +7,22 @@ import Reporting
 struct RunCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "run",
-        abstract: "Run the bridge.",
+        abstract: "Run the bridge, which joins a cman cluster and a corosync ring into one cluster.",
         discussion: """
-            Gives every native member of one side a proxy on the other. Logs to standard error. SIGTERM withdraws all \
-            proxies cleanly and releases their addresses; SIGHUP reloads the configuration. Exit status: 0 it was stopped, 1 it exited \
-            before all proxies were withdrawn, 2 a file or an address cannot be used. See \(Documentation.path("docs/upgrade/cman-to-corosync.md")).
+            Runs on a host that reaches both the legacy cman cluster and the Totem ring. Each node gets a proxy on the \
+            other side, so that both sides share one membership and one quorum, and exchange messages. Logs to \
+            standard error. SIGTERM withdraws all proxies cleanly and releases their addresses; SIGHUP reloads the \
+            configuration. Exit status: 0 it was stopped, 1 it exited before all proxies were withdrawn, 2 a file or \
+            an address cannot be used. See \(Documentation.path("docs/upgrade/cman-to-corosync.md")).
 
             Files:
               /etc/ringbridge/NAME.yaml          the configuration of the service ringbridge-bridge@NAME
               /var/lib/ringbridge/CLUSTER.state  the state that survives a crash of the bridge
               /run/ringbridge/CLUSTER.sock       the socket for `ringbridge status`
+
+            Examples:
+              ringbridge bridge --config bridge.yaml
+              systemctl enable --now ringbridge-bridge@alpha
             """,
         aliases: ["bridge"]
     )

@@ -4,15 +4,15 @@ import RelayProgram
 import Reporting
 import StatusAPI
 
-/// `ringbridge set-cib-aside`: what has to happen before Pacemaker starts on an upgraded node.
+/// `ringbridge set-cib-aside`: runs before Pacemaker starts on an upgraded node.
 struct SetCIBAsideCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set-cib-aside",
         abstract: "Before Pacemaker starts on an upgraded node: move its CIB aside if an old node has a copy.",
         discussion: """
-            Older Pacemakers reject a CIB that an upgraded Pacemaker has written alone, and resources would be left unmanaged. The files \
-            are moved only while corosync has an old node's Pacemaker in its process groups, and no symbolic link is followed that root does \
-            not own. See \(Documentation.path("docs/upgrade/relay.md")).
+            Older Pacemakers reject a CIB that an upgraded Pacemaker has written alone, and resources would be left \
+            unmanaged. The files are moved only while corosync has an old node's Pacemaker in its process groups, and \
+            no symbolic link is followed that root does not own. See \(Documentation.path("docs/upgrade/relay.md")).
             """
     )
 
@@ -26,7 +26,7 @@ struct SetCIBAsideCommand: ParsableCommand {
     var wait = 10
 
     func run() throws {
-        // Pacemaker's unit throws the standard error away, and nobody would learn why it does not start.
+        // Pacemaker's unit discards standard error, which would hide why it fails to start.
         if getenv("INVOCATION_ID") != nil { dup2(STDOUT_FILENO, STDERR_FILENO) }
         switch try CIBFolder(path: folder).setAside(socket: socket, patience: max(0, wait)) {
         case .moved(let target): print("moved the CIB of this node to \(target); Pacemaker gets it from the other nodes")

@@ -1,7 +1,7 @@
 import Glibc
 import Reporting
 
-/// What is told beside the output.
+/// Unbuffered output to standard error.
 enum StandardError {
     /// Writes the lines of a message that may quote file names, with their control characters escaped.
     static func report(_ message: String) {

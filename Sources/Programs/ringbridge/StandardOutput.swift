@@ -2,14 +2,14 @@ import Captures
 import Dissection
 import Glibc
 
-/// Text for the standard output, written in large pieces.
+/// Buffered text for standard output.
 struct StandardOutput {
-    /// The reader of the output is gone.
+    /// The reader has closed the pipe.
     struct Closed: Error {}
 
     private static let pieceSize = 1 << 16
 
-    /// What is to be written next.
+    /// The text that has not been written yet.
     var text = TextBuffer()
 
     init() {
@@ -20,7 +20,7 @@ struct StandardOutput {
 
     var isFull: Bool { text.count >= Self.pieceSize }
 
-    /// Writes what has gathered. Throws `Closed` when nobody reads it.
+    /// Writes the buffer. Throws `Closed` if the reader has closed the pipe.
     mutating func flush() throws {
         defer { text.removeAll() }
         var written = 0

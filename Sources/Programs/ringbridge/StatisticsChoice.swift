@@ -2,7 +2,7 @@ import ArgumentParser
 import Dissection
 import OutageAnalysis
 
-/// What `-z` names: a table, and with `NAME,SECONDS` how often it has a line.
+/// The argument of `-z`: the name of a table, or `NAME,SECONDS` for one line per interval.
 struct StatisticsChoice: ExpressibleByArgument {
     private let argument: String
 
@@ -12,7 +12,7 @@ struct StatisticsChoice: ExpressibleByArgument {
 
     private var name: String { argument.split(separator: ",", maxSplits: 1).first.map(String.init) ?? "" }
 
-    /// Nanoseconds of an interval; nil when none is given, and below zero when it is none.
+    /// The interval in nanoseconds; nil if none is given, and negative if it is invalid.
     private var interval: Int64? {
         guard let comma = argument.firstIndex(of: ",") else { return nil }
         guard let seconds = Double(argument[argument.index(after: comma)...]), seconds >= 0.001, seconds <= 1e9 else { return -1 }
@@ -38,7 +38,6 @@ struct StatisticsChoice: ExpressibleByArgument {
         throw ValidationError("-z \(argument): there are no such statistics; \(advice)")
     }
 
-    /// Counters at zero.
     func makeStatistics() -> any PacketStatistics {
         if let kind = ClusterStatistics.Kind(rawValue: name) { return ClusterStatistics(kind, interval: interval) }
         return (StatisticsKind(rawValue: argument) ?? .types).makeStatistics()

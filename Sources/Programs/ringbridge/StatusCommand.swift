@@ -10,12 +10,17 @@ struct StatusCommand: ParsableCommand {
         commandName: "status",
         abstract: "Show the state of the cluster, and the next safe step of the upgrade.",
         discussion: """
-            Asks the bridge, or the relay together with corosync, Pacemaker, SBD and the DLM, and answers within 3 s. What it could not \
-            learn is shown as unknown. Exit status: 0 the next step is safe now, 1 something needs attention or is unknown, 2 no bridge or \
-            relay answers. See \(Documentation.path("docs/monitoring.md")).
+            Queries the local bridge or gateway, or the relay together with corosync, Pacemaker, SBD and the DLM, and \
+            answers within 3 s. A value that it cannot get is shown as unknown. With --cluster, it also works on a \
+            node without a relay. Exit status: 0 the next step is safe now, 1 something needs attention or is unknown, \
+            2 no bridge or relay answers. See \(Documentation.path("docs/monitoring.md")).
 
             Files:
-              /run/ringbridge/*.sock  the sockets of bridges and relays
+              /run/ringbridge/*.sock  the sockets of bridges, relays and gateways
+
+            Examples:
+              ringbridge status --watch
+              ringbridge status --cluster --json
             """
     )
 
@@ -24,7 +29,7 @@ struct StatusCommand: ParsableCommand {
     @Flag(help: "Print one JSON object.")
     var json = false
 
-    @Flag(help: "Refresh every two seconds until interrupted. On a terminal, redraw in place and show changes and recent events.")
+    @Flag(help: "Refresh every two seconds. On a terminal, redraw in place and show changes and recent events.")
     var watch = false
 
     func run() throws {
@@ -39,13 +44,14 @@ struct StatusCommand: ParsableCommand {
         }
     }
 
-    /// Shows the status on the terminal for as long as somebody looks.
+    /// Redraws the status on the terminal until interrupted.
     private func show(_ client: StatusClient) throws -> Never {
         var status: Result<ProgramStatus, any Error> = .success(try client.ask())
         var screen = StatusScreen()
         print("\u{1B}[2J", terminator: "")
         while true {
-            let (width, height) = (Terminal.width, Terminal.height)
+            let width = Terminal.width
+            let height = Terminal.height
             switch status {
             case .success(let status): print(screen.frame(of: status, width: width, height: height), terminator: "")
             case .failure(let error): print(screen.frame(without: "\(error)", width: width, height: height), terminator: "")

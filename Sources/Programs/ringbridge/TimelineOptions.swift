@@ -22,7 +22,11 @@ struct TimelineOptions: ParsableArguments {
     @Option(name: .customLong("until"), help: ArgumentHelp("List the lines up to this time (UTC).", valueName: "time"))
     var until: String?
 
-    var isAskedFor: Bool { listsAll || !nodes.isEmpty || !resources.isEmpty || since != nil || until != nil }
+    var isRequested: Bool {
+        let selectsSubjects = !nodes.isEmpty || !resources.isEmpty
+        let selectsPeriod = since != nil || until != nil
+        return listsAll || selectsSubjects || selectsPeriod
+    }
 
     func validate() throws { _ = try filter() }
 

@@ -1,14 +1,14 @@
 import ArgumentParser
 
-/// Arguments as people know them from tshark: a value may follow its letter (`-c5`), and letters may be joined (`-nr FILE`).
+/// Arguments in tshark's style: a value may follow its letter (`-c5`), and letters may be joined (`-nr FILE`).
 enum TsharkArguments {
-    /// Letters of `decode` and `analyze` that a value follows, and those that stand by themselves.
+    /// The short options of `decode` and `analyze` with a value, and those without.
     private static let valued = Set("rifscYTeEztOw")
     private static let flags = Set("pVxqnlDh")
     private static let commands = ["decode", "analyze"]
 
-    /// The command that `arguments` ask for. If they are unusable and have an unknown option, that is the error: the parser would first
-    /// complain of what follows from it, such as a missing input.
+    /// Parses `arguments`. An unknown option is reported in preference to its consequences, such as a missing input,
+    /// which the parser would report first.
     static func parse(_ arguments: [String]) throws -> any ParsableCommand {
         let arguments = try separated(arguments)
         do {
@@ -17,7 +17,7 @@ enum TsharkArguments {
             guard !RingbridgeCommand.exitCode(for: error).isSuccess, let command = arguments.first, commands.contains(command),
                 let option = try firstUnknownOption(of: command, in: arguments.dropFirst())
             else { throw error }
-            // The parser's own complaint suggests similar names.
+            // The parser's own error suggests similar names.
             guard !RingbridgeCommand.message(for: error).hasPrefix("Unknown option '\(option)'") else { throw error }
             throw unknown(option, of: command)
         }
@@ -43,8 +43,7 @@ enum TsharkArguments {
         ValidationError("there is no option \(option); `ringbridge \(command) --help` lists all options")
     }
 
-    /// `arguments` with every option and value by itself. Throws for a letter that is none, before anything is concluded from what follows
-    /// it.
+    /// Splits joined options and values. Throws for an unknown letter before interpreting the letters after it.
     private static func separated(_ arguments: [String]) throws -> [String] {
         guard let command = arguments.first, commands.contains(command) else { return arguments }
         if arguments.dropFirst().first == "--version" { return ["--version"] }
@@ -53,7 +52,7 @@ enum TsharkArguments {
         while let argument = rest.popFirst() {
             guard argument.hasPrefix("-"), !argument.hasPrefix("--"), argument.count > 1 else {
                 result.append(argument)
-                // Behind the end of the options everything is a file.
+                // Everything after `--` is a file.
                 if argument == "--" { return result + rest }
                 continue
             }

@@ -11,11 +11,17 @@ import UpgradeWorkstation
 struct UpgradeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "upgrade",
-        abstract: "Plan a rolling upgrade, and apply it to one node at a time over ssh.",
+        abstract: "Plan a rolling upgrade or a patch run, and apply it to one node at a time over ssh.",
         discussion: """
-            Run it on a workstation outside the cluster. Every subcommand can be interrupted and repeated. \
-            Exit status: 0 done or holding as planned, 1 a check, gate or hook failed, 2 the arguments or the plan cannot be used, \
-            3 a node waits for you to upgrade its system, 4 a replica waits for a command of yours. See \(Documentation.path("docs/upgrade/rolling-upgrade.md")).
+            Run it on a workstation outside the cluster. It installs patches, upgrades the operating system or the \
+            transport, or changes the ring's key or addresses. Every subcommand can be interrupted and repeated. Exit \
+            status: 0 done or holding as planned, 1 a check, gate or hook failed, 2 the arguments or the plan cannot \
+            be used, 3 a node waits for you to upgrade its system, 4 a replica waits for you to run a command. See \
+            \(Documentation.path("docs/upgrade/rolling-upgrade.md")).
+
+            Example:
+              ringbridge upgrade plan --ssh root@node1 --patch --output december/
+              ringbridge upgrade apply december/
             """,
         subcommands: [UpgradePlanCommand.self, Apply.self, Status.self, Pause.self, Rollback.self, Finish.self, Step.self]
     )
@@ -23,7 +29,17 @@ struct UpgradeCommand: ParsableCommand {
     struct Apply: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Upgrade nodes until the next hold, or resume an interrupted run.",
-            discussion: "It holds before the point of no return and, except in a patch run, after the first node, so that you can test it."
+            discussion: """
+                For each node, it moves the resources away, stops the cluster stack, runs the hooks, and brings the \
+                node back. It holds before the point of no return and, except in a patch run, after the first node, so \
+                that you can test it.
+
+                Examples:
+                  ringbridge upgrade apply trixie/ --dry-run
+                  ringbridge upgrade apply trixie/
+                  ringbridge upgrade apply trixie/ --past-point-of-no-return
+                  ringbridge upgrade apply december/ --deadline 04:00
+                """
         )
 
         @OptionGroup var driver: DriverOptions
@@ -40,13 +56,13 @@ struct UpgradeCommand: ParsableCommand {
         )
         var pastPointOfNoReturn = false
 
-        @Option(help: ArgumentHelp("Begin no node that is not expected back by then: \(Deadline.forms).", valueName: "time"))
+        @Option(help: ArgumentHelp("Hold if the next node is not expected back by then: \(Deadline.forms).", valueName: "time"))
         var deadline: String?
 
-        @Option(help: ArgumentHelp("How long a node is expected to need. (default: from the nodes so far)", valueName: "seconds"))
+        @Option(help: ArgumentHelp("The expected time per node, for --deadline. (default: estimated)", valueName: "seconds"))
         var nodeTime: UInt32?
 
-        @Option(help: ArgumentHelp("Correct the plan's --release.", valueName: "release"))
+        @Option(help: ArgumentHelp("Replace the --release that was given to `plan`.", valueName: "release"))
         var release: String?
 
         @Flag(help: "Print every remaining step with its gates and commands, and change nothing.")
@@ -75,7 +91,14 @@ struct UpgradeCommand: ParsableCommand {
     struct Rollback: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Roll back one node, or the whole cluster.",
-            discussion: "After the point of no return it prints the procedure that needs downtime."
+            discussion: """
+                After the point of no return, it only prints the procedure, which needs downtime. See \
+                \(Documentation.path("docs/upgrade/rollback.md")).
+
+                Examples:
+                  ringbridge upgrade rollback trixie/ node3
+                  ringbridge upgrade rollback trixie/
+                """
         )
 
         @OptionGroup var driver: DriverOptions
@@ -87,18 +110,35 @@ struct UpgradeCommand: ParsableCommand {
     }
 
     struct Finish: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Remove the relays, and restore what the upgrade has changed.")
+        static let configuration = CommandConfiguration(
+            abstract: "Remove the relays, and undo the temporary changes of the upgrade.",
+            discussion: """
+                Run it after an upgrade with the relay, when you no longer want a rollback. With the other methods, \
+                `apply` has already cleaned up.
+
+                Example:
+                  ringbridge upgrade finish trixie/ --restart
+                """
+        )
 
         @OptionGroup var driver: DriverOptions
 
-        @Flag(help: "Then restart the cluster stack on one node at a time, so that corosync drops the relay's smaller netmtu.")
+        @Flag(help: "Then restart the cluster stack on each node in turn, to drop the relay's smaller netmtu.")
         var restart = false
 
         func run() throws { try driver.run(driver.options) { try $0.finish(restarts: restart) } }
     }
 
     struct Status: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Show the progress of the upgrade and the current state of the nodes.")
+        static let configuration = CommandConfiguration(
+            abstract: "Show the progress of the upgrade and the current state of the nodes.",
+            discussion: """
+                It changes nothing, and also works while `apply` is running.
+
+                Example:
+                  ringbridge upgrade status trixie/
+                """
+        )
 
         @OptionGroup var plan: PlanArgument
 
@@ -119,7 +159,15 @@ struct UpgradeCommand: ParsableCommand {
     }
 
     struct Pause: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Pause a running `apply` once its node is back in the cluster.")
+        static let configuration = CommandConfiguration(
+            abstract: "Pause a running `apply` once its node is back in the cluster.",
+            discussion: """
+                Repeat `apply` to resume.
+
+                Example:
+                  ringbridge upgrade pause trixie/
+                """
+        )
 
         @OptionGroup var plan: PlanArgument
 
@@ -133,7 +181,7 @@ struct UpgradeCommand: ParsableCommand {
     }
 
     struct Step: ParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "What the driver runs on a node.", shouldDisplay: false)
+        static let configuration = CommandConfiguration(abstract: "Run the driver's agent on a node.", shouldDisplay: false)
 
         @Argument(help: "The path of this program on the node.")
         var program: String

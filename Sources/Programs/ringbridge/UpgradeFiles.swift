@@ -1,10 +1,14 @@
 import ArgumentParser
 
-/// The options of commands that look at an upgrade of either kind.
+/// The file options of commands that support both the relay and the bridge.
 enum UpgradeFiles {
-    /// Throws unless the files of one kind are named. `forRelay` are the values of options that mean nothing to a bridge.
+    /// Throws unless the files of one kind are named. `forRelay` are the values of options that do not apply to a
+    /// bridge.
     static func validate(old: String?, new: String?, config: String?, forRelay: [String?]) throws {
-        guard config != nil ? ([old, new] + forRelay).allSatisfy({ $0 == nil }) : old != nil && new != nil else {
+        let hasRelayOptions = ([old, new] + forRelay).contains(where: { $0 != nil })
+        let isBridge = config != nil && !hasRelayOptions
+        let isRelay = config == nil && old != nil && new != nil
+        guard isBridge || isRelay else {
             throw ValidationError("name the files: --old and --new for an upgrade with the relay, or --config for one with the bridge")
         }
     }

@@ -6,19 +6,24 @@ import Reporting
 import UpgradeDriver
 import UpgradeWorkstation
 
-/// `ringbridge upgrade plan`.
 struct UpgradePlanCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "plan",
-        abstract: "Discover the cluster from one node, choose a method, and check it. This changes nothing in the cluster.",
+        abstract: "Discover the cluster from one node, choose a method, and check it.",
         discussion: """
+            Runs the preflight checks on every node, and prints the order of the nodes and the expected moves of \
+            services. It writes the plan and a report to the --output directory, and changes nothing in the cluster. \
+            See \(Documentation.path("docs/upgrade/driver.md")).
+
             Examples:
               ringbridge upgrade plan --ssh root@node1 --patch --output december/
-              ringbridge upgrade plan --ssh root@node1 --hooks hooks/ --release debian-13 --output trixie/
+              ringbridge upgrade plan --ssh root@node1 --hooks hooks/ \\
+                  --release debian-13 --output trixie/
+              ringbridge upgrade plan --ssh root@node1 --keep-system --output knet/
             """
     )
 
-    @Option(help: ArgumentHelp("Any node, as for ssh. A user other than root needs sudo without a password.", valueName: "[user@]host"))
+    @Option(help: ArgumentHelp("The ssh destination of any node. A user other than root needs sudo without a password.", valueName: "[user@]host"))
     var ssh: String
 
     @Option(
@@ -36,13 +41,13 @@ struct UpgradePlanCommand: ParsableCommand {
     @Flag(help: "Install the updates of each node's package manager: apt, dnf or zypper. This needs no hooks.")
     var patch = false
 
-    @Option(help: "By default relay from udp or udpu to corosync 3, reload with a reload option, and otherwise rolling.")
+    @Option(help: "By default relay for udp or udpu to corosync 3, reload with a Reload option, otherwise rolling.")
     var method: UpgradePlan.Method?
 
     @Option(help: ArgumentHelp("ID-VERSION_ID of the new /etc/os-release, such as debian-13 or sles-16.", valueName: "release"))
     var release: String?
 
-    @Option(help: ArgumentHelp("The Pacemaker of the new systems, such as 3, if --release does not tell.", valueName: "version"))
+    @Option(help: ArgumentHelp("The Pacemaker of the new systems, such as 3, if --release does not imply it.", valueName: "version"))
     var pacemaker: String?
 
     @Flag(help: "Leave the operating systems alone: change the transport only, or just restart the cluster stack.")
@@ -102,10 +107,13 @@ struct UpgradePlanCommand: ParsableCommand {
     func validate() throws {
         let isReload = encrypt || newKey || !address.isEmpty
         if isReload, method ?? .reload != .reload { throw ValidationError("--encrypt, --new-key and --address need --method reload") }
-        if keepSystem || isReload, release != nil || pacemaker != nil || noReboot {
+        let describesNewSystem = release != nil || pacemaker != nil || noReboot
+        if keepSystem || isReload, describesNewSystem {
             throw ValidationError("--release, --pacemaker and --no-reboot describe a new system, and this plan keeps the systems")
         }
-        if patch, isReload || keepSystem || release != nil || method ?? .rolling != .rolling {
+        let hasOtherMethod = method != nil && method != .rolling
+        let conflictsWithPatch = isReload || keepSystem || release != nil || hasOtherMethod
+        if patch, conflictsWithPatch {
             throw ValidationError(
                 "--patch keeps the release and the transport: omit --release, --keep-system, --method and the reload options"
             )
@@ -115,7 +123,8 @@ struct UpgradePlanCommand: ParsableCommand {
         if let release, let error = ReleaseName.error(in: release) { throw ValidationError("--release \(release): \(error)".visible) }
         if let pacemaker, PacemakerVersion(pacemaker) == nil { throw ValidationError("--pacemaker needs a version such as 3 or 2.1.7") }
         guard (0...10_000).contains(seeds ?? 0) else { throw ValidationError("--seeds needs a number from 0 to 10000") }
-        _ = (try Self.pairs(address, "--address"), try Self.pairs(sshNode, "--ssh-node"))
+        _ = try Self.pairs(address, "--address")
+        _ = try Self.pairs(sshNode, "--ssh-node")
     }
 
     func run() throws {

@@ -2,15 +2,16 @@ import ArgumentParser
 import RelayProgram
 import Reporting
 
-/// `ringbridge wait-for-ring`: what has to happen before the DLM or Pacemaker starts on an upgraded node.
+/// `ringbridge wait-for-ring`: runs before the DLM or Pacemaker starts on an upgraded node.
 struct WaitForRingCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "wait-for-ring",
         abstract: "Before the DLM or Pacemaker starts on an upgraded node: wait until corosync has joined the others.",
         discussion: """
-            A DLM lockspace that is joined while the node is still alone never merges with the cluster's. \
-            Exit status: 0 the node is in a ring with others, no other node sends packets for 10 s, or no relay carries the ring; \
-            1 other nodes are active, but this one has not joined them. See \(Documentation.path("docs/upgrade/relay.md")).
+            A DLM lockspace that is joined while the node is still alone never merges with the cluster's. Exit status: \
+            0 the node is in a ring with others, no other node sends packets for 10 s, or no relay carries the ring; 1 \
+            other nodes are active, but this one has not joined them. See \
+            \(Documentation.path("docs/upgrade/relay.md")).
             """
     )
 

@@ -11,8 +11,8 @@ struct WiresharkPluginCommand: ParsableCommand {
         commandName: "wireshark-plugin",
         abstract: "Write a dissector for Wireshark and tshark, in Lua.",
         discussion: """
-            Put the file into one of Wireshark's plugin directories; `tshark -G folders` lists
-            them. See \(Documentation.path("docs/analysis/wireshark.md")).
+            Put the file into one of Wireshark's plugin directories; `tshark -G folders` lists them. See \
+            \(Documentation.path("docs/analysis/wireshark.md")).
             """
     )
 
@@ -27,7 +27,7 @@ struct WiresharkPluginCommand: ParsableCommand {
             return
         }
         try text.text.bytes.withUnsafeBytes { bytes in
-            // A plugin that is half written would be loaded all the same.
+            // Write to a temporary name, because Wireshark would load a partial plugin.
             let partial = "\(output).\(getpid()).part"
             guard let file = fopen(partial, "w") else { throw CaptureError(path: output, reason: String(cString: strerror(errno))) }
             let isWritten = fwrite(bytes.baseAddress, 1, bytes.count, file) == bytes.count

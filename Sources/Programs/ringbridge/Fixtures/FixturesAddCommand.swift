@@ -3,15 +3,15 @@ import Fixtures
 import Glibc
 import Reporting
 
-/// `ringbridge fixtures add`.
 struct FixturesAddCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "add",
         abstract: "Add a capture to the library.",
         discussion: """
-            Decodes the capture, shows what it found, and writes a draft: fixture.yaml, summary.txt, expected.yaml. On a terminal, \
-            it prompts for missing options. Without a report from the daemons, the expected values come from the \
-            decoder itself and are marked as a draft until you confirm them. See \(Documentation.path("docs/reference/fixtures.md")).
+            Decodes the capture, shows what it found, and writes a draft: fixture.yaml, summary.txt, expected.yaml. On \
+            a terminal, it prompts for missing options. Without a report from the daemons, the expected values come \
+            from the decoder itself and are marked as a draft until you confirm them. See \
+            \(Documentation.path("docs/reference/fixtures.md")).
             """
     )
 
@@ -81,7 +81,7 @@ struct FixturesAddCommand: ParsableCommand {
         print(written, terminator: "")
     }
 
-    /// The option's value, or what the user answers.
+    /// The option's value, or else the user's answer to a prompt.
     private func answer(_ given: String?, _ option: String, _ question: String, default suggestion: String? = nil) throws -> String {
         if let given { return given }
         guard isatty(STDIN_FILENO) == 1 else {

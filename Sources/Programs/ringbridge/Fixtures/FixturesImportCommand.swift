@@ -2,7 +2,6 @@ import ArgumentParser
 import Fixtures
 import Reporting
 
-/// `ringbridge fixtures import`.
 struct FixturesImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",

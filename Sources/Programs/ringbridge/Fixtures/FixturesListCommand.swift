@@ -2,7 +2,6 @@ import ArgumentParser
 import Fixtures
 import Reporting
 
-/// `ringbridge fixtures list`.
 struct FixturesListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "list", abstract: "List all fixtures.")
 

@@ -1,14 +1,13 @@
 import ArgumentParser
 import Fixtures
 
-/// `ringbridge fixtures refresh`.
 struct FixturesRefreshCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "refresh",
         abstract: "Regenerate the files of fixtures after an intended change to the decoder's output or to a report.",
         discussion: """
-            expected.yaml is written from the daemons' reports that fixture.yaml names, summary.txt from the decoder, the list \
-            of requirements from what the capture shows. Review the diff before you commit it.
+            expected.yaml is written from the daemons' reports that fixture.yaml names, summary.txt from the decoder, \
+            the list of requirements from what the capture shows. Review the diff before you commit it.
             """
     )
 

@@ -1,7 +1,6 @@
 import ArgumentParser
 import Fixtures
 
-/// `ringbridge fixtures show`.
 struct FixturesShowCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "show",

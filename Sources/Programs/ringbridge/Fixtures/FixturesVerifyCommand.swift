@@ -1,14 +1,13 @@
 import ArgumentParser
 import Fixtures
 
-/// `ringbridge fixtures verify`.
 struct FixturesVerifyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "verify",
         abstract: "Check captures against the expected results of their fixtures.",
         discussion: """
-            Prints one line per fixture: PASS, FAIL with the first difference, or SKIP with the reason. Exit status: 0 none failed, \
-            1 a check failed, 2 the library cannot be read.
+            Prints one line per fixture: PASS, FAIL with the first difference, or SKIP with the reason. Exit status: 0 \
+            none failed, 1 a check failed, 2 the library cannot be read.
             """
     )
 
@@ -63,7 +62,7 @@ struct FixturesVerifyCommand: ParsableCommand {
             }
             fixtures = [try (exact.first ?? fixtures[0]).with(captures: capture, keys: key)]
         }
-        // Earlier versions checked them unless they were told not to.
+        // Earlier versions checked replay.yaml by default, so warn that this one does not.
         if replay != false, case let count = fixtures.count(where: \.hasReplay), count > 0 {
             StandardError.write("ringbridge: replay.yaml is not checked (fixtures that have one: \(count))\n")
         }

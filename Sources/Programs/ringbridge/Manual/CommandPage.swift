@@ -1,11 +1,14 @@
-/// The manual page of a command, made of what its declaration says.
+/// The manual page of a command, generated from its declaration.
 ///
-/// The discussion of a command may hold, beside sentences, what has sections of its own in a manual page:
+/// These parts of a command's discussion become sections of their own:
 ///
 ///     Exit status: 0 all is well, 1 something needs attention. See docs/upgrade/relay.md.
 ///
 ///     Files:
 ///       /run/ringbridge  sockets
+///
+///     Examples:
+///       ringbridge status --watch
 struct CommandPage {
     private static let documentation = "/usr/share/doc/ringbridge/"
 
@@ -16,7 +19,7 @@ struct CommandPage {
     private let discussion: Discussion
     private var page = ManualText()
 
-    /// The page of `command`, which is below the command `parent`. Where it does not tell its exit status, it is that of `root`.
+    /// The page of `command`, which is below the command `parent`. The exit statuses default to those of `root`.
     init(_ command: HelpDescription.Command, of parent: String?, root: HelpDescription.Command, heading: ManualHeading) {
         self.command = command
         name = [parent, command.commandName].compactMap(\.self).joined(separator: "-")
@@ -33,6 +36,10 @@ struct CommandPage {
         page.macro("Sh", "EXIT STATUS")
         let status = discussion.exitStatus.isEmpty ? Discussion(root.discussion).exitStatus : discussion.exitStatus
         writeList(status) { ManualText.argument($0) }
+        if !discussion.examples.isEmpty {
+            page.macro("Sh", "EXAMPLES")
+            page.literal(discussion.examples)
+        }
         writeReferences(isRoot: parent == nil)
     }
 
@@ -42,7 +49,7 @@ struct CommandPage {
         let abstract = (command.abstract ?? "").drop { $0 == " " }
         page.macro("Sh", "NAME")
         page.macro("Nm", name)
-        // The first word is a verb, and the line no sentence.
+        // By convention, this line has no capital letter and no full stop.
         page.macro("Nd", ManualText.argument(abstract.prefix(1).lowercased() + abstract.dropFirst().trimmingSuffix(".")))
         page.macro("Sh", "SYNOPSIS")
         writeSynopsis(of: command, call: call)
@@ -60,7 +67,7 @@ struct CommandPage {
     private mutating func writeSynopsis(of command: HelpDescription.Command, call: String) {
         page.macro("Nm", ManualText.argument(call))
         let arguments = command.shownArguments
-        // As in --help, a long list says less than none.
+        // As in --help, a long list of options is left out.
         let isLong = arguments.count > 12
         if isLong { page.macro("Op", "Ar option ...") }
         for argument in arguments where !["help", "version"].contains(argument.names?.last?.name) {
@@ -80,6 +87,7 @@ struct CommandPage {
             page.macro("Pp")
             page.prose("Exit status: " + discussion.exitStatus.map { "\($0.term) \($0.text)" }.joined(separator: ", ") + ".")
         }
+        if !discussion.examples.isEmpty { page.literal(discussion.examples) }
         writeArguments(of: subcommand, heading: nil)
     }
 
@@ -99,12 +107,12 @@ struct CommandPage {
             if let title = group.title {
                 page.macro("Ss", ManualText.argument(title))
             } else if groups.count > 1 {
-                page.macro("Ss", "Others")
+                page.macro("Ss", "Other options")
             }
             page.macro("Bl", "-tag -width Ds")
             for (index, argument) in group.arguments.enumerated() {
                 page.macro("It", argument.title)
-                // A flag and its opposite are told together.
+                // A flag and its negation share one description.
                 let next = index + 1 < group.arguments.count ? group.arguments[index + 1] : nil
                 if argument.kind == .flag, next?.kind == .flag, next?.abstract == argument.abstract { continue }
                 page.prose(argument.description)
@@ -134,7 +142,7 @@ struct CommandPage {
             pages += text.matches(of: /\b(bridge|node)\.yaml\b/).map { ("\($0.1).yaml", 5) }
         }
         let sorted = Set(pages.filter { $0.0 != name }.map { "\($0.1) \($0.0)" }).sorted()
-        let documents = Set(everything.flatMap { $0.matches(of: /docs\/[a-z0-9-]+\.md/).map { String($0.output) } }).sorted()
+        let documents = Set(everything.flatMap { $0.matches(of: /docs\/[A-Za-z0-9\/\-]+\.md/).map { String($0.output) } }).sorted()
         let references =
             sorted.map { entry in "Xr \(entry.dropFirst(2)) \(entry.prefix(1))" }
             + (documents.isEmpty && isRoot ? ["README.md"] : documents).map { "Pa \(Self.documentation)\($0)" }
@@ -151,7 +159,7 @@ extension HelpDescription.Argument {
         "\(name.kind == .long ? "Fl Fl" : "Fl") \(ManualText.argument(name.name))"
     }
 
-    /// As it is typed.
+    /// The argument as it appears in a synopsis.
     fileprivate var usage: String {
         let name = names?.first { $0.kind == .long } ?? names?.first
         let parts = [name.map(Self.option), kind == .flag ? nil : value, isRepeating ? "..." : nil]
@@ -167,7 +175,7 @@ extension HelpDescription.Argument {
         return [names.isEmpty ? nil : names, kind == .flag ? nil : value].compactMap(\.self).joined(separator: " ")
     }
 
-    /// What `--help` says of it.
+    /// Its description, as in `--help`.
     fileprivate var description: String {
         let values = allValues.map { "values: \($0.joined(separator: ", "))" }
         let notes = [values, kind == .flag ? nil : defaultValue.map { "default: \($0)" }].compactMap(\.self)

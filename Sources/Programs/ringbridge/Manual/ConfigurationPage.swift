@@ -1,6 +1,7 @@
 import Reporting
 
-/// The manual page of a configuration file, made of its section in docs/reference/configuration.md and of those to which that one links.
+/// The manual page of a configuration file, from its section of docs/reference/configuration.md and the sections that
+/// it links to.
 struct ConfigurationPage {
     private let lines: [Substring]
     private var page = ManualText()
@@ -30,7 +31,7 @@ struct ConfigurationPage {
 
     var text: String { page.text }
 
-    /// The section with a heading that is `name`, or whose anchor it is, down to the next one of its rank.
+    /// The section whose heading or anchor is `name`, including its subsections.
     private func section(_ name: String) -> ArraySlice<Substring>? {
         func anchor(_ text: some StringProtocol) -> String {
             text.lowercased().replacing(" ", with: "-").filter { $0.isLetter || $0.isNumber || $0 == "-" }
@@ -43,7 +44,7 @@ struct ConfigurationPage {
         return lines[start..<(end ?? lines.endIndex)]
     }
 
-    /// How many signs a heading begins with; 0 for other lines.
+    /// The level of a heading; 0 for other lines.
     private static func rank(_ line: Substring) -> Int {
         let rank = line.prefix { $0 == "#" }.count
         return line.dropFirst(rank).first == " " ? rank : 0
@@ -89,7 +90,7 @@ struct ConfigurationPage {
         }
     }
 
-    /// A list by the first column. The column `meaning` needs no word that says what it holds.
+    /// Writes a list that is tagged by the first column. Other cells are labelled, except under `meaning`.
     private mutating func writeTable(_ rows: [[String]]) {
         guard let header = rows.first else { return }
         page.macro("Bl", "-tag -width Ds")
@@ -109,7 +110,7 @@ struct ConfigurationPage {
             .map { plain($0.replacing("\u{0}", with: "|").trimmed) }
     }
 
-    /// Links as their text.
+    /// Replaces each link with its text.
     private static func plain(_ text: Substring) -> String { String(text.replacing(/\[([^\]]+)\]\([^)]+\)/) { $0.output.1 }) }
 }
 

@@ -6,14 +6,19 @@ struct Discussion {
         var text: String
     }
 
-    /// What is left: sentences, without references to documents.
+    /// The remaining sentences, without references to documents.
     private(set) var text = ""
     private(set) var exitStatus: [Item] = []
     private(set) var files: [Item] = []
+    /// Command lines, without their common indentation.
+    private(set) var examples: [String] = []
 
-    /// Takes `discussion` apart.
     init(_ discussion: String?) {
         var rest = discussion ?? ""
+        if let list = rest.firstMatch(of: /(?:^|\n)Examples?:\n((?: +.+(?:\n|$))+)/) {
+            examples = list.1.split(separator: "\n").map { String($0.dropFirst(2)) }
+            rest.removeSubrange(list.range)
+        }
         if let list = rest.firstMatch(of: /(?:^|\n)Files:\n((?: +.+(?:\n|$))+)/) {
             for line in list.1.split(separator: "\n") {
                 let line = line.drop { $0 == " " }
@@ -23,14 +28,14 @@ struct Discussion {
             rest.removeSubrange(list.range)
         }
         if let sentence = rest.firstMatch(of: /Exit status: (.+?)\.(?:\s|$)/) {
-            // Each begins with its number.
-            for item in sentence.1.split(separator: /, (?=[0-9])/) {
+            // Each item begins with its number.
+            for item in sentence.1.split(separator: /[,;] (?=[0-9])/) {
                 let parts = item.split(separator: " ", maxSplits: 1)
                 if parts.count == 2 { exitStatus.append(Item(term: String(parts[0]), text: String(parts[1]))) }
             }
             rest.removeSubrange(sentence.range)
         }
-        rest.replace(/See docs\/[a-z0-9-]+\.md\./, with: "")
+        rest.replace(/See \S+\.md\./, with: "")
         text = rest.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
 }

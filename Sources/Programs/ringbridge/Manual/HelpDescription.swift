@@ -1,7 +1,7 @@
 import ArgumentParser
 import Reporting
 
-/// What the commands' declarations say of themselves, as `--experimental-dump-help` tells it to other programs.
+/// The commands' declarations, as `--experimental-dump-help` prints them.
 struct HelpDescription: Decodable {
     struct Command: Decodable {
         var commandName: String
@@ -43,7 +43,7 @@ struct HelpDescription: Decodable {
 
     var command: Command
 
-    /// What `root` and all commands below it declare.
+    /// Describes `root` and all its subcommands.
     init(of root: any ParsableCommand.Type) throws {
         self = try JSON.read(Self.self, from: root._dumpHelp().utf8)
     }

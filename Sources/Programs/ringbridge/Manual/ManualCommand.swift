@@ -4,14 +4,14 @@ import Glibc
 import Preflight
 import Reporting
 
-/// `ringbridge manual`: manual pages and completions, made of the commands' declarations.
+/// `ringbridge manual`: manual pages and completions, generated from the commands' declarations.
 struct ManualCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "manual",
         abstract: "Write the manual pages, and completions for bash, zsh and fish.",
         discussion: """
-            The packages include them. After a manual installation, `ringbridge manual /usr/local/share` puts them where man and the \
-            shells look. See \(Documentation.path("docs/install.md")).
+            The packages include them. After a manual installation, `ringbridge manual /usr/local/share` puts them \
+            where man and the shells look. See \(Documentation.path("docs/install.md")).
             """
     )
 
@@ -23,7 +23,7 @@ struct ManualCommand: ParsableCommand {
 
     @Option(
         name: .customLong("configuration"),
-        help: ArgumentHelp("Also write pages for bridge.yaml and node.yaml, from docs/reference/configuration.md.", valueName: "file"),
+        help: ArgumentHelp("Also write pages for bridge.yaml and node.yaml, from this copy of the manual's configuration.md.", valueName: "file"),
         completion: .file()
     )
     var document: String?
@@ -58,7 +58,7 @@ struct ManualCommand: ParsableCommand {
         try NewFile.write(text, to: path, replaces: true)
     }
 
-    /// Today, or the day of `SOURCE_DATE_EPOCH`, with which packages of one source are the same whenever they are made.
+    /// Today, or the day of `SOURCE_DATE_EPOCH`, so that packages are reproducible.
     private static var date: String {
         var seconds = getenv("SOURCE_DATE_EPOCH").flatMap { time_t(String(cString: $0)) } ?? time(nil)
         var parts = tm()

@@ -1,6 +1,6 @@
-/// What the pages of one release have in common.
+/// The header and footer that all pages share.
 struct ManualHeading {
-    /// As mdoc(7) wants it: `December 23, 2026`.
+    /// In the format of mdoc(7): `December 23, 2026`.
     var date: String
     var version: String
 

@@ -1,29 +1,29 @@
 /// Text in the language of manual pages, mdoc(7), which both man and mandoc show.
 struct ManualText {
-    /// Longer lines are split, as the language's users want them.
+    /// Longer lines are split, as is conventional for mdoc sources.
     private static let lineLength = 78
 
     private(set) var text = ""
 
-    /// A line that begins with a macro. `arguments` may hold macros: texts go through `argument`.
+    /// A line that begins with a macro. `arguments` may contain macros, so pass plain text through `argument`.
     mutating func macro(_ name: String, _ arguments: String...) {
         text += ([".\(name)"] + arguments).joined(separator: " ") + "\n"
     }
 
-    /// A gap before what follows, unless a heading has made one.
+    /// Starts a paragraph, unless it directly follows a heading.
     mutating func gap() {
         let last = text.split(separator: "\n").last ?? ""
         if !last.hasPrefix(".Sh"), !last.hasPrefix(".Ss") { macro("Pp") }
     }
 
-    /// `text` as one argument of a macro, never taken for a macro itself.
+    /// `text` as one argument of a macro, escaped so that it is not parsed as a macro.
     static func argument(_ text: String) -> String {
         let escaped = text.map { Self.escaped($0, isCode: true) }.joined()
-        // A second quotation mark stands for one in a quoted argument.
+        // A quotation mark inside a quoted argument is doubled.
         return "\"\\&\(escaped.replacing("\"", with: "\"\""))\""
     }
 
-    /// Sentences, each on lines of its own. What stands between grave accents is shown as code, between two asterisks in bold.
+    /// Starts each sentence on a new line. Markdown's code spans and strong emphasis are shown in bold.
     mutating func prose(_ prose: String) {
         var line = ""
         var isCode = false
@@ -62,7 +62,7 @@ struct ManualText {
     }
 
     private mutating func end(_ line: inout String) {
-        // A line with one of these at its beginning would be a macro.
+        // A line that starts with one of these would be parsed as a macro.
         text += (line.first == "." || line.first == "'" ? "\\&" : "") + line + "\n"
         line = ""
     }
@@ -75,7 +75,7 @@ struct ManualText {
     private static func escaped(_ character: Character, isCode: Bool) -> String {
         switch character {
         case "\\": "\\e"
-        // In text these become typographic signs, which nobody could copy into a shell.
+        // Unescaped, these become typographic characters, which cannot be pasted into a shell.
         case "-" where isCode: "\\-"
         case "'" where isCode: "\\(aq"
         case "`": "\\(ga"
