@@ -1,8 +1,8 @@
 # `make demo` and `make test` do all of their own set-up.
 
-# Modules optimised as one program, without run-time checks of exclusive access: tests make those. Functions that are alike are not merged:
-# the codecs of two dialects would be one that calls through pointers. A manifest from the cache would name the commit of an earlier build
-# (Package.swift).
+# Cross-module optimisation, without run-time checks of exclusive access, which the tests make. Similar functions are
+# not merged, or the codecs of two dialects would become one that calls through pointers. A cached manifest would name
+# the commit of an earlier build (Package.swift).
 RELEASE := --manifest-cache none -c release -Xswiftc -cross-module-optimization -Xswiftc -enforce-exclusivity=unchecked \
 	-Xswiftc -Xllvm -Xswiftc -swiftmergefunc-threshold=0
 
@@ -20,7 +20,7 @@ BRIDGES := ^InteropTests\.Bridge
 RUN_TESTS := env RINGBRIDGE_OPTIMISED=1 swift test --scratch-path .build-test --skip-build
 
 .PHONY: help imports build build-tests demo check test test-long test-interop test-all test-faults test-upgrade campaign test-machines fuzz sanitize \
-	test-patching measure-rates lint package test-package bench bench-decode clean
+	test-patching measure-rates lint package test-package test-reproducible bench bench-decode clean
 # Suites must not overlap: those that compute take all processors, and real daemons have real-time priority. Beside either, programs miss
 # their timers.
 .NOTPARALLEL:
@@ -39,8 +39,9 @@ help:
 	@echo "make test-machines  the package on guests with SBD, the DLM and GFS2 (root); SCENARIOS=..."
 	@echo "make check  debug build of what changed, the quick unit tests, formatting"
 	@echo "make build  the program: .build/release/ringbridge"
-	@echo "make package  one static executable, and packages of it, in dist/"
-	@echo "make test-package  build the packages, and install, upgrade and remove them (root)"
+	@echo "make package  the static executable, its packages, an SBOM and SHA256SUMS, in dist/"
+	@echo "make test-package  build the packages, and install, upgrade and remove them (root); PROGRAM=FILE skips the build"
+	@echo "make test-reproducible  build the packages again in a fresh clone, and compare them with dist/"
 	@echo "make lint   check the formatting of Swift, and Python and shell scripts"
 	@echo "make check-api  compare the libraries' API with that of the last release"
 	@echo "make fuzz   every parser and engine, for MINUTES=n in all"
@@ -147,7 +148,10 @@ package:
 # It compiles the whole program a second time, so CI leaves it out.
 test-package:
 	@scripts/setup test
-	scripts/test-package
+	scripts/test-package $(if $(PROGRAM),--program '$(PROGRAM)')
+
+test-reproducible: package
+	scripts/test-reproducible
 
 bench:
 	@scripts/setup build

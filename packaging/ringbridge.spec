@@ -1,16 +1,20 @@
-# Packs the released archive for SLES and RHEL; nothing is compiled. scripts/package calls it, or, beside the archive:
-#   rpmbuild -bb --define "_sourcedir $PWD" --define "release_version 0.1.0" ringbridge.spec
+# Packs the released archive for SLES and RHEL; nothing is compiled. scripts/package runs it. By hand, run this in a
+# directory with all the sources below, and set SOURCE_DATE_EPOCH for a reproducible package:
+#   rpmbuild -bb --define "_sourcedir $PWD" --define "release_version 0.2.0" ringbridge.spec
+%global _buildhost reproducible
+%global use_source_date_epoch_as_buildtime 1
+%global clamp_mtime_to_source_date_epoch 1
 %global debug_package %{nil}
 %global __os_install_post %{nil}
 %global _build_id_links none
-# One executable that needs nothing of its host.
+# The executable is static.
 %global __requires_exclude .*
 %{!?_unitdir: %global _unitdir /usr/lib/systemd/system}
 
 Name: ringbridge
 Version: %{release_version}
 Release: 1
-Summary: Change the wire protocol of a running cluster node by node
+Summary: Rolling upgrades of corosync and Pacemaker clusters
 License: Apache-2.0
 Group: Productivity/Clustering/HA
 Source0: ringbridge-%{version}-%{_target_cpu}.tar.gz
@@ -21,9 +25,9 @@ Source4: removed
 Requires(preun): coreutils findutils
 
 %description
-Joins corosync 2 and corosync 3 in one ring, or kernel cman (Red Hat clusters
-of 2004 to 2006) and corosync, while a cluster is upgraded without a full
-stop, and decodes captures of all of them.
+Upgrades a cluster one node at a time, also across incompatible wire
+protocols: corosync 2 to 3, udpu to knet, cman to corosync. Also decodes
+cluster packets, and diagnoses outages from captures and logs.
 
 %install
 mkdir -p %{buildroot}/usr %{buildroot}/etc/ringbridge %{buildroot}/etc/logrotate.d

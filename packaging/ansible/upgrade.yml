@@ -1,5 +1,5 @@
 ---
-# Upgrades a cluster one node at a time. See docs/upgrade/hooks.md#ansible.
+# Upgrades a cluster one node at a time. See /usr/share/doc/ringbridge/docs/upgrade/hooks.md#ansible.
 #
 #   ringbridge upgrade plan --ssh root@node1 --output shop/
 #   ansible-playbook -i inventory upgrade.yml -e ringbridge_upgrade_plan="$PWD/shop"

@@ -1,4 +1,5 @@
-# Prometheus alerts for clusters that are being upgraded with Ringbridge (docs/monitoring.md). They assume a scrape job named `ringbridge`.
+# Prometheus alerts for clusters that are being upgraded with Ringbridge. They assume a scrape job named `ringbridge`.
+# See /usr/share/doc/ringbridge/docs/monitoring.md.
 groups:
   - name: ringbridge
     rules:
@@ -128,7 +129,7 @@ groups:
           severity: warning
         annotations:
           summary: "The bridge on {{ $labels.instance }} refuses messages from the {{ $labels.side }} side: {{ $labels.reason }}"
-          description: "docs/upgrade/bridge.md explains each reason."
+          description: "/usr/share/doc/ringbridge/docs/upgrade/bridge.md explains each reason."
 
       - alert: RingbridgeMessagesWait
         expr: ringbridge_bridge_message_wait_seconds > 5

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034
-# The site's settings for the hooks in this directory. See docs/upgrade/hooks.md.
+# The site's settings for the hooks in this directory. See /usr/share/doc/ringbridge/docs/upgrade/hooks.md.
 
 # The code name of the Debian release to upgrade to. Set it only if `plan --release` does not know that release.
 release=

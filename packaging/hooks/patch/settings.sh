@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034
-# The site's settings for the hooks in this directory. See docs/upgrade/hooks.md.
+# The site's settings for the hooks in this directory. See /usr/share/doc/ringbridge/docs/upgrade/hooks.md.
 
 # A command that `healthy` runs on the node as root, such as (/usr/local/sbin/check-replication --max-lag 5).
 health_command=()
