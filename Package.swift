@@ -9,8 +9,9 @@ let settings: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
 ]
 
-/// `make test` wants a debug build whose engines, codecs and decoder are optimised: tests run them for millions of packets. All else is built
-/// faster than it would run. (Unsafe flags keep a package from being used by others, who don't set the variable.)
+/// `make test` uses a debug build with optimised engines, codecs and decoder, because tests run them on millions of
+/// packets. For other modules, optimising would cost more time than it saves. Unsafe flags make a package unusable as a
+/// dependency, so they depend on a variable that other users do not set.
 let optimised: [SwiftSetting] = Context.environment["RINGBRIDGE_OPTIMISED"] == nil ? [] : [.unsafeFlags(["-O", "-assert-config", "Debug"])]
 
 /// The directories of Sources, which are the sections of docs/internals/architecture.md.
@@ -27,12 +28,12 @@ enum Layer: String {
     func path(_ module: String) -> String { "Sources/\(rawValue)/\(module)" }
 }
 
-/// A module and what it may import. A module imports only modules that stand above it in this file.
+/// A module and its dependencies. A module imports only modules declared above it in this file.
 func module(_ name: String, in layer: Layer, _ dependencies: [Target.Dependency] = []) -> Target {
     .target(name: name, dependencies: dependencies, path: layer.path(name), swiftSettings: settings)
 }
 
-/// A module that packets go through.
+/// A module on the packet path.
 func hotModule(_ name: String, in layer: Layer, _ dependencies: [Target.Dependency] = []) -> Target {
     .target(name: name, dependencies: dependencies, path: layer.path(name), swiftSettings: settings + optimised)
 }
@@ -44,7 +45,8 @@ func tests(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
 /// The commit of the checkout, for `ringbridge --version`.
 let commit = Context.gitInformation.map { "\($0.currentCommit.prefix(12))\($0.hasUncommittedChanges ? "+" : "")" } ?? ""
 
-/// Modules that `scripts/fuzz` feeds and `make bench` measures, and that others are not offered: what a product has must go on working.
+/// Modules for `scripts/fuzz` and `make bench`. They are hidden from other users, because a product's API must stay
+/// stable.
 let internals: [Product] =
     Context.environment["RINGBRIDGE_INTERNALS"] == nil
     ? []
@@ -62,12 +64,12 @@ let package = Package(
     name: "ringbridge",
     products: [
         .executable(name: "ringbridge", targets: ["ringbridge"]),
-        // What the benchmarks, a package of their own, measure.
+        // For the package in Benchmarks.
         .library(
             name: "RingbridgeModules",
             targets: ["WireFormat", "EngineKit", "CmanWire", "TotemWire", "CmanNode", "TotemNode", "ClusterServices", "Simulation"]
         ),
-        // What fuzzing, a package of its own, feeds.
+        // For the package in Fuzzing.
         .library(
             name: "RingbridgeDecoding",
             targets: ["WireFormat", "CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection"]
@@ -117,7 +119,7 @@ let package = Package(
         .systemLibrary(name: "CBzip2", path: Layer.system.path("CBzip2"), providers: [.apt(["libbz2-dev"])]),
         hotModule("Captures", in: .analysis, ["WireFormat", "CPcap", "CZlib", "CZstd", "CLZ4"]),
         hotModule("Dissection", in: .analysis, ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "CBzip2", "WireFormat"]),
-        // Scripts and styles are compiled into the program, which so stays one file.
+        // Scripts and styles are compiled in, so that the program stays a single file.
         .target(
             name: "WiresharkPlugin",
             dependencies: ["Dissection", "CmanWire", "TotemWire", "WireFormat"],
@@ -159,7 +161,7 @@ let package = Package(
             ["CmanWire", "TotemWire", "TotemSecurity", "Captures", "Dissection", "YAMLReading", "CZlib", "WireFormat", "Reporting"]
         ),
 
-        // A network that is not there.
+        // The simulated network.
         hotModule("VirtualNetworking", in: .testing, ["EngineKit", "WireFormat"]),
         hotModule(
             "Simulation",
@@ -216,14 +218,14 @@ let package = Package(
             swiftSettings: settings
         ),
 
-        // What the daemons of this host say.
+        // Queries of the local daemons.
         module(
             "DaemonQueries",
             in: .host,
             ["Applications", "Configuration", "EngineKit", "LinuxRuntime", "PacemakerPreflight", "UpgradeModel"]
         ),
 
-        // What bridges and relays report, and the client that asks them.
+        // The status documents of bridges and relays, and their client.
         module(
             "StatusAPI",
             in: .host,
@@ -233,7 +235,7 @@ let package = Package(
             ]
         ),
 
-        // `ringbridge upgrade`: the driver without I/O, and what runs on each node, with the relay's units compiled in.
+        // `ringbridge upgrade`: the driver without I/O, and the agent on each node, with the relay's units compiled in.
         module("UpgradeDriver", in: .upgrades, ["Applications", "UpgradeModel", "EngineKit", "Reporting"]),
         .target(
             name: "UpgradeAgent",
@@ -257,7 +259,7 @@ let package = Package(
             swiftSettings: settings
         ),
 
-        // Whether two builds of corosync can share a cluster: the cases, the wire diff, and what runs them.
+        // Whether two builds of corosync can share a cluster: the cases, the wire diff, and their runner.
         hotModule("CompatWire", in: .testing, ["Dissection", "TotemSecurity", "TotemWire", "WireFormat"]),
         .target(name: "CCompat", path: Layer.system.path("CCompat")),
         .target(
@@ -361,7 +363,7 @@ let package = Package(
             swiftSettings: settings
         ),
 
-        // What several test suites need: the recorded captures, folders that go away, texts as datagrams.
+        // Shared by several test suites: the captures, temporary directories, and datagrams from text.
         .target(
             name: "TestSupport",
             dependencies: [
@@ -371,7 +373,7 @@ let package = Package(
             path: "Tests/TestSupport",
             swiftSettings: settings
         ),
-        // What the suites that run programs on hosts of a laboratory share.
+        // Shared by the suites that run programs on laboratory hosts.
         .target(
             name: "LaboratorySupport",
             dependencies: ["Laboratory", "TestSupport"],
@@ -422,7 +424,7 @@ let package = Package(
                 "Bridging", "BridgeProgram", "StatusAPI",
             ]
         ),
-        // Plays the daemons of the recordings with our engines.
+        // Replays the captured daemons with our engines.
         .target(
             name: "DaemonReplay",
             dependencies: [
@@ -434,7 +436,7 @@ let package = Package(
             swiftSettings: settings + optimised
         ),
         tests("Fixtures", ["Fixtures", "DaemonReplay", "CmanNode", "TestSupport", "Captures", "Dissection", "WireFormat", "EngineKit"]),
-        // Reads all that tshark writes of all captures.
+        // Reads tshark's full output for all captures.
         .testTarget(
             name: "WiresharkPluginTests",
             dependencies: ["TestSupport", "WiresharkPlugin", "Captures", "Dissection"],
@@ -553,7 +555,7 @@ let package = Package(
                 "StatusAPI",
             ]
         ),
-        // What released versions wrote, read and were told, against the program of today.
+        // Tests the current program against the files, output and command lines of released versions.
         .testTarget(
             name: "CompatibilityTests",
             dependencies: [
@@ -576,7 +578,7 @@ let package = Package(
             swiftSettings: settings
         ),
         tests("Fuzz", ["FuzzSupport", "TestSupport"]),
-        // No link, citation or source position of pages and sources leads nowhere.
+        // Checks the links, citations and source positions in pages and sources.
         tests("Documentation"),
         // Whole programs against real corosync in network namespaces; needs root.
         .testTarget(

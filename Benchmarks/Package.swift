@@ -8,7 +8,7 @@ let package = Package(
         .package(name: "ringbridge", path: "..")
     ],
     targets: [
-        // Counts the calls of malloc and its like of the whole process.
+        // Counts the process's calls of malloc and related functions.
         .target(name: "CAllocationCount"),
         .executableTarget(
             name: "Benchmarks",
@@ -22,7 +22,7 @@ let package = Package(
                 .enableUpcomingFeature("ExistentialAny"),
             ]
         ),
-        // Runs seeds of the simulator's families, to look for faults by the thousand.
+        // Runs the simulator's families with thousands of seeds.
         .executableTarget(
             name: "Seeds",
             dependencies: [.product(name: "RingbridgeModules", package: "ringbridge")],

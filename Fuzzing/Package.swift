@@ -14,8 +14,8 @@ let package = Package(
         .package(name: "ringbridge", path: "..")
     ],
     targets: [
-        // Has no main function of its own: libFuzzer brings it (scripts/fuzz builds with --sanitize fuzzer, which links it into every
-        // program of the package).
+        // libFuzzer provides the main function: scripts/fuzz builds with --sanitize fuzzer, which links it into every
+        // program of the package.
         .executableTarget(
             name: "Fuzz",
             dependencies: [

@@ -1,4 +1,5 @@
-/// Equal-sized datagrams one behind the other: each run works on another one, so that nothing is known before it.
+/// Consecutive datagrams of equal size. Each run uses a different one, so that the optimiser cannot precompute the
+/// result.
 struct DatagramRing {
     static let count = 64
 
@@ -16,7 +17,7 @@ struct DatagramRing {
         }
     }
 
-    /// Lets `body` work on the datagrams; it gets them all and where run `run` finds its own.
+    /// Calls `body` with all datagrams, and a function that gives the range for each run.
     mutating func withDatagrams(_ body: (UnsafeMutableRawBufferPointer, (_ run: Int) -> Range<Int>) -> Void) {
         let length = length
         bytes.withUnsafeMutableBytes { all in

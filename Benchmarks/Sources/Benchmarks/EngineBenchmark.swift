@@ -6,12 +6,12 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// What an engine costs per datagram.
+/// The cost of an engine per datagram.
 enum EngineBenchmark {
     /// Time that passes from one datagram to the next.
     private static let step = Interval.microseconds(100)
 
-    /// Two engines that hand each other what they send. There is no `VirtualNetwork` between them, because it costs more than they do.
+    /// Two directly connected engines. A `VirtualNetwork` would cost more than the engines do.
     private struct Pair<Engine: NodeEngine> {
         var engines: [Engine]
         var effects = Effects<Engine.Destination, Engine.Event>()
@@ -33,7 +33,7 @@ enum EngineBenchmark {
             collect(index)
         }
 
-        /// Hands over the next datagram, or lets time pass until a timer is due; whether it was a datagram.
+        /// Delivers the next datagram, or advances to the next timer. Returns whether it delivered a datagram.
         mutating func advance() -> Bool {
             now = now + EngineBenchmark.step
             guard next < waiting.count else {
@@ -83,7 +83,7 @@ enum EngineBenchmark {
     /// The port of a program.
     private static let port: UInt8 = 11
 
-    /// A member hears another member's HELLO, and messages of its program.
+    /// A member receives another member's HELLOs and application messages.
     private static func packetsInCmanNode(_ report: inout Report) {
         let everyone = endpoint(255, 6809)
         let cluster = EngineCluster<CmanNode>(on: VirtualNetwork(seed: 1), groups: [everyone]) { destination, _, _ in
@@ -144,8 +144,9 @@ enum EngineBenchmark {
         measure("message of 200 bytes received and acknowledged by CmanNode", &message, isNumbered: true)
     }
 
-    /// What tokens and messages may cost with all services, and with a dialect that is chosen when the program runs, as `ringbridge node` does,
-    /// against the ring alone in one dialect: where the engine is no longer compiled for each dialect, it is ten times as much.
+    /// The allowed cost of a node with all services and a dialect chosen at run time, as in `ringbridge node`, relative
+    /// to the ring alone in one dialect. The ratio rises to ten if the engine is no longer specialised for each
+    /// dialect.
     private static let servicesLimit = 4.0
 
     /// A token goes round a ring of two that carries messages all the time.
@@ -177,7 +178,7 @@ enum EngineBenchmark {
         }
     }
 
-    /// What a datagram costs in a ring of two that carries a message for every eight of them; nil when there is no such ring.
+    /// The cost per datagram in a two-node ring with one message per eight datagrams; nil if no such ring forms.
     private static func busyRing<Engine: NodeEngine>(
         of engines: [Engine],
         start: (inout Engine, Instant, inout Effects<Engine.Destination, Engine.Event>) -> Void,

@@ -1,9 +1,9 @@
 import CmanWire
 import WireFormat
 
-/// HELLO through the visitor against the same work written by hand.
+/// Compares the visitor with hand-written code, for HELLO.
 enum HelloBenchmark {
-    /// What a hand-written parser takes from a HELLO.
+    /// The result of the hand-written parser.
     struct PlainHello {
         var targetPort: UInt8 = 1
         var sourcePort: UInt8 = 1
@@ -58,7 +58,7 @@ enum HelloBenchmark {
         }
     }
 
-    /// What reads a HELLO with the visitor: header, command, body, as an engine that expects one would.
+    /// Reads header, command and body with the visitor, like an engine that expects a HELLO.
     struct VisitedHello: WireStructure {
         var header = CmanHeader()
         var command: UInt8 = 0

@@ -1,14 +1,14 @@
 import CAllocationCount
 
-/// What one operation costs.
+/// The cost of one operation.
 struct Measurement {
     /// Nanoseconds per operation, in the fastest of several rounds.
     var nanoseconds: Double
     /// Allocations per operation, over all rounds.
     var allocations: Double
 
-    /// Runs `body` `count` times in each of several rounds, after one round to warm up. `body` gets the number of the run and gives
-    /// something that depends on all its work, so that the optimiser can neither drop nor share any of it.
+    /// Runs `body` `count` times in each round, after one warm-up round. `body` gets the run's number and returns a
+    /// value that depends on all its work, so that the optimiser can neither drop nor share any of it.
     @inline(__always)
     static func of(_ count: Int, rounds: Int = 7, _ body: (Int) -> UInt64) -> Measurement {
         var checksum: UInt64 = 0
@@ -37,13 +37,13 @@ extension Measurement: CustomStringConvertible {
     }
 }
 
-/// `value` with so many digits behind the point.
+/// `value` rounded to `digits` decimal places.
 func rounded(_ value: Double, _ digits: Int) -> Double {
     let scale = (0..<digits).reduce(1.0) { product, _ in product * 10 }
     return (value * scale).rounded() / scale
 }
 
-/// Uses a value where the optimiser cannot see how.
+/// Keeps the optimiser from discarding a value.
 @inline(never)
 @_optimize(none)
 func consume(_ value: UInt64) {

@@ -3,14 +3,14 @@ import RingRelay
 import TotemWire
 import WireFormat
 
-/// What a relay's engine costs per packet that it rewrites, in a small ring and in a large one.
+/// The relay engine's cost per rewritten packet, in a small and a large ring.
 struct RelayBenchmark {
-    /// A packet may cost so many times more among 32 nodes than among 3.
+    /// The allowed cost of a packet with 32 nodes, relative to 3.
     private static let limit = 1.5
     private static let port: UInt16 = 5408
 
     private let nodes: [RelayNode]
-    // One ring, as either names it.
+    // The same ring id in both dialects.
     private let numberedRing: RingID
     private let addressedRing: AddressedRingID
 
@@ -34,7 +34,7 @@ struct RelayBenchmark {
         addressedRing = AddressedRingID(representative: TotemIPAddress(nodeID: 1, nodes[0].address), sequence: 8)
     }
 
-    /// The relay runs beside the last node, and the one before it is old: whoever looks for a node looks longest for them.
+    /// The relay runs on the last node, and the node before it is old: the worst case for a linear search.
     private func measure(_ report: inout Report) throws(WireError) -> [(String, Measurement)] {
         let (own, peer) = (nodes[nodes.count - 1], nodes[nodes.count - 2])
         var engine = RelayEngine(RelayConfiguration(node: own.id, nodes: nodes, relayPort: Self.port))

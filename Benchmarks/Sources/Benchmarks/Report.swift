@@ -1,7 +1,7 @@
-/// Prints figures and remembers whether one of them is a reason to fail.
+/// Prints the results, and records whether any exceeds its limit.
 struct Report {
-    /// The visitor may cost so many times what hand-written code costs. It does cost 1 to 9 times that; where specialisation is
-    /// lost and each field goes through a witness table, 17 times and more.
+    /// The allowed cost of the visitor relative to hand-written code. The actual ratio is 1 to 9. It is 17 or more if
+    /// specialisation is lost and each field goes through a witness table.
     static let visitorLimit = 12.0
 
     private(set) var failures: [String] = []

@@ -1,9 +1,9 @@
 import TotemWire
 import WireFormat
 
-/// The token of an idle ring through the visitor against the same work written by hand.
+/// Compares the visitor with hand-written code, for the token of an idle ring.
 enum TokenBenchmark {
-    /// What a hand-written parser takes from a token with an empty retransmit list.
+    /// The result of the hand-written parser, for a token with an empty retransmit list.
     struct PlainToken {
         var nodeID: UInt32 = 2
         var targetNodeID: UInt32 = 0

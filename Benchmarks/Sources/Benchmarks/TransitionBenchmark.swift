@@ -1,7 +1,7 @@
 import CmanNode
 import Simulation
 
-/// What a transition of a large legacy cluster costs in virtual time, against the protocol's own minimum.
+/// The virtual time that a transition of a large legacy cluster takes, compared with the protocol's minimum.
 enum TransitionBenchmark {
     private static let members = 32
 

@@ -2,9 +2,11 @@ import Glibc
 import Simulation
 
 // usage: Seeds FAMILY FIRST COUNT [CAPTURE] [--brief | --trace]
-// Runs COUNT seeds of FAMILY ("all" for every family) from FIRST on, and prints each failure with the shortest script that shows it;
-// with --brief only what the whole run broke, and how often originals did what they are excused for; with --trace also what the engines reported in it. With CAPTURE the datagrams of the first
-// seed go into that file.
+//
+// Runs COUNT seeds of FAMILY ("all" for every family), starting at FIRST, and prints each failure with the shortest
+// script that reproduces it. --brief prints only the violations of the whole run, and how often the originals showed a
+// tolerated defect. --trace adds the events that the engines reported. The datagrams of the first seed are written to
+// CAPTURE.
 
 let showsTrace = CommandLine.arguments.contains("--trace")
 let isBrief = showsTrace || CommandLine.arguments.contains("--brief")

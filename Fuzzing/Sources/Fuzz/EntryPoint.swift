@@ -11,7 +11,7 @@ private let target: any FuzzTarget = {
     return target
 }()
 
-/// What libFuzzer calls first. With FUZZ_CAPTURES and FUZZ_SEEDS the process writes what fuzzing starts from, and ends.
+/// libFuzzer's first call. With FUZZ_CAPTURES and FUZZ_SEEDS set, the process writes the seed corpus and exits.
 @_cdecl("LLVMFuzzerInitialize")
 public func initialise(_ count: UnsafeMutablePointer<CInt>?, _ arguments: UnsafeMutableRawPointer?) -> CInt {
     guard let captures = getenv("FUZZ_CAPTURES"), let seeds = getenv("FUZZ_SEEDS") else { return 0 }
@@ -25,8 +25,7 @@ public func initialise(_ count: UnsafeMutablePointer<CInt>?, _ arguments: Unsafe
     }
 }
 
-/// What libFuzzer calls with every input. A parser that traps, or an invariant that does not hold, ends the process, and libFuzzer
-/// keeps the input.
+/// libFuzzer's call for each input. A trap or a violated invariant ends the process, and libFuzzer saves the input.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     target.run(UnsafeRawBufferPointer(start: bytes, count: count))

@@ -58,7 +58,7 @@ struct ChoiceReader {
     }
 }
 
-/// Ends the process when parse then write gives other bytes.
+/// Traps if parsing and writing do not reproduce the input.
 func expectSame(_ written: [UInt8], _ input: UnsafeRawBufferPointer, _ what: @autoclosure () -> String) {
     guard written.elementsEqual(input) else { fatalError("\(what()): written \(written), read \(Array(input))") }
 }

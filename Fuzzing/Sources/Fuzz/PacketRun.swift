@@ -1,4 +1,5 @@
-/// Packets one after the other, each behind its length in two bytes, little-endian. A length beyond the end means all that is left.
+/// A sequence of packets, each preceded by its length in two bytes, little-endian. A length beyond the end means all
+/// remaining bytes.
 struct PacketRun: Sequence, IteratorProtocol {
     private var rest: UnsafeRawBufferPointer
 

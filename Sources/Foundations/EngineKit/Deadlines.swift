@@ -1,10 +1,11 @@
-/// The timers of an engine: at most one deadline per kind. `Kind` is an enumeration whose raw values count up from zero.
+/// The timers of an engine: at most one deadline per kind. `Kind` is an enumeration whose raw values count up from
+/// zero.
 ///
-/// Engines have a handful of timers and ask for the earliest after every input, so a scan of an inline array beats a heap.
+/// Engines have a handful of timers and ask for the earliest after every input, so a scan of an inline array beats a
+/// heap.
 public struct Deadlines<Kind: CaseIterable & RawRepresentable & Sendable>: Sendable where Kind.RawValue == Int {
     @usableFromInline var deadlines: [Instant?] = Array(repeating: nil, count: Kind.allCases.count)
 
-    /// No timer runs.
     @inlinable
     public init() {}
 
@@ -23,7 +24,7 @@ public struct Deadlines<Kind: CaseIterable & RawRepresentable & Sendable>: Senda
         return earliest
     }
 
-    /// Takes the timer that has been due longest at `now`, if any, and stops it. Ties go to the kind declared first.
+    /// Stops and returns the timer that has been due longest at `now`, if any. Ties go to the kind declared first.
     @inlinable
     public mutating func takeDue(at now: Instant) -> Kind? {
         var found: (index: Int, deadline: Instant)?

@@ -1,6 +1,6 @@
-/// How often something took how long, in fixed steps: to count one takes a few comparisons and no memory.
+/// A histogram of durations with fixed buckets. Adding a sample takes a few comparisons and no allocation.
 package struct DurationHistogram: Sendable {
-    /// Up to which length each step counts; the last step, beyond these, has no end.
+    /// The upper bound of each bucket. One more bucket is unbounded.
     package static let limits: [Interval] = [
         .microseconds(100), .microseconds(250), .microseconds(500), .milliseconds(1), .microseconds(2500), .milliseconds(5),
         .milliseconds(10), .milliseconds(25), .milliseconds(50), .milliseconds(100), .milliseconds(250), .milliseconds(500),
@@ -8,17 +8,16 @@ package struct DurationHistogram: Sendable {
     ]
 
     private var steps = InlineArray<17, UInt64>(repeating: 0)
-    /// All lengths together.
+    /// The sum of all samples.
     package private(set) var sum = Interval.zero
 
     package init() {}
 
-    /// How many there are in each step.
+    /// The number of samples in each bucket.
     package var counts: [UInt64] { steps.indices.map { steps[$0] } }
 
-    /// Counts one more.
     package mutating func add(_ length: Interval) {
-        // Constants, which a table would have to be asked for.
+        // Constants are faster than a lookup in `limits`.
         let step =
             switch length.nanoseconds {
             case ...100_000: 0
@@ -43,7 +42,7 @@ package struct DurationHistogram: Sendable {
         sum = Interval(nanoseconds: sum.nanoseconds &+ length.nanoseconds)
     }
 
-    /// Adds what another one has counted.
+    /// Merges another histogram into this one.
     package mutating func add(_ other: DurationHistogram) {
         for step in steps.indices { steps[step] &+= other.steps[step] }
         sum = Interval(nanoseconds: sum.nanoseconds &+ other.sum.nanoseconds)

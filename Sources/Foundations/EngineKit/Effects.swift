@@ -1,20 +1,20 @@
 import WireFormat
 
-/// What an engine wants done, in order: datagrams to send and events to report.
+/// An engine's output, in order: datagrams to send and events to report.
 ///
-/// The caller owns one buffer per engine, hands it to every call, carries out what it finds and empties it; the memory is
-/// reused, so that an engine's steady state allocates nothing. `Destination` says where a datagram goes in the protocol's own
-/// terms (the group, one endpoint, ...); the caller knows the sockets. Payloads of events lie in the same store as datagrams.
+/// The caller owns one buffer per engine, passes it to every call, carries out the effects and empties it. The memory
+/// is reused, so an engine allocates nothing in its steady state. `Destination` names the target in the protocol's
+/// terms (the group, one endpoint, ...); the caller maps it to sockets. Event payloads are in the same store as
+/// datagrams.
 public struct Effects<Destination: Sendable, Event: Sendable>: Sendable {
-    /// One thing to do.
     public enum Effect: Sendable {
         /// Send the bytes in `ByteRange` of the store.
         case transmit(ByteRange, to: Destination)
-        /// Tell whoever runs the engine. Byte ranges inside the event refer to the store.
+        /// Report an event to the caller. Byte ranges inside the event refer to the store.
         case event(Event)
     }
 
-    /// What is to be done, oldest first.
+    /// The pending effects, oldest first.
     @inlinable
     public var effects: [Effect] { items }
 
@@ -34,10 +34,10 @@ public struct Effects<Destination: Sendable, Event: Sendable>: Sendable {
     @inlinable
     public var isEmpty: Bool { items.isEmpty }
 
-    /// Forgets everything and keeps the memory.
+    /// Empties the buffer and keeps its memory.
     @inlinable
     public mutating func removeAll() {
-        // Asked first, because to empty an array costs much even when it is empty.
+        // Check first, because `removeAll` is expensive even on an empty array.
         if !items.isEmpty { items.removeAll(keepingCapacity: true) }
         used = 0
     }
@@ -72,7 +72,7 @@ public struct Effects<Destination: Sendable, Event: Sendable>: Sendable {
         return range
     }
 
-    /// Writes a message, and `payload` behind it, into the store.
+    /// Writes a message, and `payload` after it, into the store.
     @inlinable
     public mutating func keep<Message: WireStructure>(
         _ message: inout Message,

@@ -1,4 +1,5 @@
-/// A point in time on a clock that the caller chooses (monotonic, virtual, or a capture's). Engines never ask for the time themselves.
+/// A point in time on a clock that the caller chooses (monotonic, virtual, or a capture's). Engines never ask for the
+/// time themselves.
 @frozen
 public struct Instant: Hashable, Comparable, Sendable {
     /// Nanoseconds since the clock's origin.

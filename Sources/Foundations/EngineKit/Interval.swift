@@ -1,7 +1,7 @@
 /// A length of time. A plain number of nanoseconds, because engines compute with it on every packet.
 @frozen
 public struct Interval: Hashable, Comparable, Sendable {
-    /// Its length; negative when it points backwards.
+    /// May be negative.
     public var nanoseconds: Int64
 
     /// A length of `nanoseconds`.
@@ -47,7 +47,7 @@ public struct Interval: Hashable, Comparable, Sendable {
 }
 
 extension Interval: CustomStringConvertible {
-    /// Seconds with as many digits as it takes, e.g. `1.5 s`.
+    /// Seconds with as many digits as needed, e.g. `1.5 s`.
     public var description: String {
         nanoseconds % 1_000_000_000 == 0 ? "\(nanoseconds / 1_000_000_000) s" : "\(Double(nanoseconds) / 1e9) s"
     }

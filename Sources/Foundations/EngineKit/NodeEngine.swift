@@ -1,6 +1,7 @@
 import WireFormat
 
-/// How a datagram reached a node: which of its interfaces, and whether it was addressed to the group or to the node itself.
+/// How a datagram reached a node: which of its interfaces, and whether it was addressed to the group or to the node
+/// itself.
 @frozen
 public struct Arrival: Hashable, Sendable {
     /// Index of the interface (link) in the node's configuration, from 0.
@@ -16,18 +17,18 @@ public struct Arrival: Hashable, Sendable {
     }
 }
 
-/// A protocol participant without I/O: bytes, time and commands in; effects out. The same inputs give the same outputs, always.
+/// A deterministic protocol participant without I/O: bytes, time and commands in; effects out.
 ///
-/// Whoever runs an engine calls `advance` no later than `nextDeadline`, never with a time that goes backwards, and carries out
-/// the effects of each call before the next one. Copies of the engine's own datagrams (a kernel that loops broadcasts back) are
-/// not handed in: the caller knows its own addresses.
+/// The caller must call `advance` no later than `nextDeadline`, must never pass a time that goes backwards, and must
+/// carry out the effects of each call before the next. It must also filter out the engine's own datagrams, such as
+/// looped-back broadcasts, because only the caller knows the local addresses.
 public protocol NodeEngine: Sendable {
     /// Where the engine sends to, in its protocol's terms.
     associatedtype Destination: Sendable
-    /// What it reports.
+    /// The events that the engine reports.
     associatedtype Event: Sendable
 
-    /// Takes a datagram. The bytes need to stay valid during the call only.
+    /// Handles a datagram. The bytes need to stay valid only during the call.
     mutating func receive(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -36,15 +37,16 @@ public protocol NodeEngine: Sendable {
         into effects: inout Effects<Destination, Event>
     )
 
-    /// Lets every timer that is due at `now` expire, in order.
+    /// Fires every timer that is due at `now`, in order.
     mutating func advance(to now: Instant, into effects: inout Effects<Destination, Event>)
 
-    /// When `advance` must be called next; nil while no timer runs. `mutating`, so that an engine can ask another that it holds where that
-    /// lies, instead of copying it.
+    /// When `advance` must be called next; nil while no timer runs. The getter is `mutating` so that an engine can
+    /// query a nested engine in place instead of copying it.
     var nextDeadline: Instant? { mutating get }
 }
 
-/// Asks an engine that an object holds where it lies; asked directly it would be copied first, with some hundred references.
+/// Queries an engine stored in an object in place. A direct access would first copy it, with several hundred
+/// references.
 @inlinable
 @inline(__always)
 public func ask<Engine, Answer>(_ engine: inout Engine, _ question: (inout Engine) -> Answer) -> Answer { question(&engine) }

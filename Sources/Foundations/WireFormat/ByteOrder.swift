@@ -1,7 +1,7 @@
 /// The order of the bytes of an integer on the wire.
 ///
-/// Legacy cman is little-endian but for a few documented fields; every Totem dialect uses the byte order of the sending host, which the
-/// receiver detects from the header (docs/protocol/totem.md#byte-order).
+/// Legacy cman is little-endian but for a few documented fields; every Totem dialect uses the byte order of the sending
+/// host, which the receiver detects from the header (docs/protocol/totem.md#byte-order).
 @frozen
 public enum ByteOrder: Sendable, Hashable {
     case little

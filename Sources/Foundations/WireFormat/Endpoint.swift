@@ -1,12 +1,10 @@
 /// Where a datagram comes from or goes to: an IP address and a UDP port.
 @frozen
 public struct Endpoint: Hashable, Sendable, Comparable {
-    /// The address.
     public var address: IPAddress
     /// The UDP port, in host order.
     public var port: UInt16
 
-    /// The endpoint `address`:`port`.
     @inlinable
     public init(_ address: IPAddress, _ port: UInt16) {
         self.address = address

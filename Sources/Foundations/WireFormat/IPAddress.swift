@@ -11,7 +11,6 @@ public struct IPAddress: Hashable, Sendable, Comparable {
         public static func < (left: Family, right: Family) -> Bool { left.rawValue < right.rawValue }
     }
 
-    /// Its version.
     public let family: Family
     /// The first eight bytes as a number; zero for IPv4.
     @usableFromInline
@@ -64,7 +63,7 @@ public struct IPAddress: Hashable, Sendable, Comparable {
     @inlinable
     public var ipv6Numbers: (high: UInt64, low: UInt64)? { family == .ipv6 ? (high, low) : nil }
 
-    /// A number that depends on all of the address, for places in tables; of an IPv4 address its number.
+    /// A hash of the whole address, for table indices. For IPv4 it is the address itself.
     @inlinable
     package var bits: UInt64 { high &* 31 &+ low }
 
@@ -148,11 +147,11 @@ extension IPAddress: LosslessStringConvertible {
         String(unsafeUninitializedCapacity: Self.textLimit) { buffer in buffer.baseAddress.map { writeText(to: $0) } ?? 0 }
     }
 
-    /// Most bytes of its text.
+    /// The maximum length of the text form, in bytes.
     public static let textLimit = 39
 
-    /// Writes its text to `target`, which has room for `textLimit` bytes, and says how many it has. Whoever writes many addresses needs no
-    /// string for each.
+    /// Writes the text form to `target`, which must have room for `textLimit` bytes, and returns its length. This
+    /// avoids a string per address.
     @inlinable
     public func writeText(to target: UnsafeMutablePointer<UInt8>) -> Int {
         var place = target
@@ -173,7 +172,7 @@ extension IPAddress: LosslessStringConvertible {
             return place - target
         }
         func group(_ index: Int) -> UInt64 { (index < 4 ? high : low) >> UInt64(48 - 16 * (index & 3)) & 0xFFFF }
-        // The longest run of two or more zeros, the first of them, is left out.
+        // Omit the first longest run of two or more zero groups.
         var (longest, run) = (0..<0, 0)
         for index in 0..<8 {
             run = group(index) == 0 ? run + 1 : 0
@@ -198,7 +197,7 @@ extension IPAddress {
         return ipv6Numbers.map { $0.high >> 56 == 0xFF } ?? false
     }
 
-    /// Whether it is of 127.0.0.0/8, or ::1: there, every address is this host's without being configured.
+    /// Whether it is in 127.0.0.0/8, or is ::1. These addresses are local without being configured.
     @inlinable
     public var isLoopback: Bool {
         if let number = ipv4Number { return number >> 24 == 127 }

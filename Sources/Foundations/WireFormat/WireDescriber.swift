@@ -8,7 +8,7 @@ public protocol LayoutSink {
     mutating func endGroup()
 }
 
-/// Tells a message's layout, optional parts included, without any bytes.
+/// Describes a message's layout, including optional parts, without any bytes.
 public struct WireDescriber<Sink: LayoutSink>: WireVisitor {
     /// Where the layout goes.
     public var sink: Sink

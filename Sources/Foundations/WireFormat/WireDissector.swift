@@ -1,8 +1,6 @@
 /// The value of one field, as read.
 public enum FieldValue: Sendable {
-    /// An integer without sign.
     case unsigned(UInt64)
-    /// An integer with sign.
     case signed(Int64)
     /// Bytes, by position in the packet.
     case bytes(ByteRange)
@@ -16,28 +14,25 @@ public protocol FieldSink {
     mutating func beginGroup(_ name: StaticString, _ kind: FieldGroup, at offset: Int)
     /// The innermost group ends before `offset`.
     mutating func endGroup(at offset: Int)
-    /// Whether it may want a field called `name` in the group at hand. What it does not want is read and not reported.
+    /// Whether the sink may want the field `name` in the current group. Other fields are read but not reported.
     func wantsField(_ name: StaticString) -> Bool
-    /// Whether it wants lists of numbers that are padding: the hundreds of places behind the few that are in use.
+    /// Whether the sink wants the unused entries of fixed-size lists, which can number hundreds.
     var wantsUnusedEntries: Bool { get }
 }
 
 extension FieldSink {
-    /// It wants all fields unless it says otherwise.
     @inlinable
     public func wantsField(_ name: StaticString) -> Bool { true }
 
-    /// It wants them unless it says otherwise.
     @inlinable
     public var wantsUnusedEntries: Bool { true }
 }
 
-/// What a group of fields is.
 public enum FieldGroup: Sendable {
     /// A structure inside a message.
     case structure
-    /// A list; its elements are either groups of kind `element` or fields of the list's own name. Without a count it goes up to
-    /// the end of the packet.
+    /// A list; its elements are either groups of kind `element` or fields of the list's own name. Without a count it
+    /// goes up to the end of the packet.
     case list(count: Int?)
     /// One element of a list of structures.
     case element(index: Int)

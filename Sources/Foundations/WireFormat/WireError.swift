@@ -1,6 +1,5 @@
 /// Why bytes could not be read as a message, or a message could not be written as bytes, and where.
 public struct WireError: Error, Hashable, Sendable {
-    /// What is wrong.
     public enum Reason: Hashable, Sendable {
         /// The field needs more bytes than are left.
         case truncated(needed: Int, available: Int)
@@ -14,7 +13,6 @@ public struct WireError: Error, Hashable, Sendable {
         case noSpace(needed: Int, available: Int)
     }
 
-    /// What is wrong.
     public var reason: Reason
     /// Byte offset from the start of the buffer at which the field starts.
     public var offset: Int

@@ -1,4 +1,5 @@
-/// Takes the values of a message from bytes. Every access is bounds-checked; a violation is a `WireError` that names field and offset.
+/// Reads the values of a message from bytes. Every access is bounds-checked; a violation is a `WireError` that names
+/// the field and offset.
 @frozen
 public struct WireReader: WireVisitor {
     @usableFromInline
@@ -28,7 +29,7 @@ public struct WireReader: WireVisitor {
     @inlinable
     public var remaining: Int { buffer.count &- offset }
 
-    /// Takes `count` bytes, or says that they are not there.
+    /// Consumes `count` bytes, or throws if fewer are left.
     @inlinable
     @inline(__always)
     mutating func take(_ count: Int, _ name: StaticString) throws(WireError) -> Int {
@@ -109,7 +110,7 @@ public struct WireReader: WireVisitor {
     @inlinable
     @inline(__always)
     public mutating func list<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int) throws(WireError) {
-        // Most tokens ask for nothing. The call gets a copy, so that this reader stays in registers.
+        // Most tokens have an empty retransmit list. The call gets a copy, so that this reader stays in registers.
         guard count != 0 || !elements.isEmpty else { return }
         var reader = self
         defer { (position, byteOrder) = (reader.position, reader.byteOrder) }
@@ -118,7 +119,7 @@ public struct WireReader: WireVisitor {
 
     @inlinable
     mutating func take<S: WireStructure>(_ name: StaticString, _ elements: inout [S], count: Int) throws(WireError) {
-        // Every element takes at least one byte, so a count above what is left is wrong before anything is stored.
+        // Every element takes at least one byte, so reject a count above the remaining bytes before allocating.
         guard count >= 0, count <= remaining else { throw truncated(name, count) }
         if !elements.isEmpty { elements.removeAll(keepingCapacity: true) }
         for _ in 0..<count {
@@ -176,7 +177,7 @@ public struct WireReader: WireVisitor {
 }
 
 extension WireStructure {
-    /// Reads a value from the start of `buffer`; bytes behind it are left alone.
+    /// Reads a value from the start of `buffer`; bytes after it are left alone.
     @inlinable
     public init(reading buffer: UnsafeRawBufferPointer, byteOrder: ByteOrder = .little) throws(WireError) {
         self.init()

@@ -1,9 +1,9 @@
 /// Walks over the fields of a message in wire order.
 ///
-/// A message describes its layout once, in `WireStructure.visit`; the visitor decides what that means: `WireReader` takes the
-/// values from bytes, `WireWriter` puts them there, `WireDissector` reads and reports each field to a sink, `WireDescriber`
-/// reports the layout without any bytes. Generic code over a visitor is specialised per visitor, so that reading costs what a
-/// hand-written parser costs; `Benchmarks/` notices when that is lost.
+/// A message describes its layout once, in `WireStructure.visit`; the visitor decides what that means: `WireReader`
+/// takes the values from bytes, `WireWriter` puts them there, `WireDissector` reads and reports each field to a sink,
+/// `WireDescriber` reports the layout without any bytes. Generic code over a visitor is specialised per visitor, so
+/// that reading costs what a hand-written parser costs; `Benchmarks/` notices when that is lost.
 public protocol WireVisitor {
     /// Byte order of integer fields that do not name their own.
     var byteOrder: ByteOrder { get set }
@@ -14,7 +14,7 @@ public protocol WireVisitor {
     /// Bytes that are left to read, or free to write.
     var remaining: Int { get }
 
-    /// What the visitor does, for the few layouts in which the presence of a field depends on it.
+    /// The visitor's purpose, for the few layouts in which the presence of a field depends on it.
     static var purpose: VisitPurpose { get }
 
     /// An integer.
@@ -39,7 +39,7 @@ public protocol WireVisitor {
     /// Text with a terminating NUL, of at most `limit` bytes without it. `value` holds the text without the NUL.
     mutating func terminated(_ name: StaticString, _ value: inout [UInt8], limit: Int) throws(WireError)
 
-    /// Everything up to the end, by position. A writer writes nothing: whoever writes the message appends the payload.
+    /// The range of all remaining bytes. A writer writes nothing: its caller appends the payload.
     mutating func payload(_ name: StaticString, _ value: inout ByteRange) throws(WireError)
 
     /// A structure inside the message.
@@ -59,13 +59,12 @@ public protocol WireVisitor {
         throws(WireError)
 }
 
-/// What a visitor does with the fields it is shown.
 public enum VisitPurpose: Sendable {
-    /// Takes values from bytes.
+    /// Reads values from bytes.
     case read
     /// Turns values into bytes.
     case write
-    /// Tells the layout; every optional part is to be shown once.
+    /// Describes the layout; every optional part must be visited once.
     case describe
 }
 
@@ -93,7 +92,7 @@ public protocol WireStructure: Sendable {
     /// A value whose fields are all zero or empty; readers start from it.
     init()
 
-    /// Shows every field to `visitor`, in wire order.
+    /// Visits every field, in wire order.
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError)
 }
 

@@ -1,4 +1,5 @@
-/// Puts the values of a message into a buffer of fixed size. It never writes past the end: a `WireError` says what did not fit.
+/// Writes the values of a message into a fixed-size buffer. It never writes past the end: a `WireError` names the field
+/// that did not fit.
 @frozen
 public struct WireWriter: WireVisitor {
     @usableFromInline
@@ -85,7 +86,7 @@ public struct WireWriter: WireVisitor {
         try field(name, &terminator, order: .little, .padding)
     }
 
-    /// Appends bytes as they are, such as the payload behind a header.
+    /// Appends raw bytes, such as the payload after a header.
     @inlinable
     public mutating func append(_ bytes: some Collection<UInt8>, _ name: StaticString = "payload") throws(WireError) {
         let start = try reserve(bytes.count, name)
@@ -138,7 +139,8 @@ public struct WireWriter: WireVisitor {
 }
 
 extension WireStructure {
-    /// The message's bytes, followed by `payload`. For tools and tests; engines write into their reusable output buffer.
+    /// The message's bytes, followed by `payload`. For tools and tests; engines write into their reusable output
+    /// buffer.
     public func bytes(
         byteOrder: ByteOrder = .little,
         payload: some Collection<UInt8> = EmptyCollection(),

@@ -37,11 +37,13 @@ public struct CmanConfiguration: Sendable, Hashable {
     /// docs/protocol/cman-membership.md#unsafe-input). Otherwise the profile `ringbridge` accepts them only from
     /// members. The other profiles never check.
     public var obeysStrangers = false
-    /// Whether `CmanNode.unsafePayloads` may be sent, in messages and in views. Set it only if no member is a kernel with that bug.
+    /// Whether `CmanNode.unsafePayloads` may be sent, in messages and in views. Set it only if no member is a kernel
+    /// with that bug.
     public var allowsUnsafeSizes = false
     /// Timers and limits.
     public var timers = CmanTimers()
-    /// User ports (1...255) on which a program listens from the start; 1 is always served. Port 2 is answered by the node itself.
+    /// User ports (1...255) on which a program listens from the start; 1 is always served. Port 2 is answered by the
+    /// node itself.
     public var listeningPorts: Set<UInt8> = []
     /// User ports whose broadcasts and unicasts are acknowledged only when `CmanNode.acknowledge` is called.
     public var heldPorts: Set<UInt8> = []

@@ -112,7 +112,7 @@ public struct CmanUserMessage: Sendable, Hashable {
     }
 }
 
-/// What a legacy node reports.
+/// The events that a legacy node reports.
 public enum CmanEvent: Sendable {
     /// The node's own state changed.
     case state(CmanState)

@@ -5,11 +5,12 @@ import WireFormat
 /// The output of a legacy node.
 public typealias CmanEffects = Effects<CmanDestination, CmanEvent>
 
-/// One member of a legacy cman cluster (cman-5): reliable delivery, membership, quorum, barriers, ports, and the answers that the
-/// service manager of every member owes. It does no I/O; see `NodeEngine`.
+/// One member of a legacy cman cluster (cman-5): reliable delivery, membership, quorum, barriers, ports, and the
+/// replies required of every member's service manager. It does no I/O; see `NodeEngine`.
 ///
-/// The parts live in extensions: `Delivery` sends, receives and acknowledges, `Membership` joins, follows and masters transitions,
-/// `Services` holds barriers, ports and the service manager's answers. Where implementations differ, `CmanProfileRules` says how.
+/// The parts are extensions: `Delivery` sends, receives and acknowledges; `Membership` joins, and follows or masters
+/// transitions; `Services` holds barriers, ports and the service manager's replies. `CmanProfileRules` describes where
+/// implementations differ.
 public struct CmanNode: NodeEngine {
     public let configuration: CmanConfiguration
 
@@ -29,7 +30,8 @@ public struct CmanNode: NodeEngine {
     var outstanding: OutstandingMessage?
     var currentInterface = 0
     var nextTag: UInt64 = 0
-    /// The thread that receives and retransmits has crashed (`CmanProfileRules.overrunsOnReceive`). The other threads go on sending.
+    /// The thread that receives and retransmits has crashed (`CmanProfileRules.overrunsOnReceive`). The other threads
+    /// go on sending.
     var isDeaf = false
     /// Last reliable sequences of an earlier run of this node, for nodes that are not in the table yet.
     var restoredSequences: [UInt32: UInt16] = [:]
@@ -109,7 +111,7 @@ public struct CmanNode: NodeEngine {
         )
     }
 
-    // MARK: What it knows
+    // MARK: State
 
     /// State of the membership machine.
     public var state: CmanState { isDeaf ? .left : role.state }

@@ -70,7 +70,7 @@ package struct CmanProfileRules: Sendable, Hashable {
     package var marksImmediateBarriers = false
     /// Unknown commands on port 0 are acknowledged, so that their sender does not declare this node dead.
     package var acknowledgesUnknownCommands = false
-    /// A program's message of `CmanNode.unsafePayloads` is delivered damaged, or crashes the node.
+    /// An application message of `CmanNode.unsafePayloads` is delivered damaged, or crashes the node.
     package var overrunsOnReceive = false
     /// At a barrier for all members (0 nodes), COMPLETE resets the count of waiting nodes instead of filling it
     /// (cnxman.c:3227@cman-kernel).

@@ -49,7 +49,7 @@ public struct ClvmdMessage: WireStructure {
     public var transactionID: UInt16 = 0
     /// A token of the daemon that asks, which the reply repeats.
     public var clientID: UInt32 = 0
-    /// Of a reply: an errno, 0 for success.
+    /// In a reply: an errno, 0 for success.
     public var status: Int32 = 0
     /// Bytes of arguments.
     public var argumentLength: UInt32 = 0
@@ -69,7 +69,7 @@ public struct ClvmdMessage: WireStructure {
 
     public init() {}
 
-    /// Which message it is; nil for a command that is not known.
+    /// The message type; nil for a command that is not known.
     public var kind: Command? { Command(rawValue: command) }
 
     /// Whether `payload`, a message on port 11 after cman's header, is clvmd's: the command is known and the argument

@@ -28,7 +28,7 @@ public enum CmanBody: Sendable {
     case serviceManager(CmanServiceManagerMessage)
     /// A command of port 0 or 1 that no version has.
     case unknown(command: UInt8)
-    /// A program's message; its bytes are the packet's payload.
+    /// An application message; its bytes are the packet's payload.
     case data
 
     /// A body of `kind` whose fields are all zero.
@@ -65,7 +65,7 @@ public enum CmanBody: Sendable {
         }
     }
 
-    /// Which message it is; nil for data and for unknown commands.
+    /// The message type; nil for data and for unknown commands.
     public var kind: CmanMessageKind? {
         switch self {
         case .ack: .ack
@@ -103,7 +103,7 @@ public enum CmanBody: Sendable {
         return "unknown"
     }
 
-    /// Shows the fields behind the command to `visitor`.
+    /// Visits the fields after the command.
     @inlinable
     mutating func visit<V: WireVisitor>(_ visitor: inout V, of generation: CmanGeneration) throws(WireError) {
         switch self {

@@ -39,7 +39,7 @@ public enum CmanGeneration: UInt8, CaseIterable, Hashable, Comparable, Sendable 
     @inlinable
     public var hasShortHeader: Bool { self <= .cman2b }
 
-    /// Bytes of its header.
+    /// The size of the header in bytes.
     @inlinable
     public var headerSize: Int { hasShortHeader ? CmanHeader.shortSize : CmanHeader.size }
 

@@ -32,7 +32,7 @@ public struct CmanHeader: WireStructure, Hashable {
 
     public init() {}
 
-    /// Shows the fields of `generation`'s header to `visitor`.
+    /// Visits the fields of `generation`'s header.
     @inline(__always)
     @inlinable
     mutating func visit<V: WireVisitor>(_ visitor: inout V, of generation: CmanGeneration) throws(WireError) {
@@ -73,8 +73,8 @@ public struct CmanHeader: WireStructure, Hashable {
     }
 }
 
-/// The flag word of a header. It is the sender's socket flag word, so that any bit can appear; receivers test bits and ignore the rest
-/// (docs/protocol/cman.md#flags).
+/// The flag word of a header. It is the sender's socket flag word, so that any bit can appear; receivers test bits and
+/// ignore the rest (docs/protocol/cman.md#flags).
 public struct CmanFlags: OptionSet, Hashable, Sendable {
     public var rawValue: UInt32
 
@@ -122,7 +122,8 @@ public struct CmanFlags: OptionSet, Hashable, Sendable {
     ]
 }
 
-/// The number that a cluster's name is hashed to and that every header carries (docs/protocol/cman.md#cluster-number). Names can collide.
+/// The number that a cluster's name is hashed to and that every header carries (docs/protocol/cman.md#cluster-number).
+/// Names can collide.
 public func cmanClusterNumber(_ name: some Sequence<UInt8>) -> UInt16 {
     // The original adds a C char, which is signed on x86; the low 16 bits of the sum are all that is kept.
     name.reduce(0) { $0 &* 2 &+ UInt16(bitPattern: Int16(Int8(bitPattern: $1))) }

@@ -71,7 +71,7 @@ public enum CmanMessageKind: UInt16, CaseIterable, Hashable, Sendable {
     /// The port it is sent to.
     public var port: UInt8 { UInt8(rawValue >> 8) }
 
-    /// Its first byte behind the header.
+    /// Its first byte after the header.
     public var command: UInt8 { UInt8(truncatingIfNeeded: rawValue) }
 
     /// Its name in listings.

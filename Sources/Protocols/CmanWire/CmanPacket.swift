@@ -2,17 +2,16 @@ import WireFormat
 
 /// A whole datagram: header, message, and what follows it.
 ///
-/// Which message a datagram holds is decided before its fields are walked: `init(shapeOf:of:)` looks at port and command, and `visit`
-/// then goes over the fields of that shape, whether to read, to write or to dissect. `init(reading:of:)` does both.
+/// Which message a datagram holds is decided before its fields are walked: `init(shapeOf:of:)` looks at port and
+/// command, and `visit` then goes over the fields of that shape, whether to read, to write or to dissect.
+/// `init(reading:of:)` does both.
 public struct CmanPacket: WireStructure {
     /// Prefix of the names of its fields.
     public static let protocolName: StaticString = "cman"
 
     /// The generation whose layouts it has.
     public let generation: CmanGeneration
-    /// The header.
     public var header = CmanHeader()
-    /// The message.
     public var body = CmanBody.data
     /// The range of an application's payload, or of the bytes after the last field of any other message.
     public var payload = ByteRange()

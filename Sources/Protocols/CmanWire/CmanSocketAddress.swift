@@ -17,7 +17,7 @@ public struct CmanSocketAddress: WireStructure, Hashable {
     /// The address: for IPv4 its number in `low`, for IPv6 both halves.
     @usableFromInline var high: UInt64 = 0
     @usableFromInline var low: UInt64 = 0
-    /// IPv4: the eight bytes behind the address, which are compared like the rest of it.
+    /// IPv4: the eight bytes after the address, which are compared like the rest of it.
     @usableFromInline var zero: UInt64 = 0
     /// IPv6: flow information.
     @usableFromInline var flowInformation: UInt32 = 0
@@ -40,7 +40,7 @@ public struct CmanSocketAddress: WireStructure, Hashable {
         }
     }
 
-    /// Bytes it takes on the wire.
+    /// The size on the wire, in bytes.
     public var length: Int { isIPv6 ? Self.ipv6Length : Self.ipv4Length }
 
     public var endpoint: Endpoint {

@@ -67,7 +67,7 @@ public struct GroupdMessage: WireStructure {
 
     public init() {}
 
-    /// Which message it is; nil for a type that does not exist.
+    /// The message type; nil for a type that does not exist.
     public var kind: Kind? { Kind(rawValue: type) }
 
     /// Name of the group, up to its NUL.

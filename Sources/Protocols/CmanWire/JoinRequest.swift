@@ -11,14 +11,16 @@ public struct CmanJoinRequest: Sendable {
     public static let maximumNameLength = 254
     /// The maximum number of addresses per node (docs/protocol/cman.md#transport).
     public static let maximumAddresses = 10
-    /// Longest usable name of a cluster: with 16 bytes the field has no terminator, and members compare on into the address.
+    /// Longest usable name of a cluster: with 16 bytes the field has no terminator, and members compare on into the
+    /// address.
     public static let maximumClusterNameLength = 15
 
     /// Votes of the node.
     public var votes: UInt8 = 0
     /// The expected votes of its configuration.
     public var expectedVotes: UInt32 = 0
-    /// The id it wants, 0 for any. Before 2004-09-15, in cman-2a and some of cman-2b, whatever was in the sender's memory.
+    /// The id it wants, 0 for any. Before 2004-09-15, in cman-2a and some of cman-2b, whatever was in the sender's
+    /// memory.
     public var wantedNodeID: UInt32 = 0
     /// Protocol version.
     public var major: UInt32 = 0
@@ -34,7 +36,6 @@ public struct CmanJoinRequest: Sendable {
     /// The raw addresses, if their length is invalid. Such a request must still be read so that it can be refused.
     public var unreadAddresses: [UInt8] = []
     @usableFromInline var unreadCount: UInt16 = 0
-    /// Its name.
     public var nodeName: [UInt8] = []
 
     public init() {}

@@ -160,7 +160,6 @@ public struct CmanNodeDown: WireStructure {
     /// Leave reason.
     public var reason: UInt8 = 0
     @usableFromInline var pad: UInt16 = 0
-    /// The node.
     public var nodeID: UInt32 = 0
 
     public init() {}

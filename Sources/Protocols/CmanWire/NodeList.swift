@@ -11,7 +11,6 @@ public struct CmanNodeList: WireStructure {
 
     /// `firstFlag`, `lastFlag`.
     public var sequenceFlags: UInt8 = 0
-    /// The nodes.
     public var entries: [CmanNodeEntry] = []
 
     public init() {}
@@ -25,22 +24,18 @@ public struct CmanNodeList: WireStructure {
 
 /// A node in JOINCONF and MASTERVIEW. Entries follow each other without any alignment.
 public struct CmanNodeEntry: WireStructure {
-    /// Its name.
     public var name: [UInt8] = []
     /// Its state: 2 member, 3 dead.
     public var state: UInt8 = 0
-    /// Its addresses.
     public var addresses: [CmanSocketAddress] = []
-    /// Its votes.
     public var votes: UInt8 = 0
     /// The expected votes it announced.
     public var expectedVotes: UInt32 = 0
-    /// Its id.
     public var nodeID: UInt32 = 0
 
     public init() {}
 
-    /// Bytes it takes on the wire.
+    /// The size on the wire, in bytes.
     public var length: Int { 13 + name.count + addresses.reduce(0) { $0 + $1.length } }
 
     @inlinable

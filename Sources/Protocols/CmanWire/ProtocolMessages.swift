@@ -48,7 +48,6 @@ public struct CmanListenQuery: WireStructure {
 
 /// PORTCLOSED: a program closed its port (docs/protocol/cman-messages.md#portclosed).
 public struct CmanPortClosed: WireStructure {
-    /// The port.
     public var port: UInt8 = 0
 
     public init() {}

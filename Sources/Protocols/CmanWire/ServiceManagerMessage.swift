@@ -2,7 +2,7 @@ import WireFormat
 
 /// A message of the kernel's service manager, on port 2 (docs/protocol/cman-services.md#messages).
 public struct CmanServiceManagerMessage: WireStructure {
-    /// Bytes without data.
+    /// The size in bytes without data.
     public static let headerSize = 16
 
     /// Command of a `CmanMessageKind` of port 2.
@@ -36,7 +36,6 @@ public struct CmanServiceManagerMessage: WireStructure {
         return message.count == headerSize + (Int(message[headerSize - 2]) | Int(message[headerSize - 1]) << 8)
     }
 
-    /// Which message it is.
     public var kind: CmanMessageKind? { CmanMessageKind(port: CmanPort.serviceManager, command: type) }
 
     @inlinable

@@ -5,7 +5,6 @@ import WireFormat
 public struct KnetConfiguration: Sendable {
     /// Another host.
     public struct Peer: Sendable, Hashable {
-        /// Its id.
         public var id: UInt16
         /// Address and port of each link to it, by the link's number.
         public var links: [Endpoint]

@@ -16,8 +16,8 @@ struct KnetLink: Sendable {
     private var samples = 0
     /// Pongs since the link was last down.
     private var pongs = 0
-    /// When the peer last showed that it hears this host: by a pong, or by data, which it sends only while it gets pongs. Under load pongs
-    /// wait behind data.
+    /// When the peer last showed that it hears this host: by a pong, or by data, which it sends only while it gets
+    /// pongs. Under load pongs wait behind data.
     private var lastSign: Instant?
     private var nextPing = Instant.zero
 

@@ -13,7 +13,6 @@ import WireFormat
 public struct KnetNode: NodeEngine {
     public typealias Output = Effects<KnetDestination, KnetEvent>
 
-    /// Its id.
     public let hostID: UInt16
     /// How packets are protected. A change applies from the next packet.
     public var security: KnetSecurity

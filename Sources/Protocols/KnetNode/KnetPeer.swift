@@ -13,7 +13,6 @@ struct KnetPeer: Sendable {
         case known
     }
 
-    /// Its id.
     let id: UInt16
     /// Indexed by link number.
     private(set) var links: [KnetLink]
@@ -51,7 +50,7 @@ struct KnetPeer: Sendable {
     /// Whether any link is up, so that the peer can be answered.
     var isReachable: Bool { links.contains(where: \.isUp) }
 
-    // MARK: That this host began anew
+    // MARK: Announcing a restart
 
     /// This host has restarted, so the peer must reset its receive window.
     mutating func beginAnew() {
@@ -72,7 +71,7 @@ struct KnetPeer: Sendable {
         }
     }
 
-    // MARK: The way of a message
+    // MARK: Link selection
 
     /// Chooses the links for the next message (`host.c:662-727@kn125`).
     mutating func chooseRoute(_ mode: KnetLinkMode) {

@@ -1,7 +1,8 @@
 import CCrypto
 import Synchronization
 
-/// AES or 3DES with one key, in CBC mode with the padding of PKCS#7, as corosync and knet use it (docs/protocol/totem-security.md).
+/// AES or 3DES with one key, in CBC mode with the padding of PKCS#7, as corosync and knet use it
+/// (docs/protocol/totem-security.md).
 final class BlockCipher: Sendable {
     /// Bytes of a block.
     let blockSize: Int
@@ -9,7 +10,7 @@ final class BlockCipher: Sendable {
     private let decryption: Mutex<CipherContext>
     private let encryption: Mutex<CipherContext>
 
-    /// `cipher` with the first bytes of `key`, which has at least 32; nil for what is no block cipher.
+    /// `cipher` keyed with the first bytes of `key`, which must have at least 32; nil if it is not a block cipher.
     init?(_ cipher: SecurityCipher, key: [UInt8]) {
         guard let decryption = CipherContext(cipher, key: key, encrypts: false),
             let encryption = CipherContext(cipher, key: key, encrypts: true)
@@ -19,8 +20,8 @@ final class BlockCipher: Sendable {
         self.encryption = Mutex(encryption)
     }
 
-    /// Decrypts `ciphertext`, which is a multiple of the block size and not empty, to the start of `output`, and says how many bytes
-    /// there are without the padding; nil when the padding is wrong.
+    /// Decrypts `ciphertext`, a non-zero multiple of the block size, to the start of `output`. Returns the length
+    /// without the padding; nil if the padding is wrong.
     func decrypt(_ ciphertext: UnsafeRawBufferPointer, salt: UnsafeRawBufferPointer, to output: UnsafeMutableRawBufferPointer) -> Int? {
         guard let count = decryptBlocks(ciphertext, salt: salt, to: output), count > 0 else { return nil }
         let padding = Int(output[count - 1])
@@ -28,13 +29,14 @@ final class BlockCipher: Sendable {
         return count - padding
     }
 
-    /// The same without looking at the padding: the blocks may be the first ones of a longer packet. `output` must not overlap them.
+    /// Decrypts without checking the padding, so the blocks may be the start of a longer packet. `output` must not
+    /// overlap them.
     func decryptBlocks(_ ciphertext: UnsafeRawBufferPointer, salt: UnsafeRawBufferPointer, to output: UnsafeMutableRawBufferPointer) -> Int?
     {
         guard ciphertext.count.isMultiple(of: blockSize) else { return nil }
         return decryption.withLock { context in
-            // CBC chains each block to the ciphertext before it, so decrypting the salt first makes it the IV. Setting the IV instead
-            // costs OpenSSL 3 more than decrypting a token does.
+            // CBC chains each block to the ciphertext before it, so decrypting the salt first makes it the IV. Setting
+            // the IV instead costs OpenSSL 3 more than decrypting a token does.
             guard salt.count >= blockSize, context.update(UnsafeRawBufferPointer(rebasing: salt[..<blockSize]), output: output) != nil
             else {
                 return nil
@@ -59,13 +61,13 @@ final class BlockCipher: Sendable {
     }
 }
 
-/// A cipher of libcrypto whose key is scheduled; every packet brings its own salt. What the pointer leads to belongs to this value alone,
-/// so that it may go to any thread, one at a time.
+/// A libcrypto cipher context with a scheduled key; each packet supplies its own salt. This value is the context's only
+/// owner, so any thread may use it, one at a time.
 private struct CipherContext: ~Copyable, @unchecked Sendable {
     private let context: OpaquePointer
 
     init?(_ cipher: SecurityCipher, key: [UInt8], encrypts: Bool) {
-        // Neither files nor modules of the host that somebody's openssl.cnf names belong into this program.
+        // Do not load the host's openssl.cnf, or the files and modules that it names.
         guard OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_LOAD_CONFIG), nil) == 1 else { return nil }
         let algorithm: OpaquePointer? =
             switch cipher {
@@ -81,7 +83,7 @@ private struct CipherContext: ~Copyable, @unchecked Sendable {
 
     private static func scheduled(_ algorithm: OpaquePointer, key: [UInt8], encrypts: Bool) -> OpaquePointer? {
         guard let context = EVP_CIPHER_CTX_new() else { return nil }
-        // Blocks are padded and checked here, so that the library holds none back.
+        // Padding is added and checked here, so that the library holds back no block.
         let salt = [UInt8](repeating: 0, count: EnvelopeSalt.size)
         if EVP_CipherInit_ex(context, algorithm, nil, key, salt, encrypts ? 1 : 0) == 1, EVP_CIPHER_CTX_set_padding(context, 0) == 1 {
             return context
@@ -92,7 +94,7 @@ private struct CipherContext: ~Copyable, @unchecked Sendable {
 
     deinit { EVP_CIPHER_CTX_free(context) }
 
-    /// Makes `salt` the IV. 3DES takes its first half.
+    /// Makes `salt` the IV. 3DES uses its first half.
     mutating func restart(salt: UnsafeRawBufferPointer) -> Bool {
         salt.count >= EnvelopeSalt.size
             && EVP_CipherInit_ex(context, nil, nil, nil, salt.baseAddress?.assumingMemoryBound(to: UInt8.self), -1) == 1

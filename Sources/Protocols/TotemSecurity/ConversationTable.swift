@@ -1,38 +1,39 @@
 import WireFormat
 
-/// Who talks to whom, for what is remembered of it: the sender's address, and the endpoint it sends to. Source ports are left out, since
-/// senders of `udpu` have many.
+/// The key for cached results: the sender's address and the destination endpoint. The source port is omitted, because
+/// `udpu` senders use many.
 struct Conversation: Hashable {
     var source: IPAddress
     var destination: Endpoint
 }
 
-/// What fitted in which conversation, in a table of bounded size.
+/// A bounded cache of the scheme and key that matched each conversation.
 struct ConversationTable {
-    /// A scheme and the number of a key that fitted.
+    /// A scheme and the index of a key that matched.
     struct Fit: Hashable {
         var scheme: SecurityScheme
         var key: Int
     }
 
-    /// What is known of a conversation.
+    /// The state of a conversation.
     struct Memory {
-        /// What fitted last.
+        /// The latest match.
         var fit: Fit?
-        /// How many packets have been tried in vain with all keys since one fitted.
+        /// The number of packets that failed with all keys since the last match.
         var failures = 0
-        /// How many packets have come since they are not tried any more.
+        /// The number of packets skipped since the failure limit was reached.
         var skipped = 0
-        /// When its latest packet without a key came, in nanoseconds.
+        /// The time of the latest packet without a known key, in nanoseconds.
         var time: Int64?
     }
 
-    /// How many conversations are remembered; when there are more, all are forgotten and found again.
+    /// The maximum number of conversations. Beyond it, the table is cleared and refilled.
     static let limit = 4096
-    /// A conversation has so many packets tried in vain with all keys; from then on only every 256th one is.
+    /// After this many packets of a conversation have failed with all keys, only every 256th is tried.
     static let failureLimit = 4
     static let retryInterval = 256
-    /// A node that restarts may have another key, so the first packet after a pause of this many nanoseconds is tried too.
+    /// A node that restarts may have another key, so the first packet after a pause of this many nanoseconds is tried
+    /// too.
     static let pause: Int64 = 1_000_000_000
     /// The failure limit over all conversations, so that a flood of new ones costs no more.
     static let totalFailureLimit = 1024
@@ -42,13 +43,12 @@ struct ConversationTable {
     /// A direct-mapped cache of the fits in `memories`, which spares most packets the dictionary's hash function.
     private var cache = [(conversation: Conversation, fit: Fit)?](repeating: nil, count: 256)
 
-    /// Whether nothing is remembered.
     var isEmpty: Bool { memories.isEmpty }
 
-    /// What fitted last, in any conversation.
+    /// The latest match in any conversation.
     private(set) var latestFit: Fit?
 
-    /// What fitted last in `conversation`.
+    /// The latest match in `conversation`.
     func fit(of conversation: Conversation) -> Fit? {
         if let cached = cache[Self.slot(of: conversation)], cached.conversation == conversation { return cached.fit }
         return memories[conversation]?.fit
@@ -59,7 +59,7 @@ struct ConversationTable {
         return Int(truncatingIfNeeded: ((conversation.source.bits << 32 ^ destination) &* 0x9E37_79B9_7F4A_7C15) >> 56)
     }
 
-    /// `fit` fits in `conversation`.
+    /// Records a match in `conversation`.
     mutating func remember(_ fit: Fit, in conversation: Conversation) {
         latestFit = fit
         total = Memory()
@@ -68,7 +68,7 @@ struct ConversationTable {
         cache[Self.slot(of: conversation)] = (conversation, fit)
     }
 
-    /// Whether a packet of `conversation` is to be tried with all keys. To be followed by `remember` or `noteFailure`.
+    /// Whether to try all keys on a packet of `conversation`. Call `remember` or `noteFailure` afterwards.
     mutating func isWorthTrying(_ conversation: Conversation, at time: Int64?) -> Bool {
         makeRoom()
         var memory = memories[conversation, default: Memory()]
@@ -80,7 +80,7 @@ struct ConversationTable {
         return Self.isWorthTrying(&memory, limit: Self.failureLimit)
     }
 
-    /// No key fits a packet of `conversation`.
+    /// Records that no key matches a packet of `conversation`.
     mutating func noteFailure(in conversation: Conversation) {
         total.failures += 1
         memories[conversation, default: Memory()].failures += 1

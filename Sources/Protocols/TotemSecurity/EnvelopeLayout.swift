@@ -1,29 +1,28 @@
 import WireFormat
 
-/// Where the parts of a security envelope stand in a datagram (docs/protocol/totem-security.md).
+/// The positions of a security envelope's parts in a datagram (docs/protocol/totem-security.md).
 public struct EnvelopeLayout: Sendable, Hashable {
     /// Bytes of a salt, of every scheme that has one.
     public static let saltSize = 16
     /// Bytes of corosync 2's header.
     static let prefixSize = 4
 
-    /// The scheme.
     public let scheme: SecurityScheme
     /// corosync 2's header: numbers of cipher and hash, and two zeros. Empty in other envelopes.
     public let prefix: ByteRange
     /// The salt: initialization vector of the cipher. Empty without a cipher.
     public let salt: ByteRange
-    /// What is protected: the ciphertext, or without a cipher the packet itself.
+    /// The protected bytes: the ciphertext, or without a cipher the packet itself.
     public let body: ByteRange
     /// The message authentication code. Empty without a hash.
     public let digest: ByteRange
-    /// corosync 1's byte behind everything, which says which kind of cryptography it is. Empty in other envelopes.
+    /// corosync 1's last byte, which gives the crypto type. Empty in other envelopes.
     public let trailer: ByteRange
-    /// What the message authentication code is made of.
+    /// The bytes that the message authentication code covers.
     public let authenticated: ByteRange
 
-    /// The layout of a datagram of `count` bytes; nil when it is too short to hold anything, or when no ciphertext of this length
-    /// exists.
+    /// The layout of a datagram of `count` bytes; nil when it is too short to hold anything, or when no ciphertext of
+    /// this length exists.
     public init?(_ scheme: SecurityScheme, count: Int) {
         let sizes = Self.sizes(of: scheme)
         let bodySize = count - sizes.prefix - sizes.salt - sizes.digest - sizes.trailer
@@ -79,7 +78,7 @@ public struct EnvelopeLayout: Sendable, Hashable {
 }
 
 extension SecurityEnvelope {
-    /// Whether the digest comes before what it authenticates.
+    /// Whether the digest precedes the bytes that it covers.
     var startsWithDigest: Bool {
         switch self {
         case .openais, .corosync1, .corosync20: true
@@ -92,7 +91,8 @@ extension EnvelopeLayout {
     /// The prefix of the fields' names.
     public static var protocolName: StaticString { "security" }
 
-    /// Reports the parts of the envelope of `datagram`, which has this layout, in wire order; what the recording cut off is left out.
+    /// Reports the parts of the envelope of `datagram`, which has this layout, in wire order. Parts that the capture
+    /// truncated are omitted.
     public func report<Sink: FieldSink>(_ datagram: UnsafeRawBufferPointer, to sink: inout Sink) {
         visitParts { name, range, format in
             guard range.start < datagram.count else { return }
@@ -102,7 +102,7 @@ extension EnvelopeLayout {
         }
     }
 
-    /// Tells the parts without any bytes.
+    /// Describes the parts without any bytes.
     public static func describe<Sink: LayoutSink>(_ scheme: SecurityScheme, to sink: inout Sink) {
         let layout = EnvelopeLayout(scheme, plaintextCount: 1)
         layout.visitParts { name, range, format in
@@ -111,7 +111,7 @@ extension EnvelopeLayout {
         }
     }
 
-    /// The parts in wire order, named as their sources name them.
+    /// The parts in wire order, with the names used in the daemons' sources.
     private func visitParts(_ visit: (StaticString, ByteRange, FieldFormat) -> Void) {
         if prefix.count > 0 {
             visit("cipher_type", ByteRange(start: prefix.start, count: 1), .hexadecimal)

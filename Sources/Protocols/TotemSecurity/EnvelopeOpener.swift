@@ -1,18 +1,18 @@
 import WireFormat
 
-/// Takes packets out of envelopes, as a member of a cluster does: with the one key of the cluster and nothing else.
-/// `SecurityOpener` finds out what fits, which is for those who look at packets; here what does not fit is not looked at any further.
+/// Opens envelopes as a cluster member does: with the cluster's key only, and without examining a packet that does not
+/// match. For packet analysis, use `SecurityOpener`, which searches for the scheme and key.
 public struct EnvelopeOpener {
     /// Which schemes are opened, the likeliest first.
     public let schemes: [SecurityScheme]
     private let material: KeyMaterial
     private let output = PlaintextBuffer()
 
-    /// An opener of what a member with `sealer`'s scheme accepts, by the same key.
+    /// An opener for the schemes that a member with `sealer`'s scheme accepts, with the same key.
     ///
-    /// openais and corosync 1 open each other's packets, which differ by corosync 1's byte at the end
-    /// (docs/protocol/totem-security.md#corosync-1); the NSS packets of corosync 1 only open for who sends them too (`crypto_accept: new`).
-    /// All others accept what they send.
+    /// openais and corosync 1 open each other's packets, which differ only by corosync 1's last byte
+    /// (docs/protocol/totem-security.md#corosync-1). Only a corosync 1 that sends NSS packets accepts them
+    /// (`crypto_accept: new`). All other daemons accept the scheme that they send.
     public init(for sealer: EnvelopeSealer) {
         schemes =
             switch sealer.scheme {
@@ -24,7 +24,7 @@ public struct EnvelopeOpener {
         material = sealer.material
     }
 
-    /// What is in `datagram`, valid until the opener is used again; nil when the key does not confirm it.
+    /// The plaintext of `datagram`, valid until the opener is used again; nil if authentication fails.
     public func open(_ datagram: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
         guard datagram.count <= PlaintextBuffer.capacity else { return nil }
         for scheme in schemes {

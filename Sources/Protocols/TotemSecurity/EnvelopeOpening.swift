@@ -2,8 +2,8 @@ import WireFormat
 
 /// The steps of opening an envelope with one key.
 extension KeyMaterial {
-    /// Whether the message authentication code of `datagram` is right, and corosync 2's header, which the code does not cover in 2.0.
-    /// Without a hash there is nothing that could be right.
+    /// Verifies the message authentication code of `datagram`, and corosync 2's header, which the code does not cover
+    /// in 2.0. False if the scheme has no hash.
     func authenticates(_ datagram: UnsafeRawBufferPointer, _ layout: EnvelopeLayout) -> Bool {
         guard hasPrefix(datagram, layout) else { return false }
         let message = UnsafeRawBufferPointer(rebasing: datagram[layout.authenticated.range])
@@ -14,14 +14,14 @@ extension KeyMaterial {
         return authentication(of: layout.scheme)?.isCode(digest, of: message) ?? false
     }
 
-    /// Whether corosync 2's header is right; true where there is none.
+    /// Whether corosync 2's header is correct; true if the scheme has none.
     func hasPrefix(_ datagram: UnsafeRawBufferPointer, _ layout: EnvelopeLayout) -> Bool {
         guard let prefix = layout.scheme.prefix else { return true }
         return (datagram[0], datagram[1], datagram[2], datagram[3]) == prefix
     }
 
-    /// Authenticates `datagram` and decrypts it to the start of `output`, which is at least as long. Says how many bytes that are; nil when
-    /// it is not authentic, or cannot be the ciphertext of anything.
+    /// Authenticates `datagram` and decrypts it to the start of `output`, which must be at least as long. Returns the
+    /// plaintext length; nil if it is not authentic, or not a valid ciphertext.
     func open(_ datagram: UnsafeRawBufferPointer, _ layout: EnvelopeLayout, to output: UnsafeMutableRawBufferPointer) -> Int? {
         let body = UnsafeRawBufferPointer(rebasing: datagram[layout.body.range])
         let salt = UnsafeRawBufferPointer(rebasing: datagram[layout.salt.range])
@@ -59,7 +59,7 @@ extension KeyMaterial {
         }
     }
 
-    /// Hands the keys of the packet with `salt` to `body`.
+    /// Calls `body` with the keys of the packet with `salt`.
     func withPacketKeys<Result>(_ salt: UnsafeRawBufferPointer, _ body: (PacketKeys) -> Result) -> Result {
         withUnsafeTemporaryAllocation(byteCount: 48, alignment: 4) { buffer in
             buffer.initializeMemory(as: UInt8.self, repeating: 0)
@@ -76,13 +76,14 @@ extension KeyMaterial {
     }
 }
 
-/// What a packet of openais derives from the private key and its salt (docs/protocol/totem-security.md#sober-128).
+/// The per-packet keys that openais derives from the private key and the salt
+/// (docs/protocol/totem-security.md#sober-128).
 struct PacketKeys {
     let initializationVector: UnsafeRawBufferPointer
     let cipher: UnsafeRawBufferPointer
     let authentication: UnsafeRawBufferPointer
 
-    /// Encrypts or decrypts `buffer`, which are the same.
+    /// Encrypts or decrypts `buffer`; both are the same operation.
     func apply(to buffer: UnsafeMutableRawBufferPointer) {
         Sober128(key: cipher).apply(initializationVector: initializationVector, to: buffer)
     }

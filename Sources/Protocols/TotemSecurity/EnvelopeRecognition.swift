@@ -1,19 +1,18 @@
 import WireFormat
 
-/// What the first bytes of a datagram say about its envelope (docs/protocol/totem.md#telling-dialects-apart).
+/// Classifies a datagram's envelope by its first bytes (docs/protocol/totem.md#telling-dialects-apart).
 enum EnvelopeRecognition {
     /// The datagram begins like a Totem packet or a knet packet without any envelope.
     case plain
-    /// It begins like a knet packet, which may have a digest behind it.
+    /// It begins like a knet packet, which may have a digest after it.
     case knet
     /// It begins with a header of corosync 2.
     case corosync2(SecurityEnvelope)
-    /// Its first bytes are as mixed as those of a digest or of a salt.
+    /// Its first bytes look random, like a digest or a salt.
     case random
     /// Anything else.
     case other
 
-    /// Looks at `datagram`.
     init(_ datagram: UnsafeRawBufferPointer) {
         if datagram.count >= 4, datagram[2] == 0, datagram[3] == 0 {
             switch (datagram[0], datagram[1]) {
@@ -38,15 +37,15 @@ enum EnvelopeRecognition {
         }
     }
 
-    /// Whether the common header of openais and of corosync 1 and 2 stands at `offset`: a type, and the mark of the byte order behind it
-    /// (docs/protocol/totem.md#common-header). Types 6 and 7 are those of the redundant ring.
+    /// Whether the common header of openais and of corosync 1 and 2 is at `offset`: a type, followed by the endian
+    /// detector (docs/protocol/totem.md#common-header). Types 6 and 7 belong to the redundant ring protocol.
     static func isTotemHeader(_ bytes: UnsafeRawBufferPointer, at offset: Int) -> Bool {
         guard bytes.count >= offset + 4, bytes[offset] <= 7 else { return false }
         return (bytes[offset + 2] == 0x22 && bytes[offset + 3] == 0xFF) || (bytes[offset + 2] == 0xFF && bytes[offset + 3] == 0x22)
     }
 
-    /// Whether a header of corosync 2.0 stands at the start: two small numbers and two zeros begin packets of other protocols too, so what
-    /// is behind them has to be a plain header, or look like a digest.
+    /// Whether `bytes` start with a header of corosync 2.0. Packets of other protocols also start with two small
+    /// numbers and two zeros, so the next bytes must be a plaintext header or look like a digest.
     private static func isCorosync20(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard let cipher = SecurityCipher(rawValue: bytes[0]), let hash = SecurityHash(rawValue: bytes[1]) else { return false }
         return cipher == .none
@@ -54,28 +53,30 @@ enum EnvelopeRecognition {
             : hash != .none && isMixed(UnsafeRawBufferPointer(rebasing: bytes[4...]))
     }
 
-    /// Whether corosync 3's common header stands at the start.
+    /// Whether `bytes` start with corosync 3's common header.
     private static func isCorosync3Header(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard bytes.count >= 3, bytes[2] == 3 else { return false }
         return (bytes[0] == 0x70 && bytes[1] == 0xC0) || (bytes[0] == 0xC0 && bytes[1] == 0x70)
     }
 
-    /// Whether knet's header stands at the start (docs/protocol/knet.md#header). Without its last two bytes one salt in 13000 would do:
-    /// they are 0, but the first one is the highest version that the sender speaks in newer releases.
+    /// Whether `bytes` start with knet's header (docs/protocol/knet.md#header). Without a check of its last two bytes,
+    /// one salt in 13000 would match. They are 0, except that newer releases put the sender's highest version in the
+    /// first.
     static func isKnetHeader(_ bytes: UnsafeRawBufferPointer) -> Bool {
         guard bytes.count >= 7, bytes[0] == 1, bytes[1] == 0 || 0x81...0x84 ~= bytes[1] else { return false }
         return bytes[4] < 16 && bytes[5] == 0
     }
 
-    /// Whether `plaintext` is what the envelope of `scheme` holds.
+    /// Whether `plaintext` is a plausible content of `envelope`.
     static func isPlausible(_ plaintext: UnsafeRawBufferPointer, in envelope: SecurityEnvelope) -> Bool {
         guard envelope == .knet else { return isTotemHeader(plaintext, at: 0) }
-        // Relays use knet's envelope for bare Totem packets and for their greetings (docs/reference/formats.md#datagrams-between-relays).
+        // Relays use knet's envelope for bare Totem packets and for their heartbeats
+        // (docs/reference/formats.md#datagrams-between-relays).
         return isKnetHeader(plaintext) || isCorosync3Header(plaintext) || RelayDatagram.isGreeting(plaintext)
     }
 
-    /// Whether the first 32 bytes look like a digest or a salt and a ciphertext: of so many random bytes some 30 are different and 16
-    /// are above 127; that fewer than 20 and 4 are so happens once in a million packets.
+    /// Whether the first 32 bytes look like a digest, or a salt and ciphertext. Of 32 random bytes, about 30 are
+    /// distinct and 16 are above 127. Counts below 20 and 4 occur once in a million packets.
     fileprivate static func isMixed(_ bytes: UnsafeRawBufferPointer) -> Bool {
         let count = 32
         guard bytes.count >= count else { return false }
@@ -94,15 +95,15 @@ enum EnvelopeRecognition {
 
 /// The datagrams between relays (docs/reference/formats.md#datagrams-between-relays).
 package enum RelayDatagram {
-    /// Whether `bytes` begin with the magic number, version and progress of a greeting.
+    /// Whether `bytes` begin with the magic number, version and progress of a relay's heartbeat.
     package static func isGreeting(_ bytes: UnsafeRawBufferPointer) -> Bool {
         bytes.count >= 16 && bytes[0] == UInt8(ascii: "R") && bytes[1] == UInt8(ascii: "B") && bytes[2] == 1 && bytes[3] <= 2
     }
 }
 
-/// What can be said of an encrypted datagram without its key.
+/// Properties of an encrypted datagram that can be checked without its key.
 package enum SaltedEnvelope {
-    /// Whether `datagram` begins like one with a salt, or a digest over it: no two such datagrams have the same bytes.
+    /// Whether `datagram` seems to start with a salt, or a digest over one. No two such datagrams are identical.
     package static func mayBegin(_ datagram: UnsafeRawBufferPointer) -> Bool {
         switch EnvelopeRecognition(datagram) {
         case .random: true
@@ -116,10 +117,11 @@ package enum SaltedEnvelope {
 struct EnvelopeCandidate {
     let envelope: SecurityEnvelope
     let hash: SecurityHash
-    /// Ciphers that it may be encrypted with, to be tried in this order; the authentication code does not depend on them.
+    /// Ciphers that it may be encrypted with, to be tried in this order; the authentication code does not depend on
+    /// them.
     let ciphers: [SecurityCipher]
 
-    /// Whether `key` made the authentication code of `datagram`.
+    /// Whether the authentication code of `datagram` verifies with `key`.
     func isAuthentic(_ datagram: UnsafeRawBufferPointer, _ key: KeyMaterial) -> Bool {
         for cipher in ciphers {
             guard let layout = EnvelopeLayout(SecurityScheme(envelope, cipher: cipher, hash: hash), count: datagram.count) else { continue }
@@ -135,9 +137,10 @@ struct EnvelopeCandidate {
 }
 
 extension EnvelopeRecognition {
-    /// What the datagram may be, the likelier first. `wholeCount` is how long it was where the recording cut it.
+    /// The possible envelopes, most likely first. `wholeCount` is the original length if the capture truncated the
+    /// datagram.
     func candidates(_ datagram: UnsafeRawBufferPointer, wholeCount: Int? = nil) -> [EnvelopeCandidate] {
-        // AES needs less luck than `none` to be recognised in what it decrypts, and 3des is the rarest.
+        // AES is less likely than `none` to be recognised by chance from its plaintext, and 3des is the rarest.
         let ciphers: [SecurityCipher] = [.aes256, .aes128, .aes192, .none, .tripleDES]
         let hashes: [SecurityHash] = [.sha1, .sha256, .sha512, .sha384, .md5]
         let all: [EnvelopeCandidate]
@@ -145,7 +148,7 @@ extension EnvelopeRecognition {
         case .plain, .other:
             all = []
         case .corosync2(.corosync20):
-            // This header tells the truth (docs/protocol/totem-security.md#corosync-2).
+            // This header names the real cipher and hash (docs/protocol/totem-security.md#corosync-2).
             guard let cipher = SecurityCipher(rawValue: datagram[0]), let hash = SecurityHash(rawValue: datagram[1]) else { return [] }
             all = [EnvelopeCandidate(envelope: .corosync20, hash: hash, ciphers: [cipher])]
         case .corosync2(let envelope):
@@ -159,7 +162,7 @@ extension EnvelopeRecognition {
                 switch wholeCount == nil ? datagram.last : nil {
                 case 0: [EnvelopeCandidate(envelope: .corosync1, hash: .sha1, ciphers: [.sober128])]
                 case 1: [EnvelopeCandidate(envelope: .corosync1, hash: .sha1, ciphers: [.aes256])]
-                // The byte that tells was not recorded.
+                // The crypto type byte was not captured.
                 case nil: [EnvelopeCandidate(envelope: .corosync1, hash: .sha1, ciphers: [.sober128, .aes256])]
                 default: []
                 }

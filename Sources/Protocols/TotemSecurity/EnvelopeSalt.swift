@@ -1,4 +1,4 @@
-/// The 16 bytes that make every packet's encryption its own: fresh and random for each (docs/protocol/totem-security.md).
+/// The 16 random bytes that make each packet's encryption unique (docs/protocol/totem-security.md).
 public struct EnvelopeSalt: Sendable, Hashable {
     /// Number of bytes.
     public static let size = EnvelopeLayout.saltSize
@@ -10,7 +10,7 @@ public struct EnvelopeSalt: Sendable, Hashable {
         words = [generator.next(), generator.next()]
     }
 
-    /// The salt that `bytes` hold; nil when they are not 16.
+    /// Nil unless there are exactly 16 bytes.
     public init?(_ bytes: some Collection<UInt8>) {
         guard bytes.count == Self.size else { return nil }
         var words: [2 of UInt64] = [0, 0]
@@ -27,7 +27,7 @@ public struct EnvelopeSalt: Sendable, Hashable {
         hasher.combine(words[1])
     }
 
-    /// Hands the bytes to `body`; they are valid during the call only.
+    /// Calls `body` with the bytes; they are valid during the call only.
     public func withUnsafeBytes<Result>(_ body: (UnsafeRawBufferPointer) throws -> Result) rethrows -> Result {
         try Swift.withUnsafeBytes(of: words, body)
     }

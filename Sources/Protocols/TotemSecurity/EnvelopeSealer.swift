@@ -1,15 +1,15 @@
 import WireFormat
 
-/// Puts packets into envelopes: one scheme, one key.
+/// Encrypts and authenticates packets with one scheme and one key.
 public struct EnvelopeSealer: Sendable {
-    /// Why there is no sealer for a scheme and a key.
+    /// Why a scheme and a key cannot be used.
     public enum Failure: Error, Hashable, Sendable {
         /// No such combination of envelope, cipher and hash exists.
         case unsupported(SecurityScheme)
-        /// The daemons that use the scheme do not start with a key of this length: a key file of openais and corosync 1 and 2 has 128 bytes
-        /// (docs/protocol/totem-security.md#keys), a key of knet 128 to 4096.
+        /// The daemons that use the scheme do not start with a key of this length: a key file of openais and corosync 1
+        /// and 2 has 128 bytes (docs/protocol/totem-security.md#keys), a key of knet 128 to 4096.
         case unusableKey(name: String, count: Int)
-        /// The library refused to encrypt, and why.
+        /// libcrypto failed to encrypt, for the given reason.
         case cryptography(String)
     }
 
@@ -17,8 +17,8 @@ public struct EnvelopeSealer: Sendable {
     public let scheme: SecurityScheme
     let material: KeyMaterial
 
-    /// A sealer with `key`, which is not used where `scheme` needs none. Keys that come from no file, as cman's, may be short: daemons
-    /// ask for a length where they read a file.
+    /// A sealer with `key`, which is ignored if `scheme` needs none. Keys that are not from a file, such as cman's, may
+    /// be short: daemons check the length only when they read a file.
     public init(_ scheme: SecurityScheme, key: SecurityKey) throws(Failure) {
         guard scheme.isPossible else { throw .unsupported(scheme) }
         let material = KeyMaterial(key)
@@ -28,7 +28,8 @@ public struct EnvelopeSealer: Sendable {
         if scheme.envelope == .knet, scheme.hash != .none, material.authentication(of: scheme) == nil {
             throw .unusableKey(name: key.name, count: key.bytes.count)
         }
-        // A system may forbid a cipher, or libcrypto be built without it. Without this, packets would go out in plain.
+        // A system may forbid a cipher, or libcrypto may be built without it. Without this check, packets would be sent
+        // as plaintext.
         if ![.none, .sober128].contains(scheme.cipher), material.blockCipher(scheme.cipher) == nil {
             throw .cryptography("this system's libcrypto does not offer \(scheme.cipher.name)")
         }
@@ -39,8 +40,8 @@ public struct EnvelopeSealer: Sendable {
     /// How many bytes an envelope around `plaintextCount` bytes has.
     public func sealedSize(_ plaintextCount: Int) -> Int { EnvelopeLayout(scheme, plaintextCount: plaintextCount).count }
 
-    /// Appends the envelope around `plaintext` to `output`. The salt is a fresh random one for every packet, and not used without a cipher.
-    /// When it throws, `output` is as it was.
+    /// Appends the envelope around `plaintext` to `output`. `salt` must be fresh and random for every packet; it is
+    /// unused without a cipher. If it throws, `output` is unchanged.
     public func seal(_ plaintext: UnsafeRawBufferPointer, salt: EnvelopeSalt, into output: inout [UInt8]) throws(Failure) {
         let layout = EnvelopeLayout(scheme, plaintextCount: plaintext.count)
         let start = output.count
@@ -84,7 +85,7 @@ public struct EnvelopeSealer: Sendable {
         }
     }
 
-    /// Encrypts the packet in the envelope that begins at `start`, and signs it, with what openais derives from the salt.
+    /// Encrypts and signs the envelope that begins at `start`, with the keys that openais derives from the salt.
     private func seal(_ salt: UnsafeRawBufferPointer, _ layout: EnvelopeLayout, in output: inout [UInt8], from start: Int) {
         output.withUnsafeMutableBytes { buffer in
             let envelope = UnsafeMutableRawBufferPointer(rebasing: buffer[start...])
@@ -100,13 +101,13 @@ public struct EnvelopeSealer: Sendable {
 }
 
 extension SecurityScheme {
-    /// The byte behind everything in packets of corosync 1: which kind of cryptography it is. nil in other envelopes.
+    /// The last byte of corosync 1's packets, which gives the crypto type; nil in other envelopes.
     var cryptographyType: UInt8? {
         envelope == .corosync1 ? (cipher == .sober128 ? 0 : 1) : nil
     }
 
-    /// Whether a daemon has such a combination: openais and corosync 1 have three fixed ones, corosync 2 and knet refuse a cipher without a
-    /// hash (docs/protocol/totem-security.md#corosync-2).
+    /// Whether a daemon has such a combination: openais and corosync 1 have three fixed ones, corosync 2 and knet
+    /// refuse a cipher without a hash (docs/protocol/totem-security.md#corosync-2).
     public var isPossible: Bool {
         switch envelope {
         case .openais: self == .openais

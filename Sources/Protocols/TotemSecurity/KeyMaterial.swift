@@ -1,13 +1,12 @@
 import WireFormat
 
-/// A key, made ready for every scheme that it can be used with.
+/// A key, scheduled for every scheme that can use it.
 final class KeyMaterial: Sendable {
-    /// The key itself.
     let key: SecurityKey
-    /// SOBER-128 with the key, from which every packet's own keys come.
+    /// SOBER-128 with the key, from which the per-packet keys are derived.
     let sober: Sober128
 
-    /// By the raw value of the cipher; nil for those that are no block cipher.
+    /// Indexed by the cipher's raw value; nil where it is not a block cipher.
     private let blockCiphers: [BlockCipher?]
     /// Of corosync 1's NSS mode.
     private let nss: MessageAuthentication?
@@ -18,7 +17,7 @@ final class KeyMaterial: Sendable {
     /// Of corosync 2.0 to 2.2, by hash (`SecurityEnvelope.hasKeylessCode`).
     private let keyless: [MessageAuthentication?]
 
-    /// openais and corosync 1 and 2 take in so many bytes of a key file (docs/protocol/totem-security.md#keys).
+    /// openais and corosync 1 and 2 read this many bytes of a key file (docs/protocol/totem-security.md#keys).
     static let daemonKeySize = 128
 
     /// KNET_MIN_KEY_LEN (docs/protocol/totem-security.md#keys).
@@ -30,7 +29,7 @@ final class KeyMaterial: Sendable {
     init(_ key: SecurityKey) {
         self.key = key
         let taken = key.bytes.prefix(Self.daemonKeySize)
-        // A length that is no multiple of 4 cannot be loaded; whoever has such a key fills it up with zeros.
+        // The cipher loads only multiples of 4 bytes, so pad the key with zeros, as its users do.
         let words = Array(taken) + [UInt8](repeating: 0, count: (4 - taken.count % 4) % 4)
         sober = words.withUnsafeBytes { Sober128(key: $0) }
         // The daemons keep keys in zeroed buffers, so that a short key is a long one that ends in zeros.
@@ -48,8 +47,8 @@ final class KeyMaterial: Sendable {
         SecurityHash.allCases.map { MessageAuthentication($0, key: key) }
     }
 
-    /// What makes the authentication codes of `scheme`; nil where there are none, where this key is too short, and for SOBER-128, whose
-    /// packets bring their own key.
+    /// The HMAC for `scheme`; nil if it has none, if this key is too short, and for SOBER-128, which uses per-packet
+    /// keys.
     func authentication(of scheme: SecurityScheme) -> MessageAuthentication? {
         let index = Int(scheme.hash.rawValue)
         switch scheme.envelope {
@@ -61,7 +60,7 @@ final class KeyMaterial: Sendable {
         }
     }
 
-    /// `cipher` with this key; nil for those that are no block cipher.
+    /// `cipher` with this key; nil if it is not a block cipher.
     func blockCipher(_ cipher: SecurityCipher) -> BlockCipher? {
         let index = Int(cipher.rawValue)
         return index < blockCiphers.count ? blockCiphers[index] : nil

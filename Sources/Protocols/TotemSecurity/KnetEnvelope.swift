@@ -26,14 +26,14 @@ public struct KnetEnvelope: Sendable {
         return (datagramSize - EnvelopeLayout.saltSize - scheme.hash.digestSize) / block * block - 1
     }
 
-    /// Appends the envelope around `packet` to `output`. The salt is a fresh random one for every packet. When it throws, `output` is as it
-    /// was.
+    /// Appends the envelope around `packet` to `output`. `salt` must be fresh and random for every packet. If it
+    /// throws, `output` is unchanged.
     public func seal(_ packet: UnsafeRawBufferPointer, salt: EnvelopeSalt, into output: inout [UInt8]) throws(EnvelopeSealer.Failure) {
         try sealer.seal(packet, salt: salt, into: &output)
     }
 
-    /// What is in `datagram`; nil when the key does not confirm it. The bytes lie in `room`, which is at least as long as the datagram, or
-    /// without a cipher in the datagram itself.
+    /// The plaintext of `datagram`; nil if authentication fails. The result points into `room`, which must be at least
+    /// as long as the datagram, or without a cipher into the datagram itself.
     public func open(_ datagram: UnsafeRawBufferPointer, to room: UnsafeMutableRawBufferPointer) -> UnsafeRawBufferPointer? {
         guard room.count >= datagram.count, let layout = EnvelopeLayout(scheme, count: datagram.count) else { return nil }
         guard scheme.cipher == .none else {

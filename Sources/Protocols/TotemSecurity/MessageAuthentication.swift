@@ -12,7 +12,6 @@ struct MessageAuthentication: Sendable {
 
     private let state: State
 
-    /// Which hash.
     let hash: SecurityHash
 
     /// HMAC with `key`; nil for `none`.
@@ -33,7 +32,7 @@ struct MessageAuthentication: Sendable {
         withCode(of: message) { Self.areEqual($0, expected) }
     }
 
-    /// Whether two codes are equal. The time that it takes does not depend on where they differ.
+    /// Compares two codes in constant time.
     static func areEqual(_ left: UnsafeRawBufferPointer, _ right: UnsafeRawBufferPointer) -> Bool {
         guard left.count == right.count else { return false }
         var difference: UInt8 = 0
@@ -41,7 +40,7 @@ struct MessageAuthentication: Sendable {
         return difference == 0
     }
 
-    /// Hands the code of `message` to `body`.
+    /// Calls `body` with the code of `message`.
     func withCode<Result>(of message: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) -> Result) -> Result {
         switch state {
         case .md5(let keyed): keyed.withCode(of: message, body)
@@ -52,7 +51,7 @@ struct MessageAuthentication: Sendable {
         }
     }
 
-    /// Hands the HMAC-SHA1 code of `message` to `body`, with a key of at most 64 bytes that is used once.
+    /// Calls `body` with the HMAC-SHA1 code of `message`, with a key of at most 64 bytes that is used once.
     static func withCode<Result>(
         key: UnsafeRawBufferPointer,
         of message: UnsafeRawBufferPointer,
@@ -77,7 +76,7 @@ private struct KeyedHash<Digest: MessageDigest>: Sendable {
         Self.code(inner, outer, message, body)
     }
 
-    /// A hash that has taken in `key`, which is no longer than a block, combined with `pad`.
+    /// A hash that has absorbed `key` XOR `pad`. The key must not be longer than a block.
     static func absorbed(_ key: UnsafeRawBufferPointer, _ pad: UInt8) -> Digest {
         precondition(key.count <= Digest.blockSize)
         return withUnsafeTemporaryAllocation(byteCount: Digest.blockSize, alignment: 8) { block in

@@ -1,8 +1,8 @@
 import CCrypto
 
-/// A hash function whose state is a plain value: a copy of it goes on from there.
+/// A hash function whose state is a plain value, so that a copy can continue from it.
 protocol MessageDigest: Sendable {
-    /// Bytes that are taken in at once; a key of HMAC is filled up to so many.
+    /// The block size in bytes, to which an HMAC key is padded.
     static var blockSize: Int { get }
     /// Bytes of the result.
     static var size: Int { get }

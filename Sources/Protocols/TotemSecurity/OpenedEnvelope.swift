@@ -1,37 +1,37 @@
 import WireFormat
 
-/// What a datagram turned out to be.
+/// The result of opening a datagram.
 public enum OpenedEnvelope {
-    /// Nothing is around it: it is read as it is.
+    /// It has no envelope.
     case plain
     /// The envelope is open.
     case opened(EnvelopeContent)
     /// It looks encrypted, and no key fits.
     case unknownKey(EnvelopeSuspicion)
-    /// A key that fitted this conversation before does not fit this packet, nor does another one: it was changed on the way, or it is a
-    /// forgery.
+    /// No key matches this packet, although one matched the conversation before: it was corrupted in transit, or
+    /// forged.
     case damaged(SecurityScheme, keyName: String)
-    /// It is authentic by the key of that name, and what is inside is no packet of Totem, with none of the ciphers that daemons have.
+    /// The named key authenticates it, but none of the daemons' ciphers yields a Totem packet.
     case unsupported(SecurityScheme, keyName: String?)
 }
 
 /// An opened envelope.
 public struct EnvelopeContent {
-    /// Where its parts stand in the datagram, and how it is protected.
+    /// The positions of its parts, and its scheme.
     public let layout: EnvelopeLayout
-    /// The name of the key that fits; nil when anybody can read it.
+    /// The name of the matching key; nil if none is needed.
     public let keyName: String?
-    /// Whether the message authentication code was checked. It cannot be where there is none, or where a part of the datagram is
-    /// missing. That of corosync 2.0 to 2.2 proves nothing, since it is made without a key.
+    /// Whether the message authentication code was verified. That is impossible if there is none, or if the datagram is
+    /// truncated. The code of corosync 2.0 to 2.2 proves nothing, because it is computed without a key.
     public let isAuthentic: Bool
-    /// What was inside. Valid until the opener is used again; without encryption these are bytes of the datagram itself.
+    /// Valid until the opener is used again. Without encryption, it points into the datagram itself.
     public let plaintext: UnsafeRawBufferPointer
 
     /// How it is protected.
     public var scheme: SecurityScheme { layout.scheme }
 
-    /// The same packet with a digest at its end that nobody can check: it is taken off what was inside. Nil when the packet is protected
-    /// otherwise, or too short.
+    /// The same packet, with an unverifiable digest removed from the end of its plaintext. Nil if the packet is
+    /// protected in another way, or too short.
     public func withUnverifiedDigest(_ hash: SecurityHash) -> EnvelopeContent? {
         guard !scheme.needsKey, let layout = EnvelopeLayout(SecurityScheme(scheme.envelope, cipher: .none, hash: hash), count: layout.count)
         else { return nil }
@@ -40,11 +40,11 @@ public struct EnvelopeContent {
     }
 }
 
-/// What an unreadable datagram could be, by its first bytes and its length.
+/// The envelopes that an unreadable datagram may have, judging by its first bytes and its length.
 public struct EnvelopeSuspicion: Sendable, Hashable {
-    /// Envelopes that a datagram like this may have.
     public let envelopes: [SecurityEnvelope]
-    /// Whether the keys were tried. After some packets of one conversation that fit no key, further ones are not tried with all of them.
+    /// Whether the keys were tried. After several packets of a conversation have matched no key, most further ones are
+    /// skipped.
     public let wasTried: Bool
 }
 

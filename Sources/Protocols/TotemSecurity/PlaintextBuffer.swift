@@ -1,4 +1,4 @@
-/// Memory for one decrypted datagram, which is used again for the next one.
+/// A reusable buffer for one decrypted datagram.
 final class PlaintextBuffer {
     /// No UDP datagram is longer.
     static let capacity = 65_536

@@ -1,6 +1,7 @@
 import WireFormat
 
-/// What a datagram at a ring's port is, as far as its first bytes tell: enough to say to an operator why a node is not in the ring.
+/// The protocol of a datagram on a ring's port, judging by its first bytes. This is enough to explain to an operator
+/// why a node is not in the ring.
 package enum RingSpeech: Sendable, Hashable, CustomStringConvertible {
     /// corosync 3 over udp or udpu.
     case corosync3
@@ -10,12 +11,11 @@ package enum RingSpeech: Sendable, Hashable, CustomStringConvertible {
     case corosync2
     /// openais or corosync 1, plain.
     case corosync1
-    /// Nothing that can be told from noise: encrypted, mostly by knet.
+    /// Indistinguishable from random bytes: encrypted, usually by knet.
     case encrypted
     /// Something else.
     case unknown
 
-    /// Looks at `datagram`.
     package init(_ datagram: UnsafeRawBufferPointer) {
         self =
             switch EnvelopeRecognition(datagram) {

@@ -1,21 +1,20 @@
-/// Key material that all members of a cluster share, as it stands in its key file. Its description does not tell it.
+/// The key that all members of a cluster share, as stored in its key file. Its description does not reveal it.
 public struct SecurityKey: Sendable, Hashable {
-    /// Where it comes from, to stand behind "the key": a file's name, or e.g. "of cluster alpha".
+    /// The key's origin, printed after "the key": a file name, or e.g. "of cluster alpha".
     public let name: String
     /// The key. Empty for the first cman on Totem, which passes no key at all (docs/protocol/totem-security.md#keys).
     public let bytes: [UInt8]
-    /// Whether it was read from a key file, of which the daemons demand a length.
+    /// Whether it was read from a key file, for which the daemons require a certain length.
     public let isFromFile: Bool
 
-    /// The key `bytes`, called `name`.
     public init(name: String, bytes: [UInt8], isFromFile: Bool = false) {
         self.name = name
         self.bytes = bytes
         self.isFromFile = isFromFile
     }
 
-    /// The key that cman uses without a key file: the cluster's name, ended and filled up with zeros to a multiple of four bytes
-    /// (docs/protocol/totem-security.md#keys).
+    /// The key that cman uses without a key file: the cluster's name, terminated and padded with zeros to a multiple of
+    /// four bytes (docs/protocol/totem-security.md#keys).
     public init(clusterName: String) {
         let text = Array(clusterName.utf8)
         let count = (text.count + 4) & 0xFC

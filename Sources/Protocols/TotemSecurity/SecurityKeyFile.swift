@@ -4,39 +4,37 @@ import Glibc
 public enum SecurityKeyFile {
     /// A key as it was read.
     public struct Loaded: Sendable {
-        /// The key.
         public let key: SecurityKey
-        /// What is odd about it: a size that some generations refuse.
+        /// Warnings, such as a size that some generations refuse.
         public let warnings: [String]
     }
 
-    /// Why a key file cannot be used. Its description is one line and tells nothing of the key.
+    /// Why a key file cannot be used. The description is one line, and reveals nothing of the key.
     public struct Failure: Error, Hashable, Sendable, CustomStringConvertible {
         /// The file, as the caller named it.
         public let path: String
-        /// What is wrong with it.
         public let reason: String
 
         public var description: String { "\(path): \(reason)" }
     }
 
-    /// No daemon reads longer files; a longer one is something else.
+    /// No daemon reads more, so a longer file is not a key.
     public static let sizeLimit = KeyMaterial.knetKeyMaximum
 
-    /// From one folder so many keys are taken: each of them costs time for every packet that fits none.
+    /// The maximum number of keys from one directory. Each costs time for every packet that matches none.
     static let folderLimit = 256
 
-    /// Reads the key file `path` to look at packets; the key is called after the file. Who may read the file is not looked at.
+    /// Reads the key file `path` for packet analysis, and names the key after the file. Permissions are not checked.
     public static func load(path: String) throws(Failure) -> Loaded {
         let (bytes, _) = try contents(of: path)
         let key = SecurityKey(name: path, bytes: bytes, isFromFile: true)
         return Loaded(key: key, warnings: warnings(about: key).map { "\(path): \($0)" })
     }
 
-    /// Reads the key file `path` to take part in a cluster with it. `EnvelopeSealer` refuses it when it is too short.
+    /// Reads the key file `path` for joining a cluster. `EnvelopeSealer` refuses a key that is too short.
     ///
-    /// The daemons write their key file for its owner alone (0400) and then look at nothing. Here a file that others may write is refused,
-    /// because who can write it chooses the key; one that others may read is used with a warning.
+    /// The daemons create their key file with mode 0400, and never check it again. This function refuses a file that
+    /// other users can write, because they could choose the key, and warns about one that they can read.
     public static func loadForUse(path: String) throws(Failure) -> Loaded {
         let (bytes, mode) = try contents(of: path)
         let permissions = "has the permissions 0" + String(mode & 0o777, radix: 8)
@@ -48,7 +46,8 @@ public enum SecurityKeyFile {
         return Loaded(key: key, warnings: isOpen ? ["\(path): \(permissions): others may read the key; run chmod 0400 on it"] : [])
     }
 
-    /// Reads every regular file of the folder `path`, in the order of their names. A file that cannot be a key is left out and told.
+    /// Reads every regular file in the directory `path`, in name order. A file that cannot be a key is skipped with a
+    /// warning.
     public static func loadFolder(path: String) throws(Failure) -> (keys: [SecurityKey], warnings: [String]) {
         let names = try names(in: path)
         var keys: [SecurityKey] = []
@@ -83,14 +82,14 @@ public enum SecurityKeyFile {
         return names.sorted()
     }
 
-    /// What a key of this size cannot be used for (docs/protocol/totem-security.md#keys).
+    /// Warnings about the daemons that cannot use a key of this size (docs/protocol/totem-security.md#keys).
     private static func warnings(about key: SecurityKey) -> [String] {
         switch key.bytes.count {
         case 0: ["is empty: the key of the first cman on Totem, which is tried anyway"]
         case KeyMaterial.daemonKeySize: []
         case ..<KeyMaterial.daemonKeySize:
             ["has \(key.bytes.count) bytes; openais and corosync 1 and 2 require \(KeyMaterial.daemonKeySize), knet at least as many"]
-        // corosync 2 and 1 read the first 128 bytes and are content.
+        // corosync 1 and 2 read only the first 128 bytes.
         default: []
         }
     }
@@ -100,7 +99,7 @@ public enum SecurityKeyFile {
         return stat(path, &information) == 0 && information.st_mode & S_IFMT == S_IFREG
     }
 
-    /// What is in the file, and who may do what with it.
+    /// The file's contents and mode.
     private static func contents(of path: String) throws(Failure) -> (bytes: [UInt8], mode: mode_t) {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else { throw Failure(path: path, reason: String(cString: strerror(errno))) }
@@ -109,7 +108,7 @@ public enum SecurityKeyFile {
         guard fstat(descriptor, &information) == 0, information.st_mode & S_IFMT == S_IFREG else {
             throw Failure(path: path, reason: "is not a regular file")
         }
-        // One byte more than the limit shows that there is more.
+        // One extra byte detects a file above the limit.
         var buffer = [UInt8](repeating: 0, count: sizeLimit + 1)
         var count = 0
         while count < buffer.count {

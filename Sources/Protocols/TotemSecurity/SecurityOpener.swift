@@ -1,18 +1,19 @@
 import WireFormat
 
-/// Opens security envelopes: finds out which scheme and which key fit, and remembers it for the conversation
+/// Opens security envelopes: searches for the matching scheme and key, and caches them for the conversation
 /// (docs/protocol/totem-security.md).
 ///
-/// Authenticity decides what fits, so that nothing is taken for a packet that is none. What is remembered is bounded, and so is the
-/// work for a packet that fits nothing.
+/// A match requires authentication, so other data is never mistaken for a packet. The cache is bounded, and so is the
+/// work for a packet that matches nothing.
 public struct SecurityOpener {
     private let keys: [KeyMaterial]
     private var conversations = ConversationTable()
     private let output = PlaintextBuffer()
-    /// What opened a cut datagram last. It is apart from the conversations: their fits are proven by a digest.
+    /// The latest match for a truncated datagram. It is kept apart from the conversations, whose matches are proven by
+    /// a digest.
     private var latestPartFit: ConversationTable.Fit?
 
-    /// An opener with `keys`. The empty key is tried too, without being asked for (docs/protocol/totem-security.md#keys).
+    /// The empty key is always tried in addition to `keys` (docs/protocol/totem-security.md#keys).
     public init(keys: [SecurityKey]) {
         var materials: [KeyMaterial] = []
         for key in keys + [.empty] where !materials.contains(where: { $0.key.bytes == key.bytes }) {
@@ -21,9 +22,9 @@ public struct SecurityOpener {
         self.keys = materials
     }
 
-    /// Opens `datagram`, or says why not. A `wholeCount` above the number of bytes says that the recording cut the datagram: what is
-    /// there is decrypted when it then begins as a packet does, but cannot be authenticated. With the `time` of the datagram, in
-    /// nanoseconds, a key that comes into use after a pause is found at once.
+    /// Opens `datagram`, or reports why it cannot. A `wholeCount` above its length means that the capture truncated it:
+    /// the available part is decrypted if the result starts like a packet, but cannot be authenticated. With the
+    /// datagram's `time`, in nanoseconds, a key that comes into use after a pause is found immediately.
     public mutating func open(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -70,7 +71,7 @@ public struct SecurityOpener {
         return withoutKey(datagram, recognition, wasTried: wasTried)
     }
 
-    /// Whether any key could fit: the empty one fits openais only, and those that sign without one.
+    /// Whether any key could match. The empty key matches only openais, and the schemes that sign without a key.
     private func canFit(_ recognition: EnvelopeRecognition) -> Bool {
         switch recognition {
         case .corosync2(.corosync23), .knet: keys.count > 1
@@ -95,14 +96,14 @@ public struct SecurityOpener {
                 conversations.remember(ConversationTable.Fit(scheme: scheme, key: index), in: conversation)
                 return .opened(content)
             }
-            // Where the code does not depend on the key, another one may still make sense of the packet.
+            // If the code does not depend on the key, another key may still decrypt the packet.
             guard !candidate.envelope.hasKeylessCode else { continue }
             return .unsupported(SecurityScheme(candidate.envelope, cipher: .none, hash: candidate.hash), keyName: keys[index].key.name)
         }
         return nil
     }
 
-    /// What a datagram is to somebody whose keys do not fit.
+    /// The result when no key matches.
     private func withoutKey(
         _ datagram: UnsafeRawBufferPointer,
         _ recognition: EnvelopeRecognition,
@@ -125,7 +126,7 @@ public struct SecurityOpener {
         }
     }
 
-    /// What stands behind corosync 2's header when nothing is encrypted.
+    /// The bytes after corosync 2's header in an unencrypted packet.
     private func plainContent(_ datagram: UnsafeRawBufferPointer, _ scheme: SecurityScheme) -> EnvelopeContent? {
         guard let layout = EnvelopeLayout(scheme, count: datagram.count) else { return nil }
         let plaintext = UnsafeRawBufferPointer(rebasing: datagram[layout.body.range])
@@ -133,7 +134,7 @@ public struct SecurityOpener {
         return EnvelopeContent(layout: layout, keyName: nil, isAuthentic: false, plaintext: plaintext)
     }
 
-    /// Opens a datagram by what is known to fit; nil when it does not.
+    /// Opens a datagram with a known match; nil if that fails.
     private func open(_ datagram: UnsafeRawBufferPointer, _ fit: ConversationTable.Fit) -> EnvelopeContent? {
         guard let layout = EnvelopeLayout(fit.scheme, count: datagram.count) else { return nil }
         return content(datagram, layout, key: fit.key)
@@ -152,14 +153,14 @@ public struct SecurityOpener {
         }
         guard let count = keys[index].open(datagram, layout, to: output.bytes) else { return nil }
         let plaintext = UnsafeRawBufferPointer(rebasing: output.bytes[..<count])
-        // The authentication code of SOBER-128 proves it all; elsewhere it does not tell which cipher it is.
+        // With SOBER-128, authentication is sufficient. In other schemes it does not identify the cipher.
         guard layout.scheme.cipher == .sober128 || EnvelopeRecognition.isPlausible(plaintext, in: layout.scheme.envelope) else {
             return nil
         }
         return EnvelopeContent(layout: layout, keyName: name, isAuthentic: true, plaintext: plaintext)
     }
 
-    /// Decrypts the beginning of a datagram whose end was not recorded.
+    /// Decrypts the start of a truncated datagram.
     private mutating func openPart(
         _ datagram: UnsafeRawBufferPointer,
         wholeCount: Int,

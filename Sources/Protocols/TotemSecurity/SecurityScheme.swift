@@ -1,13 +1,10 @@
 /// How a packet is protected: the layout of its envelope, the cipher and the hash.
 public struct SecurityScheme: Sendable, Hashable {
-    /// The layout of the envelope.
     public var envelope: SecurityEnvelope
-    /// What the packet is encrypted with.
     public var cipher: SecurityCipher
-    /// What the message authentication code is made with.
+    /// The hash of the message authentication code.
     public var hash: SecurityHash
 
-    /// A scheme with all its parts.
     public init(_ envelope: SecurityEnvelope, cipher: SecurityCipher, hash: SecurityHash) {
         self.envelope = envelope
         self.cipher = cipher
@@ -20,11 +17,12 @@ public struct SecurityScheme: Sendable, Hashable {
     public static let corosync1 = SecurityScheme(.corosync1, cipher: .sober128, hash: .sha1)
     /// corosync 1 with `crypto_accept: new` and `crypto_type: nss`.
     public static let corosync1NSS = SecurityScheme(.corosync1, cipher: .aes256, hash: .sha1)
-    /// corosync 2.3 and later without encryption: a prefix and nothing else (docs/protocol/totem-security.md#corosync-2).
+    /// corosync 2.3 and later without encryption: a prefix and nothing else
+    /// (docs/protocol/totem-security.md#corosync-2).
     public static let corosync2Plain = SecurityScheme(.corosync23, cipher: .none, hash: .none)
 
-    /// corosync 2's header, which only 2.0 and 2.1 filled with what it is called after (docs/protocol/totem-security.md#corosync-2); nil in
-    /// other envelopes.
+    /// corosync 2's header, which names the real cipher and hash only in 2.0 and 2.1
+    /// (docs/protocol/totem-security.md#corosync-2); nil in other envelopes.
     var prefix: (cipher: UInt8, hash: UInt8, pad0: UInt8, pad1: UInt8)? {
         switch envelope {
         case .openais, .corosync1, .knet: nil
@@ -34,8 +32,8 @@ public struct SecurityScheme: Sendable, Hashable {
         }
     }
 
-    /// How many bytes longer an envelope is than what is in it, at most: what daemons take off the size of their packets
-    /// (docs/protocol/totem.md#packet-sizes; corosync 2 takes off two blocks and not one).
+    /// The maximum overhead of an envelope in bytes, which daemons subtract from their packet size
+    /// (docs/protocol/totem.md#packet-sizes; corosync 2 subtracts two blocks, not one).
     public var largestOverhead: Int {
         let salt = cipher == .none ? 0 : EnvelopeLayout.saltSize
         let padding = cipher.blockSize == 1 ? 0 : 2 * cipher.blockSize
@@ -51,11 +49,11 @@ extension SecurityScheme: CustomStringConvertible {
     public var description: String { "\(envelope.name) \(cipher.name)/\(hash.name)" }
 }
 
-/// The layout of a security envelope, by who writes it (docs/protocol/totem-security.md).
+/// The layout of a security envelope, by the daemon that writes it (docs/protocol/totem-security.md).
 public enum SecurityEnvelope: Sendable, Hashable, CaseIterable {
     /// Digest, salt, ciphertext.
     case openais
-    /// The same, and a byte that names the kind of cryptography behind it.
+    /// The same, followed by a byte for the crypto type.
     case corosync1
     /// corosync 2.0 and 2.1: numbers of cipher and hash, digest, salt, ciphertext.
     case corosync20
@@ -66,7 +64,7 @@ public enum SecurityEnvelope: Sendable, Hashable, CaseIterable {
     /// Around a whole knet packet: salt, ciphertext, digest.
     case knet
 
-    /// Whether the authentication code is made with a key of length 0, whatever the key file holds; mended in 2.3
+    /// Whether the authentication code uses a key of length 0, regardless of the key file; fixed in 2.3
     /// (docs/protocol/totem-security.md#corosync-2).
     var hasKeylessCode: Bool { self == .corosync20 || self == .corosync22 }
 
@@ -83,7 +81,7 @@ public enum SecurityEnvelope: Sendable, Hashable, CaseIterable {
     }
 }
 
-/// What a packet is encrypted with. Raw values are those of corosync 2.0's header (`crypto_crypt_t`); SOBER-128 has none there.
+/// The cipher of a packet. Raw values are those of corosync 2.0's header (`crypto_crypt_t`); SOBER-128 has none there.
 public enum SecurityCipher: UInt8, Sendable, Hashable, CaseIterable {
     case none = 0
     case aes256 = 1
@@ -104,7 +102,7 @@ public enum SecurityCipher: UInt8, Sendable, Hashable, CaseIterable {
         }
     }
 
-    /// Bytes that a block of it has; 1 where it encrypts byte by byte.
+    /// The block size in bytes; 1 for byte-wise encryption.
     var blockSize: Int {
         switch self {
         case .none, .sober128: 1
@@ -114,8 +112,8 @@ public enum SecurityCipher: UInt8, Sendable, Hashable, CaseIterable {
     }
 }
 
-/// What the message authentication code is made with, always as HMAC (RFC 2104). Raw values are those of corosync 2.0's header
-/// (`crypto_hash_t`).
+/// The hash of the message authentication code, which is always an HMAC (RFC 2104). Raw values are those of corosync
+/// 2.0's header (`crypto_hash_t`).
 public enum SecurityHash: UInt8, Sendable, Hashable, CaseIterable {
     case none = 0
     case md5 = 1

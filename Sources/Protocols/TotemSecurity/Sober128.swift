@@ -1,14 +1,14 @@
 /// The stream cipher of openais and corosync 1 (docs/protocol/totem-security.md#the-cipher), keyed.
 ///
-/// It is SOBER-128 as those daemons have it: 17 registers of 32 bits, of which this keeps the state after the key was taken in. Every
-/// packet starts from there, so that a key is scheduled once.
+/// This is SOBER-128 as those daemons implement it, with 17 registers of 32 bits. The value holds their state after the
+/// key was loaded. Every packet starts from that state, so a key is scheduled only once.
 struct Sober128: Sendable {
     private static let registerCount = 17
 
     private var registers = InlineArray<17, UInt32>(repeating: 0)
     private var constant: UInt32 = 0x6996_C53A
 
-    /// Takes in a key of any length that is a multiple of 4; none is a key too.
+    /// Loads a key whose length is a multiple of 4, which may be 0.
     init(key: UnsafeRawBufferPointer) {
         precondition(key.count % 4 == 0)
         registers[0] = 1
@@ -26,8 +26,8 @@ struct Sober128: Sendable {
         self = scheduled
     }
 
-    /// XORs the keystream that belongs to `initializationVector` into `buffer`, from the keystream's first byte on. Without a vector
-    /// it is the keystream of the key alone. The vector's length is a multiple of 4.
+    /// XORs the keystream that belongs to `initializationVector` into `buffer`, from the keystream's first byte on.
+    /// Without a vector it is the keystream of the key alone. The vector's length is a multiple of 4.
     func apply(initializationVector: UnsafeRawBufferPointer?, to buffer: UnsafeMutableRawBufferPointer) {
         precondition((initializationVector?.count ?? 0) % 4 == 0)
         withGenerator { generator in
@@ -126,7 +126,7 @@ struct Sober128: Sendable {
             return output()
         }
 
-        /// Takes in a key or an initialization vector.
+        /// Loads a key or an initialization vector.
         mutating func load(_ bytes: UnsafeRawBufferPointer) {
             for offset in stride(from: 0, to: bytes.count, by: 4) {
                 self[15] &+= UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt32.self))

@@ -1,4 +1,5 @@
-/// The two tables of SOBER-128, as all openais and corosync 1 releases have them (docs/protocol/totem-security.md#the-cipher).
+/// The two tables of SOBER-128, as all openais and corosync 1 releases have them
+/// (docs/protocol/totem-security.md#the-cipher).
 enum Sober128Tables {
     /// Products of a byte with the feedback polynomial's constant.
     static let multiplication: [UInt32] = [

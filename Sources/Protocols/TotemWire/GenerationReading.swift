@@ -1,7 +1,7 @@
 import WireFormat
 
 extension TotemGeneration {
-    /// `TotemPacket.identify` where the dialect is known only when the program runs; nil for what cannot be read.
+    /// `TotemPacket.identify` for a dialect that is chosen at run time; nil if the datagram is unreadable.
     public func identify(_ datagram: UnsafeRawBufferPointer) -> (kind: TotemMessageKind, byteOrder: ByteOrder)? {
         switch self {
         case .totem2005: try? TotemPacket<OpenAIS2005>.identify(datagram)
@@ -12,7 +12,8 @@ extension TotemGeneration {
         }
     }
 
-    /// Who sent the JOIN in `datagram`, and whether it is a LEAVE; nil for anything else. Before corosync 3 a LEAVE names nobody: id 0.
+    /// The sender of the JOIN in `datagram`, and whether it is a LEAVE; nil for other messages. Before corosync 3, the
+    /// sender of a LEAVE is 0.
     package func readJoin(_ datagram: UnsafeRawBufferPointer) -> (sender: UInt32, isLeave: Bool)? {
         switch self {
         case .totem2005: Self.readJoin(datagram, OpenAIS2005.self)

@@ -1,7 +1,7 @@
 import WireFormat
 
-/// The identity of a ring of corosync 3: `memb_ring_id`, 12 bytes (docs/protocol/totem.md#memb_ring_id). Services repeat it in their own
-/// messages.
+/// The identity of a ring of corosync 3: `memb_ring_id`, 12 bytes (docs/protocol/totem.md#memb_ring_id). Services
+/// repeat it in their own messages.
 public struct RingID: TotemRing, CustomStringConvertible {
     /// Node id of its representative.
     public var representative: UInt32 = 0
@@ -10,7 +10,6 @@ public struct RingID: TotemRing, CustomStringConvertible {
 
     public init() {}
 
-    /// The ring `representative`.`sequence`.
     @inlinable
     public init(representative: UInt32, sequence: UInt64) {
         self.representative = representative

@@ -1,10 +1,11 @@
 import WireFormat
 
-/// What one Totem generation has of its own: the common header, the identity of a processor, the identity of a ring, and limits.
+/// The parts specific to one Totem generation: the common header, the identities of a processor and of a ring, and
+/// limits.
 ///
-/// The messages are the same from openais 0.80 to corosync 3 but for these three structures (docs/protocol/totem-messages.md), so every
-/// message is generic over its dialect, and a dialect is added by conforming one more type. Only the dialect of 2005 differs in more; its
-/// messages say where.
+/// From openais 0.80 to corosync 3, the messages differ only in these three structures
+/// (docs/protocol/totem-messages.md). So every message is generic over its dialect, and a new dialect is one more
+/// conforming type. Only the dialect of 2005 has further differences, which its messages document.
 public protocol TotemDialect: Sendable {
     /// The common header of every message.
     associatedtype Header: TotemHeader
@@ -13,19 +14,19 @@ public protocol TotemDialect: Sendable {
     /// `memb_ring_id`: how a ring is named.
     associatedtype Ring: TotemRing
 
-    /// Which generation it is.
     static var generation: TotemGeneration { get }
 
     /// The byte order of the sender of `datagram`, or nil when the datagram does not begin like one of this dialect.
     static func byteOrder(of datagram: UnsafeRawBufferPointer) -> ByteOrder?
 
-    /// Where the common header has the type of the message.
+    /// The offset of the message type in the common header.
     static var typeOffset: Int { get }
-    /// Whether messages have the layout of 2005: without `system_from`, with lists of fixed room (docs/protocol/totem-messages.md).
+    /// Whether messages have the layout of 2005: no `system_from`, and fixed-size lists
+    /// (docs/protocol/totem-messages.md).
     static var hasLayoutOf2005: Bool { get }
-    /// Most retransmission requests a token may carry (RETRANSMIT_ENTRIES_MAX).
+    /// The maximum number of retransmission requests in a token (RETRANSMIT_ENTRIES_MAX).
     static var retransmitEntriesLimit: Int { get }
-    /// Most processors a list may name (PROCESSOR_COUNT_MAX).
+    /// The maximum number of processors in a list (PROCESSOR_COUNT_MAX).
     static var processorLimit: Int { get }
     /// Longest token in bytes: the daemons' token buffer.
     static var tokenSizeLimit: Int { get }
@@ -64,7 +65,7 @@ public protocol TotemHeader: WireStructure, Equatable {
     var type: Int8 { get set }
     /// For mcast: 1 in recovery, 2 otherwise; 0 for everything else.
     var encapsulated: Int8 { get set }
-    /// Node id of the sender, 0 in a LEAVE; nil where the header names nobody, as in 2005.
+    /// The sender's node id, 0 in a LEAVE; nil if the header has no such field, as in 2005.
     var sender: UInt32? { get }
 
     /// Names the sender, where the header names one.
@@ -76,17 +77,17 @@ public protocol TotemAddress: WireStructure, Hashable {
     /// Its node id; in 2005, when there were none, its IPv4 address as a number.
     var nodeID: UInt32 { get }
 
-    /// Node `nodeID`, whose address on ring i is `addresses[i]`; whatever of it this dialect says.
+    /// Node `nodeID`, whose address on ring i is `addresses[i]`. The dialect keeps only what it can represent.
     init(nodeID: UInt32, at addresses: [IPAddress])
 
-    /// What daemons tell processors apart by and put them in order by, the rest aside: the node id, or before corosync 3 the address on the
-    /// first ring (docs/protocol/totem-ring.md#representative).
+    /// The key by which daemons compare and sort processors: the node id, or before corosync 3 the address on the first
+    /// ring (docs/protocol/totem-ring.md#representative).
     var identity: TotemIdentity { get }
 
-    /// Whether it says that the processor is going, as in a LEAVE of corosync 1 and 2: a node id of 0 with an address.
+    /// Whether it marks the processor as leaving, as in a LEAVE of corosync 1 and 2: node id 0 with an address.
     var isLeaving: Bool { get }
 
-    /// The same processor, said to be going.
+    /// The same processor, marked as leaving.
     var leaving: Self { get }
 }
 
@@ -98,7 +99,7 @@ extension TotemAddress {
     public var leaving: Self { self }
 }
 
-/// What tells processors apart: a node id, or family and bytes of an IP address.
+/// The key that distinguishes processors: a node id, or the family and bytes of an IP address.
 public struct TotemIdentity: Sendable, Hashable {
     /// The address family by Linux's numbers; 0 for a node id.
     public var family: UInt16
@@ -135,7 +136,7 @@ public protocol TotemRing: WireStructure, Hashable {
     /// Its sequence number; grows with every ring.
     var sequence: UInt64 { get }
 
-    /// The representative's address with everything that stands behind it, from openais 0.80 to corosync 2; nil in the others.
+    /// The representative's address including its unused bytes, from openais 0.80 to corosync 2; nil in other dialects.
     var representativeAddress: TotemIPAddress? { get }
 }
 
@@ -145,7 +146,7 @@ extension TotemRing {
 }
 
 extension WireVisitor {
-    /// The identity of a ring, refused as receivers of `dialect` refuse it.
+    /// Visits a ring id, and validates it as receivers of `dialect` do.
     @inlinable
     @inline(__always)
     mutating func ring<Dialect: TotemDialect>(_ ring: inout Dialect.Ring, of dialect: Dialect.Type) throws(WireError) {

@@ -1,4 +1,5 @@
-/// A generation of Totem on the wire, oldest first (docs/protocol/totem.md#dialects). knet carries the messages of corosync 3.
+/// A generation of Totem on the wire, oldest first (docs/protocol/totem.md#dialects). knet carries the messages of
+/// corosync 3.
 public enum TotemGeneration: Sendable, Hashable, CaseIterable, Comparable {
     /// openAIS of August 2005, below the first cman on Totem.
     case totem2005

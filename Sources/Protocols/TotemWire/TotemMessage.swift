@@ -33,7 +33,6 @@ public enum TotemMessage<Dialect: TotemDialect>: Sendable, Equatable {
         }
     }
 
-    /// The common header.
     public var header: Dialect.Header {
         switch self {
         case .token(let message): message.header
@@ -57,7 +56,7 @@ public enum TotemMessage<Dialect: TotemDialect>: Sendable, Equatable {
         }
     }
 
-    /// Shows every field of the message to `visitor`, in wire order.
+    /// Visits every field of the message, in wire order.
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         switch self {

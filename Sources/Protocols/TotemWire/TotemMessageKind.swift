@@ -1,4 +1,5 @@
-/// The six messages of the single ring protocol, by the `type` of the common header (docs/protocol/totem.md#common-header).
+/// The six messages of the single ring protocol, by the `type` of the common header
+/// (docs/protocol/totem.md#common-header).
 public enum TotemMessageKind: Int8, Sendable, Hashable, CaseIterable {
     case token = 0
     case mcast = 1

@@ -1,17 +1,18 @@
 import WireFormat
 
-/// A datagram of the single ring protocol: one message, in the sender's byte order, and what may follow it. It is read from the bytes
-/// inside a security envelope.
+/// A datagram of the single ring protocol: one message in the sender's byte order, and any trailing bytes. It is read
+/// from the contents of a security envelope.
 public struct TotemPacket<Dialect: TotemDialect>: Sendable, Equatable {
-    /// The message.
     public var message: TotemMessage<Dialect>
     /// The sender's byte order.
     public var byteOrder: ByteOrder
-    /// Bytes behind the message; receivers ignore them (docs/protocol/totem-messages.md#sanity-checks), empty in packets of the daemons.
+    /// Bytes after the message; receivers ignore them (docs/protocol/totem-messages.md#sanity-checks), empty in packets
+    /// of the daemons.
     public var trailing: ByteRange
 
-    /// Reads `datagram`, and refuses what a daemon refuses: another magic or version, an unknown type, a count above its limit, a packet
-    /// that is shorter than its counts say (docs/protocol/totem-messages.md#sanity-checks). The error names field and offset.
+    /// Reads `datagram`, and refuses what a daemon refuses: a wrong magic or version, an unknown type, a count above
+    /// its limit, or a packet too short for its counts (docs/protocol/totem-messages.md#sanity-checks). The error names
+    /// the field and offset.
     public init(reading datagram: UnsafeRawBufferPointer) throws(WireError) {
         let (kind, byteOrder) = try Self.identify(datagram)
         var reader = WireReader(datagram, byteOrder: byteOrder)
@@ -32,7 +33,8 @@ public struct TotemPacket<Dialect: TotemDialect>: Sendable, Equatable {
     /// Which message `datagram` holds and in which byte order, from the common header alone.
     @inlinable
     public static func identify(_ datagram: UnsafeRawBufferPointer) throws(WireError) -> (TotemMessageKind, ByteOrder) {
-        // A datagram without the dialect's mark is read as little-endian, so that the error names the field that is wrong.
+        // A datagram without the dialect's mark is read as little-endian, so that the error names the field that is
+        // wrong.
         let byteOrder = Dialect.byteOrder(of: datagram) ?? .little
         let header = try Dialect.Header(reading: datagram, byteOrder: byteOrder)
         guard let kind = TotemMessageKind(rawValue: header.type) else {

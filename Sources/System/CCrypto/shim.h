@@ -1,5 +1,5 @@
-// The hashes are used through their plain functions: their state is a value that is copied without an allocation, which the newer
-// interface cannot do. OpenSSL calls them deprecated and keeps them.
+// The hashes use the low-level functions, whose state is a value that can be copied without allocating. The EVP
+// interface cannot do that. OpenSSL deprecates these functions, but still provides them.
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include <openssl/crypto.h>
 #include <openssl/evp.h>

@@ -1,4 +1,4 @@
-// What the files of this module share: above all how they turn addresses into those of the system, and back.
+// Helpers shared by this module's files, mainly for converting to and from socket addresses.
 #ifndef CLINUXNET_ADDRESSES_H
 #define CLINUXNET_ADDRESSES_H
 
@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-// Writes no more of `out` than the family needs, and returns how much that is.
+// Writes only as many bytes of `out` as the family needs, and returns that length.
 socklen_t linuxnet_sockaddr(const linuxnet_address *address, uint16_t port, void *out);
 
 // `port` may be null.

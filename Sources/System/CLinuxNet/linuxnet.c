@@ -71,7 +71,7 @@ void linuxnet_from_sockaddr(const struct sockaddr *source, linuxnet_address *add
     }
 }
 
-// Link-local addresses, and groups of one link, mean something together with an interface only (RFC 4007).
+// Link-local addresses and multicast groups are meaningful only together with an interface (RFC 4007).
 static int needs_scope(const linuxnet_address *address) {
     return address->family == 6 && (address->high >> 54 == 0xFE80 >> 6 || address->high >> 48 == 0xFF02);
 }
@@ -94,12 +94,13 @@ int linuxnet_udp_open(const linuxnet_address *address, uint16_t port, int option
     }
     if ((options & LINUXNET_BROADCAST) && set_int(descriptor, SOL_SOCKET, SO_BROADCAST, 1) < 0) return failed_close(descriptor);
     if (set_int(descriptor, SOL_SOCKET, SO_PRIORITY, socket_priority) < 0) return failed_close(descriptor);
-    // Larger than the system's limit for privileged processes; up to the limit for others.
+    // A privileged process may exceed the system's limit; other processes are capped at it.
     if (set_int(descriptor, SOL_SOCKET, SO_RCVBUFFORCE, socket_buffer) < 0) set_int(descriptor, SOL_SOCKET, SO_RCVBUF, socket_buffer);
     if (set_int(descriptor, SOL_SOCKET, SO_SNDBUFFORCE, socket_buffer) < 0) set_int(descriptor, SOL_SOCKET, SO_SNDBUF, socket_buffer);
     if (bind(descriptor, (struct sockaddr *)&local, length) < 0) return failed_close(descriptor);
     if (options & LINUXNET_HANDOVER) {
-        // Sockets that share a port are numbered in the order of their binding, and one that is alone gets everything (socket(7)).
+        // Sockets that share a port are numbered in bind order, and a single remaining socket gets everything
+        // (socket(7)).
         struct sock_filter second[] = {BPF_STMT(BPF_RET | BPF_K, 1)};
         struct sock_fprog program = {.len = 1, .filter = second};
         if (setsockopt(descriptor, SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program, sizeof(program)) < 0) return failed_close(descriptor);
@@ -111,7 +112,7 @@ int linuxnet_tap_open(const linuxnet_address *address, uint16_t source_port, uin
     int is_ipv4 = address->family == 4;
     int descriptor = socket(is_ipv4 ? AF_INET : AF_INET6, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_UDP);
     if (descriptor < 0) return -errno;
-    // A raw socket of IPv4 sees the IP header, one of IPv6 does not.
+    // An IPv4 raw socket sees the IP header; an IPv6 one does not.
     struct sock_filter code[] = {
         BPF_STMT(is_ipv4 ? BPF_LDX | BPF_B | BPF_MSH : BPF_LDX | BPF_IMM, 0),
         BPF_STMT(BPF_LD | BPF_W | BPF_IND, 0),
@@ -163,7 +164,8 @@ int linuxnet_udp_is_taken(int diagnosis, const linuxnet_address *address, uint16
     request.message.sdiag_family = address->family == 4 ? AF_INET : AF_INET6;
     request.message.sdiag_protocol = IPPROTO_UDP;
     request.message.idiag_states = ~0U;
-    // Of a datagram that is to find its socket: the kernel has source and destination the other way round here (udp_diag.c).
+    // These are the addresses of an incoming datagram: the kernel swaps source and destination in this lookup
+    // (udp_diag.c).
     struct sockaddr_storage target;
     linuxnet_sockaddr(address, port, &target);
     if (address->family == 4) memcpy(request.message.id.idiag_dst, &((struct sockaddr_in *)&target)->sin_addr, 4);
@@ -205,8 +207,8 @@ int linuxnet_group_join(int socket, const linuxnet_address *group, int interface
     request.gr_interface = (uint32_t)interface_index;
     linuxnet_sockaddr(group, 0, &request.gr_group);
     int level = group->family == 4 ? IPPROTO_IP : IPPROTO_IPV6;
-    // Otherwise the socket receives what comes over interfaces on which another socket has joined the group, too. For IPv6 kernels before
-    // 4.20 have no choice, and only a ring with one group on two networks would miss it.
+    // Otherwise the socket also receives the group's traffic on interfaces where another socket has joined it. Kernels
+    // before 4.20 lack the option for IPv6, which matters only to a ring with one group on two networks.
     (void)set_int(socket, level, group->family == 4 ? IP_MULTICAST_ALL : IPV6_MULTICAST_ALL, 0);
     return setsockopt(socket, level, MCAST_JOIN_GROUP, &request, sizeof(request)) < 0 ? -errno : 0;
 }
@@ -224,13 +226,13 @@ int linuxnet_group_send(int socket, const linuxnet_address *local, int interface
     return set_int(socket, IPPROTO_IPV6, IPV6_MULTICAST_LOOP, loops) < 0 ? -errno : 0;
 }
 
-// Headers as recvmmsg and sendmmsg want them. They are set up once: to fill them in for every call costs a small packet as much as all
-// else that is done with it outside the kernel.
+// The headers for recvmmsg and sendmmsg. They are set up once: for a small packet, filling them in on every call would
+// cost as much as all other processing outside the kernel.
 struct linuxnet_batch {
     struct mmsghdr messages[LINUXNET_BATCH];
     struct iovec vectors[LINUXNET_BATCH];
     struct sockaddr_in6 ends[LINUXNET_BATCH];
-    // How long the segments of each datagram are: to send a uint16_t, received an int.
+    // The segment size of each datagram: a uint16_t when sending, an int when receiving.
     union {
         struct cmsghdr header;
         uint8_t room[CMSG_SPACE(sizeof(int))];
@@ -351,7 +353,7 @@ int linuxnet_epoll_wait(int epoll, uint64_t *tokens, int capacity, int64_t nanos
     struct timespec span = {.tv_sec = nanoseconds / 1000000000, .tv_nsec = nanoseconds % 1000000000};
     int ready = epoll_pwait2(epoll, events, capacity, nanoseconds < 0 ? NULL : &span, NULL);
     if (ready < 0 && errno == ENOSYS) {
-        // Before Linux 5.11. Rounded up: a timer must not be found not yet due.
+        // The fallback before Linux 5.11. Round up, so that the wait never ends before the timer is due.
         int64_t milliseconds = nanoseconds < 0 ? -1 : (nanoseconds + 999999) / 1000000;
         ready = epoll_wait(epoll, events, capacity, (int)(milliseconds > 60000 ? 60000 : milliseconds));
     }
@@ -399,7 +401,7 @@ int linuxnet_random(void *bytes, size_t count) {
 
 static int describe_interface(const char *name, linuxnet_interface *found) {
     memset(found, 0, sizeof(*found));
-    // Cut, it could be the name of another interface.
+    // A truncated name could be that of another interface.
     if (strlen(name) >= IFNAMSIZ) return -ENODEV;
     int descriptor = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (descriptor < 0) return -errno;
@@ -422,8 +424,8 @@ int linuxnet_interface_named(const char *name, linuxnet_interface *found) {
     return describe_interface(name, found);
 }
 
-// The broadcast address that belongs to an IPv4 address of an interface; 0 where there is none. Addresses that were added without one
-// (`ip addr add` does that) have it all the same: the kernel delivers to the last address of their network.
+// The broadcast address for an interface's IPv4 address; 0 if there is none. An address that was added without one, as
+// `ip addr add` does, still has it: the kernel delivers to the last address of the network.
 static uint32_t broadcast_of(const struct ifaddrs *each) {
     if (!(each->ifa_flags & IFF_BROADCAST) || !each->ifa_netmask) return 0;
     uint32_t own = ntohl(((struct sockaddr_in *)each->ifa_addr)->sin_addr.s_addr);
@@ -575,7 +577,7 @@ int linuxnet_unix_listen(const char *path) {
     if (result < 0) return result;
     int descriptor = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (descriptor < 0) return -errno;
-    // The mode of the descriptor becomes that of the file: there is no moment in which others may connect.
+    // The file inherits the descriptor's mode, so other users can never connect.
     if (fchmod(descriptor, 0600) < 0) return failed_close(descriptor);
     if (bind(descriptor, (struct sockaddr *)&address, sizeof(address)) < 0) return failed_close(descriptor);
     if (listen(descriptor, 16) < 0) return failed_close(descriptor);
@@ -587,7 +589,8 @@ int linuxnet_capabilities_keep(uint64_t kept, int binds_children) {
     struct __user_cap_data_struct sets[2];
     if (syscall(SYS_capget, &header, sets) < 0) return -errno;
     if (binds_children) {
-        // Needs a capability that goes below. Without it this process is no root, and what it runs gains nothing by it.
+        // This needs a capability that is dropped below. A process without it is not root, so its children gain nothing
+        // from the bounding set.
         for (int number = 0; prctl(PR_CAPBSET_READ, number) >= 0; number++) {
             if (!(number < 64 && kept >> number & 1)) prctl(PR_CAPBSET_DROP, number);
         }
@@ -615,7 +618,7 @@ static int read_segments(struct dl_phdr_info *object, size_t size, void *data) {
 }
 
 int linuxnet_memory_lock(void) {
-    // Without MCL_ONFAULT every thread's 8 MB of stack would be taken, and a copy made of all data that could be written. Linux has it since 4.4.
+    // Without MCL_ONFAULT (Linux 4.4), every thread's 8 MB stack would be allocated, and all writable data copied.
     if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) < 0) return mlockall(MCL_CURRENT | MCL_FUTURE) < 0 ? -errno : 0;
     dl_iterate_phdr(read_segments, NULL);
     return 0;

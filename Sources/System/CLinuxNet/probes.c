@@ -22,7 +22,7 @@ int linuxnet_probe_send(int socket, const linuxnet_address *target, uint16_t por
     struct sockaddr_storage end;
     socklen_t length = linuxnet_sockaddr(target, port, &end);
     if (size > sizeof(zeros)) return -EMSGSIZE;
-    // An error that an earlier probe has met is told here, and clears the way.
+    // A send may report, and thereby clear, the error of an earlier probe, so retry.
     for (int attempt = 0; attempt < 8; attempt++) {
         if (sendto(socket, zeros, size, MSG_DONTWAIT, (struct sockaddr *)&end, length) >= 0) return 0;
         if (errno == EMSGSIZE || errno == EAGAIN || errno == ENETUNREACH || errno == EPERM) break;

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-// A request of rtnetlink: its header, a message of the family that the type names, attributes.
+// An rtnetlink request: the header, the message for its type, and attributes.
 struct netlink_request {
     struct nlmsghdr header;
     uint8_t rest[252];
@@ -67,10 +67,10 @@ static int carry_out(const struct netlink_request *request) {
 int linuxnet_routing_watch(void) {
     int descriptor = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
     if (descriptor < 0) return -errno;
-    // Without an address of its own it would hear nothing.
+    // An unbound netlink socket receives no notifications.
     const struct sockaddr_nl own = {.nl_family = AF_NETLINK};
     if (bind(descriptor, (const struct sockaddr *)&own, sizeof(own)) < 0) return failed_close(descriptor);
-    // An interface or address that goes takes its IPv4 routes along without a word of them.
+    // Removing an interface or address also removes its IPv4 routes, without a notification for them.
     const int groups[] = {RTNLGRP_IPV4_RULE, RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV4_IFADDR, RTNLGRP_IPV6_RULE, RTNLGRP_IPV6_ROUTE, RTNLGRP_LINK};
     for (size_t index = 0; index < sizeof(groups) / sizeof(groups[0]); index++) {
         if (set_int(descriptor, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, groups[index]) < 0) return failed_close(descriptor);
@@ -81,7 +81,7 @@ int linuxnet_routing_watch(void) {
 int linuxnet_routing_has_changed(int watch) {
     int changed = 0;
     uint8_t byte;
-    // Whatever was said is thrown away, also that more was said than there was room for.
+    // Discard the notifications. An overflow also counts as a change.
     while (recv(watch, &byte, sizeof(byte), 0) >= 0 || errno == ENOBUFS || errno == EINTR) changed = 1;
     return changed;
 }
@@ -103,7 +103,7 @@ int linuxnet_address_change(int add, int interface_index, const linuxnet_address
     message->ifa_family = address->family == 4 ? AF_INET : AF_INET6;
     message->ifa_prefixlen = (uint8_t)(size * 8);
     message->ifa_index = (uint32_t)interface_index;
-    // The caller has probed: the kernel's own probe would only delay.
+    // The caller has already probed the address, so the kernel's duplicate address detection would only add delay.
     message->ifa_flags = address->family == 6 ? IFA_F_NODAD : 0;
     add_attribute(&request, IFA_ADDRESS, bytes, size);
     add_attribute(&request, IFA_LOCAL, bytes, size);

@@ -2,15 +2,15 @@ import EngineKit
 import Simulation
 import WireFormat
 
-/// Engines on an undisturbed network, what they sent, and somebody who hands them datagrams from any address.
+/// Engines on a fault-free network. Records what they send, and injects datagrams from any address.
 final class FuzzedCluster<Engine: NodeEngine> {
     let cluster: EngineCluster<Engine>
     /// The last datagram of the first host.
     private(set) var lastSent: [UInt8] = []
-    /// What all hosts send, while it is not nil.
+    /// Collects the datagrams of all hosts, unless nil.
     var recording: [(host: Int, datagram: [UInt8])]?
 
-    /// Engines that stand where `start` is, each at the address with its number.
+    /// Resumes the engines at time `start`, each at the address with its number.
     init(
         _ engines: [Engine],
         at addresses: [Endpoint],
@@ -35,7 +35,7 @@ final class FuzzedCluster<Engine: NodeEngine> {
         if let host = cluster.network.stalledHost { fatalError("host \(host) is woken for ever") }
     }
 
-    /// Hands a datagram to one host, or to all as if it had come through the group.
+    /// Delivers a datagram to one host, or to all as if it had been sent to the group.
     func inject(_ datagram: [UInt8], from source: Endpoint, to target: Int?) {
         for host in target.map({ $0...$0 }) ?? 0...cluster.hosts.count - 1 {
             cluster.deliver(datagram, from: source, to: host, viaGroup: target == nil)

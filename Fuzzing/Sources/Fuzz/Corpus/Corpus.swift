@@ -5,13 +5,11 @@ import Foundation
 import TotemWire
 import WireFormat
 
-/// Writes what fuzzing starts from, out of the captures below a folder: of every capture and of every length, in steps of 16 bytes, one
-/// packet.
+/// Writes the seed corpus from the captures in a directory: one packet per capture and length, in steps of 16 bytes.
 struct Corpus {
     let captures: String
     let folder: String
 
-    /// Writes all of it.
     func write() throws {
         for path in try FileManager.default.subpathsOfDirectory(atPath: captures).sorted() where path.hasSuffix(".pcap.gz") {
             try takeFrames(of: path)
@@ -96,7 +94,7 @@ struct Corpus {
         }
     }
 
-    /// Parts of a conversation, each message a millisecond after the one before: once as its members sent it, once by strangers.
+    /// Parts of a conversation, with messages a millisecond apart: once from its members, and once from non-members.
     private func takeConversation(of path: String) throws {
         let datagrams = try CaptureFile.datagrams(atPath: "\(captures)/\(path)")
         for (part, start) in stride(from: 0, to: datagrams.count, by: 40).enumerated() {
@@ -110,21 +108,21 @@ struct Corpus {
         }
     }
 
-    /// What the nodes of a ring said, in parts, as if a relay heard all of it.
+    /// Parts of a ring's traffic, as if one relay received all of it.
     private func takeRing(of path: String) throws {
         let isOld = path.contains("needle")
         let datagrams = try CaptureFile.datagrams(atPath: "\(captures)/\(path)")
         for (part, start) in stride(from: 0, to: min(datagrams.count, 400), by: 40).enumerated() {
             let packets = datagrams[start...].prefix(40).map { datagram -> [UInt8] in
                 let sender = UInt8(truncatingIfNeeded: datagram.source.address.ipv4Number ?? 1) &- 1
-                // Without the envelope that corosync 2 puts around plain packets, too.
+                // Strip the envelope, which corosync 2 also puts around plaintext packets.
                 return [isOld ? 0 : UInt8(part % 2 + 1), sender % 3] + (isOld ? Array(datagram.payload.dropFirst(4)) : datagram.payload)
             }
             try write(PacketRun.bytes(of: packets), "relay", "\(fileName(path))-\(part)")
         }
     }
 
-    /// What hosts of knet said to each other, in parts, as if all of it came from one of two.
+    /// Parts of the traffic between knet hosts, as if all of it came from one of two hosts.
     private func takeLinks(of path: String) throws {
         let datagrams = try CaptureFile.datagrams(atPath: "\(captures)/\(path)").filter { $0.payload.count > 6 }
         for (part, start) in stride(from: 0, to: min(datagrams.count, 400), by: 40).enumerated() {
@@ -153,7 +151,7 @@ struct Corpus {
             for index in TotemGeneration.allCases.indices { try write([UInt8(index)] + payload, "totem", "\(file)-\(index)") }
             try write([1] + payload, "security", file)
             if payload.count > 200 {
-                // Near where messages of services begin in their packets, which is enough for a start.
+                // The approximate offset of service messages, which is good enough for a seed.
                 for group in 0..<3 { try write([4, UInt8(group), 0] + payload.dropFirst(100), "services", "\(file)-\(group)") }
             }
             if knet.count < 20 { knet.append(payload) }

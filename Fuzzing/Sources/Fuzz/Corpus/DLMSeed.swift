@@ -1,4 +1,5 @@
-/// Records of the kernel DLM, constructed (docs/protocol/cman-services.md#kernel-dlm): one of each layout, including dlm-2, of which there is no recording.
+/// Synthetic records of the kernel DLM (docs/protocol/cman-services.md#kernel-dlm): one of each layout, including
+/// dlm-2, of which there is no capture.
 enum DLMSeed {
     static let bytes: [UInt8] =
         lockRequest + [1, 0, 1, 0, 5, 0, 72, 0] + zeros(8 + 56) + [5, 0, 68, 0] + zeros(8 + 56) + [1, 0, 1, 0, 21, 0, 28, 0] + zeros(12)

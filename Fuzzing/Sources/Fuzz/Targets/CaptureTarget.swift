@@ -1,9 +1,9 @@
 import Captures
 import Glibc
 
-/// A capture file: every frame of it is read and its headers are taken off.
+/// A capture file: reads every frame and strips its headers.
 struct CaptureTarget: FuzzTarget {
-    /// A file without a name, which is read by its descriptor.
+    /// An unlinked file, which is read through its descriptor.
     private let descriptor: CInt = {
         var name = Array("/tmp/fuzz-XXXXXX".utf8CString)
         let descriptor = mkstemp(&name)

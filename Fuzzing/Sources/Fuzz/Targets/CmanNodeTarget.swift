@@ -4,14 +4,14 @@ import EngineKit
 import Simulation
 import WireFormat
 
-/// Members of a legacy cluster among whatever comes in: datagrams from members and strangers, time, and commands. Afterwards nobody hangs;
-/// and where all datagrams came from strangers that were not let in, the cluster is what it was.
+/// Feeds a legacy cluster datagrams from members and non-members, time, and commands. Afterwards no node may hang. If
+/// all datagrams came from non-members that were not admitted, the cluster must be unchanged.
 struct CmanNodeTarget: FuzzTarget {
     private typealias Cluster = FuzzedCluster<CmanNode>
 
     private static let group = Endpoint(IPAddress(ipv4: 0x0A4D_01FF), 6809)
 
-    /// The addresses of the recordings; strangers have those behind the last.
+    /// The addresses in the captures. Non-members use the addresses after the last member's.
     private static func endpoint(_ number: Int) -> Endpoint { Endpoint(IPAddress(ipv4: 0x0A4D_0101 + UInt32(number)), 6809) }
 
     private static func cluster(of engines: [CmanNode], since time: Instant) -> Cluster {
@@ -25,7 +25,7 @@ struct CmanNodeTarget: FuzzTarget {
 
     private static let size = 3
 
-    /// Three members, formed once, and the time at which they are.
+    /// A three-node cluster that is formed once, and its current time.
     private static let formed: (engines: [CmanNode], time: Instant) = {
         let engines = (1...size).map { number in
             var configuration = CmanConfiguration(
@@ -54,8 +54,8 @@ struct CmanNodeTarget: FuzzTarget {
     /// Pauses between two steps.
     private static let pauses: [Interval] = [.zero, .milliseconds(1), .seconds(1), .seconds(12)]
 
-    /// The first byte says whether there are strangers only. Each step has a byte that says who, what is filled in and how long the pause is,
-    /// a byte for the target or the command, and a datagram.
+    /// The first byte selects whether only non-members send. Each step has a byte for the sender, the fields to fill in
+    /// and the pause, a byte for the target or the command, and a datagram.
     func run(_ input: UnsafeRawBufferPointer) {
         var choices = ChoiceReader(input)
         let hasOnlyStrangers = choices.choice(2) == 0
@@ -83,7 +83,8 @@ struct CmanNodeTarget: FuzzTarget {
         }
     }
 
-    /// Fills in what a sender knows: the number of the cluster, and, if chosen, a new number and an acknowledgement of what was sent last.
+    /// Fills in the cluster number and, if selected, a new sequence number and an acknowledgement of the last message
+    /// sent.
     private func complete(_ datagram: [UInt8], _ number: Int, _ kind: Int, _ cluster: Cluster) -> [UInt8] {
         guard datagram.count >= 8 else { return datagram }
         var datagram = datagram

@@ -3,7 +3,7 @@ import CompatWire
 import Dissection
 import WireFormat
 
-/// Frames of one recording, through the whole decoder, its renderers and the layout checks of `compat`.
+/// Frames of one capture, through the whole decoder, its renderers and the layout checks of `compat`.
 struct DissectorTarget: FuzzTarget {
     func run(_ input: UnsafeRawBufferPointer) {
         var choices = ChoiceReader(input)

@@ -3,8 +3,9 @@ import KnetNode
 import TotemWire
 import WireFormat
 
-/// Two hosts of knet with two links, among whatever comes in the name of either or of a stranger. Afterwards they hear each other, as soon as
-/// one of them begins anew: what was said in its name may have moved the numbers of its messages.
+/// Feeds two knet hosts with two links datagrams that claim to be from either host or from a non-member. Afterwards
+/// they must communicate again once one of them restarts, which is needed because forged packets may have moved its
+/// sequence numbers.
 struct KnetNodeTarget: FuzzTarget {
     /// Each step has a byte for the sender, its link and the pause, and a datagram, or a message of a program.
     func run(_ input: UnsafeRawBufferPointer) {
@@ -21,7 +22,7 @@ struct KnetNodeTarget: FuzzTarget {
             }
             pair.run(kind & 0x10 == 0 ? .microseconds(100) : .milliseconds(300))
         }
-        // Links that forged pongs have kept up find that out, and those that were down come back.
+        // Let links that forged pongs kept up time out, and links that were down recover.
         pair.run(.seconds(3))
         for host in 0...1 {
             pair.beginAnew(host)
@@ -40,7 +41,7 @@ private final class KnetPair {
     private var hosts: [KnetNode] = []
     private var effects = KnetNode.Output()
     private var now = Instant(nanoseconds: 1_000_000_000)
-    /// What arrives 50 us later.
+    /// Datagrams in flight, which take 50 us.
     private var underWay: [(time: Instant, host: Int, source: Endpoint, bytes: [UInt8])] = []
     /// Messages that either has received.
     var received: [[UInt8]] = []
@@ -78,7 +79,7 @@ private final class KnetPair {
         carryOut(host)
     }
 
-    /// Lets time go on.
+    /// Advances the clock.
     func run(_ span: Interval) {
         let end = now + span
         while let next = ([underWay.first?.time] + hosts.map(\.nextDeadline)).compactMap(\.self).min(), next <= end {

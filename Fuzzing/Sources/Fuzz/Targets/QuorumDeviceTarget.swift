@@ -1,5 +1,5 @@
-/// TCP segments between corosync-qdevice and corosync-qnetd, through the whole decoder and its renderers. The first byte of each chooses the
-/// direction, the second has its flags, and the third moves its sequence number.
+/// TCP segments between corosync-qdevice and corosync-qnetd, through the whole decoder and its renderers. The first
+/// byte of each chooses the direction, the second has its flags, and the third moves its sequence number.
 struct QuorumDeviceTarget: FuzzTarget {
     /// A preinit, and a reply with a vote.
     static let seed = PacketRun.bytes(of: [

@@ -3,8 +3,8 @@ import RingRelay
 import TotemWire
 import WireFormat
 
-/// A run of packets of a ring of four that is being upgraded, through the translator of a relay, and through a whole relay. Each begins with a
-/// byte that says where it comes from.
+/// Packets of a four-node ring during an upgrade, through a relay's translator and through a whole relay. The first
+/// byte of each selects its source.
 struct RelayTarget: FuzzTarget {
     private static let nodes = (1...4).map { RelayNode(id: UInt32($0), address: IPAddress(ipv4: 0x0A4D_0200 + UInt32($0))) }
 
@@ -37,7 +37,7 @@ struct RelayTarget: FuzzTarget {
         }
     }
 
-    /// What one dialect says the other can read, and it comes back.
+    /// A translated packet must be readable in the other dialect, and must translate back.
     private func check(_ packet: UnsafeRawBufferPointer, _ translator: inout RingTranslator) {
         var effects = RelayEffects()
         if let range = try? translator.upgrade(packet, into: &effects) {

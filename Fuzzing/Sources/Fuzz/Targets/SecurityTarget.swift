@@ -1,7 +1,8 @@
 import TotemSecurity
 import WireFormat
 
-/// Datagrams of one conversation that may be in an envelope. Nothing random can be authentic; what is opened must be a part of it.
+/// Datagrams of one conversation that may be in an envelope. Random input must never be authentic, and any plaintext
+/// must be part of the datagram.
 struct SecurityTarget: FuzzTarget {
     private static let keys = [
         SecurityKey(clusterName: "alpha"), SecurityKey(name: "short", bytes: Array(1...32)),

@@ -1,7 +1,8 @@
 import DaemonQueries
 import UpgradeModel
 
-/// What corosync-cmapctl, corosync-quorumtool, crm_mon and dlm_tool print, separated by null bytes, through to the advice of `status`.
+/// The output of corosync-cmapctl, corosync-quorumtool, crm_mon and dlm_tool, separated by null bytes, through to the
+/// advice of `status`.
 struct ToolsTarget: FuzzTarget {
     func run(_ input: UnsafeRawBufferPointer) {
         let texts = input.split(separator: 0, omittingEmptySubsequences: false).map { String(decoding: $0, as: UTF8.self) } + ["", "", ""]

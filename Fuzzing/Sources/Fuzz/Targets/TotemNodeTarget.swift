@@ -4,7 +4,8 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// A ring of three processors of any generation, without encryption, among whatever comes in. Afterwards it is one ring again.
+/// Feeds arbitrary datagrams to an unencrypted three-processor ring of any generation. Afterwards the ring must
+/// re-form.
 struct TotemNodeTarget: FuzzTarget {
     private let rings: [any FuzzedRing] = [
         Ring<OpenAIS2005>(), Ring<OpenAIS080>(), Ring<Corosync1>(), Ring<Corosync2>(), Ring<Corosync3>(),
@@ -15,7 +16,7 @@ struct TotemNodeTarget: FuzzTarget {
         choices.choice(of: rings).run(choices.rest)
     }
 
-    /// For each generation what its ring says while it works, and while it loses a processor.
+    /// For each generation, the traffic of its ring in normal operation and while it loses a processor.
     func seeds() -> [[UInt8]] {
         rings.enumerated().map {
             [UInt8($0.offset)] + PacketRun.bytes(of: $0.element.conversation().map { [UInt8($0.host), 3] + $0.datagram })
@@ -44,7 +45,7 @@ private struct Ring<Dialect: TotemDialect>: FuzzedRing {
             host in
             ring.targets(of: destination, from: ring.nodeIDs[host], members: engine.members)
         }
-        // There are no services that had to synchronise.
+        // There are no services to synchronise.
         cluster.cluster.program = { _, engine, _, _ in if engine.state == .operational { engine.completeSynchronisation() } }
         return cluster
     }

@@ -6,7 +6,8 @@ import WireFormat
 extension CmanNode {
     /// Counts an acknowledgement that came in a header.
     mutating func takeAcknowledgement(_ acknowledgement: UInt16, from index: Int, into effects: inout CmanEffects) {
-        // Acknowledgements are compared with the last one only; see `checksAcknowledgements` for what that lets through.
+        // Acknowledgements are compared with the last one only; see `checksAcknowledgements` for what that lets
+        // through.
         guard table[index].lastAcknowledged != acknowledgement else { return }
         if rules.checksAcknowledgements {
             guard acknowledgement == outstanding?.sequence, table[index].lastSent == acknowledgement else { return }
@@ -64,7 +65,8 @@ extension CmanNode {
         isDelivered == rules.invertsAckStatus ? 1 : 0
     }
 
-    /// Acknowledges a message whose acknowledgement was held. Unknown tags and those of senders that are gone are ignored.
+    /// Acknowledges a message whose acknowledgement was held. Unknown tags and those of senders that are gone are
+    /// ignored.
     public mutating func acknowledge(_ tag: CmanTag, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         for index in table.records.indices where table[index].held?.tag == tag { giveHeldAcknowledgement(to: index, into: &effects) }

@@ -59,7 +59,8 @@ struct OutstandingMessage: Sendable {
 
 /// Storage for datagrams, in slots that are reused.
 struct DatagramSlots: Sendable {
-    /// The longest datagram that a receiver reads (docs/protocol/cman.md#sizes), and a little more for views that are longer.
+    /// The longest datagram that a receiver reads (docs/protocol/cman.md#sizes), and a little more for views that are
+    /// longer.
     static let size = 2048
 
     private var bytes: [UInt8] = []
@@ -87,8 +88,8 @@ struct DatagramSlots: Sendable {
     }
 }
 
-/// Messages that wait while another one is outstanding: those of ports up to 9, and those that also wait for quorum and the end of a
-/// transition (docs/protocol/cman.md#user-messages).
+/// Messages that wait while another one is outstanding: those of ports up to 9, and those that also wait for quorum and
+/// the end of a transition (docs/protocol/cman.md#user-messages).
 struct OutgoingQueues: Sendable {
     private var always: BoundedQueue<OutgoingMessage>
     private var blockable: BoundedQueue<OutgoingMessage>

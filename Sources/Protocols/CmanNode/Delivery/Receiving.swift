@@ -338,7 +338,8 @@ extension CmanNode {
         effects.report(.message(message))
     }
 
-    /// The smallest payload that was seen to crash a kernel. Below it, the outcome depends on what lies on the kernel's stack.
+    /// The smallest payload that was seen to crash a kernel. Below it, the outcome depends on what lies on the kernel's
+    /// stack.
     private static let smallestFatalPayload = 1000
 
     /// The corrupted payload that a kernel delivers: it copies as many bytes as its buffer has left, and the rest comes

@@ -15,8 +15,8 @@ extension CmanNode {
         return header
     }
 
-    /// Sends a protocol message, or queues it when it is to be acknowledged and another one is outstanding. Returns false when it was
-    /// dropped, because the queue is full.
+    /// Sends a protocol message, or queues it when it is to be acknowledged and another one is outstanding. Returns
+    /// false when it was dropped, because the queue is full.
     @discardableResult
     mutating func send(
         _ body: CmanBody,

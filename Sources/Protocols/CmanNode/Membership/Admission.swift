@@ -89,8 +89,8 @@ extension CmanNode {
         return nil
     }
 
-    /// Puts a node that joins into the table, as JOINREQ, STARTTRANS or NOMINATE describe it, and returns its id; nil when it is
-    /// joining already or its id is taken.
+    /// Adds the joiner described by JOINREQ, STARTTRANS or NOMINATE to the table, and returns its id; nil if it is
+    /// already joining or its id is in use.
     mutating func addJoiner(name: [UInt8], votes: UInt8, expectedVotes: UInt32, id: UInt32, addresses: [CmanSocketAddress]) -> UInt32? {
         // Excess addresses would not fit into this node's own views.
         let addresses = Array(addresses.prefix(CmanJoinRequest.maximumAddresses))

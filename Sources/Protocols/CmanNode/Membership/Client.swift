@@ -79,8 +79,7 @@ extension CmanNode {
     private mutating func takeJoiner(from message: CmanTransitionStart, into effects: inout CmanEffects) {
         let known = table.index(ofName: message.nodeName)
         if let known, table[known].isSelf {
-            // The node was admitted by a master that is gone, and has been a member since. This master knows of no
-            // other joiner.
+            // The joiner is this node, which an earlier master admitted. It is a member now, so there is no joiner.
             removeJoiner(tellingItToWait: false, into: &effects)
             return
         }

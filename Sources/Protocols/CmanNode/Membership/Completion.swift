@@ -2,7 +2,8 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// The barrier at the end of a transition, for master and clients alike (docs/protocol/cman-membership.md#completion-barrier).
+/// The barrier at the end of a transition, for master and clients alike
+/// (docs/protocol/cman-membership.md#completion-barrier).
 extension CmanNode {
     mutating func awaitCompletion(_ outcome: TransitionOutcome, into effects: inout CmanEffects) {
         change(to: .completing(outcome), into: &effects)
@@ -50,8 +51,8 @@ extension CmanNode {
 
     private mutating func restartAfterCompletion(into effects: inout CmanEffects) {
         if rules.abandonsBarrier == .always {
-            // Clients count the joiner as a member since ENDTRANS. To forget it here would make the views differ; if it is dead, it will
-            // not answer the next STARTTRANS.
+            // Clients count the joiner as a member since ENDTRANS. To forget it here would make the views differ; if it
+            // is dead, it will not answer the next STARTTRANS.
             transition.joiner = nil
             transition.joinerEndpoint = nil
             transition.reason = .check

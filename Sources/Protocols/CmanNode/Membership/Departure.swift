@@ -85,7 +85,7 @@ extension CmanNode {
         send(.leave(message), to: .node(target), flags: .noAck, sourcePort: rules.leaveSourcePort, into: &effects)
     }
 
-    // MARK: Others
+    // MARK: Departures of other nodes
 
     mutating func receiveLeave(_ message: CmanLeave, from sender: Sender, into effects: inout CmanEffects) {
         guard role.takesPart, accepts("leave", from: sender, into: &effects), let index = table.index(ofID: sender.id), sender.id != 0

@@ -13,7 +13,8 @@ struct JoinList: Sendable {
     private var parts: [UInt16: CmanNodeList] = [:]
     private var source: Endpoint?
 
-    /// Adds a part that came from `source` as message `sequence`. Returns the entries once all parts from the first to the last are there.
+    /// Adds a part that came from `source` as message `sequence`. Returns the entries once all parts from the first to
+    /// the last are there.
     mutating func add(_ part: CmanNodeList, sequence: UInt16, from source: Endpoint) -> [CmanNodeEntry]? {
         if source != self.source || parts.count >= Self.maximumParts { parts.removeAll() }
         self.source = source

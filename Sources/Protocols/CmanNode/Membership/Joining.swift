@@ -148,7 +148,7 @@ extension CmanNode {
         }
     }
 
-    // MARK: Asking
+    // MARK: Requesting admission
 
     /// Reports a HELLO received before this node is a member, and asks its sender for admission.
     mutating func helloBeforeMembership(_ hello: CmanHello, from sender: Sender, into effects: inout CmanEffects) {
@@ -213,7 +213,7 @@ extension CmanNode {
         }
     }
 
-    // MARK: Being let in
+    // MARK: Being admitted
 
     mutating func receiveJoinConf(_ list: CmanNodeList, from sender: Sender, into effects: inout CmanEffects) {
         switch role {

@@ -140,7 +140,8 @@ extension CmanNode {
         timers[.transition] = nil
         let members = table.records.filter { !$0.isSelf && (rules.countsAnswers ? $0.hasAnswered : $0.state == .member) }
         let dissenters = members.filter { !$0.agrees }
-        // On a shared link, this node's view is the doubtful one as soon as any member with a link of its own disagrees.
+        // On a shared link, this node's view is the doubtful one as soon as any member with a link of its own
+        // disagrees.
         let isUpheld = sharedLink == nil ? members.count > 2 * dissenters.count : !dissenters.contains { hasOwnLink($0.id) }
         guard isUpheld else {
             // This node is in the minority, so it leaves the decision to the other members.
@@ -170,8 +171,8 @@ extension CmanNode {
         sendJoinConfParts(into: &effects)
     }
 
-    /// An original whose last part overtakes another becomes a member that knows only some members, and kills the rest. So a node that splits
-    /// views earlier than the originals do pauses between the parts.
+    /// An original whose last part overtakes another becomes a member that knows only some members, and kills the rest.
+    /// So a node that splits views earlier than the originals do pauses between the parts.
     private mutating func sendJoinConfParts(into effects: inout CmanEffects) {
         let parts = transition.unsentParts.prefix(rules.fitsViews ? 1 : .max)
         transition.unsentParts.removeFirst(parts.count)
@@ -266,7 +267,7 @@ extension CmanNode {
         }
     }
 
-    // MARK: The end
+    // MARK: Ending the transition
 
     func completionBarrierName() -> [UInt8] {
         // "%d" of the original.

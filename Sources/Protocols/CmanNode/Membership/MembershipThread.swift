@@ -9,7 +9,8 @@ import EngineKit
 struct MembershipThread: Sendable {
     /// The node whose NODEDOWN waits to be sent. Its transition starts afterwards.
     var announcedDeath: UInt32?
-    /// As master, it waits for ENDTRANS to be acknowledged before it enters the barrier (membership.c:929-939@cman-kernel).
+    /// As master, it waits for ENDTRANS to be acknowledged before it enters the barrier
+    /// (membership.c:929-939@cman-kernel).
     var awaitsAcknowledgements = false
     /// The thread is not scheduled. Only a replay sets this.
     var isStalled = false
@@ -19,14 +20,16 @@ extension CmanNode {
     /// Whether the thread sleeps in a send.
     var isThreadBlocked: Bool { thread.isStalled || queues.holdsThread }
 
-    /// Whether `body` is sent by the thread itself. It passes one kind of STARTTRANS to the queue instead (membership.c:1333-1334@cman-kernel).
+    /// Whether `body` is sent by the thread itself. It passes one kind of STARTTRANS to the queue instead
+    /// (membership.c:1333-1334@cman-kernel).
     func blocksThread(_ body: CmanBody) -> Bool {
         guard rules.blocksOnSend else { return false }
         if case .startTrans(let start) = body { return start.reason != CmanTransitionReason.anotherRemoveNode.rawValue }
         return body.kind?.port == CmanPort.membership
     }
 
-    /// Runs the thread until it blocks or has nothing left to do: deaths first, then messages (membership.c:389-416@cman-kernel).
+    /// Runs the thread until it blocks or has nothing left to do: deaths first, then messages
+    /// (membership.c:389-416@cman-kernel).
     mutating func runThread(into effects: inout CmanEffects) {
         while true {
             sendQueued(ofPrograms: false, into: &effects)

@@ -3,8 +3,9 @@ import EngineKit
 
 /// A LEAVE or an administrator's kill that a node on a shared link has yet to pass on.
 ///
-/// If a NODEDOWN reaches only some members, they disagree in the next view vote, and a healthy one has to leave. So every other member with a link
-/// of its own must first acknowledge a ping. If one does not, a member with a link of its own is left to find out that the node is gone.
+/// If a NODEDOWN reaches only some members, they disagree in the next view vote, and a healthy one has to leave. So
+/// every other member with a link of its own must first acknowledge a ping. If one does not, a member with a link of
+/// its own is left to find out that the node is gone.
 struct RollCall: Sendable {
     enum Cause: Sendable, Equatable {
         case leave(reason: UInt8)
@@ -21,7 +22,8 @@ extension CmanNode {
     /// Whether `node` is about to be reported as gone, so that no message waits for its acknowledgement.
     func isDeparting(_ node: UInt32) -> Bool { sharedLink?.rollCalls.contains { $0.node == node } ?? false }
 
-    /// Pings the members before the departure of the node at `index` is passed on. The ping is the one of `ping`, but it is retransmitted.
+    /// Pings the members before the departure of the node at `index` is passed on. The ping is the one of `ping`, but
+    /// it is retransmitted.
     mutating func callRoll(for index: Int, _ cause: RollCall.Cause, into effects: inout CmanEffects) {
         let node = table[index].id
         guard !isDeparting(node) else { return }

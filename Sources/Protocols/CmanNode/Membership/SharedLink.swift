@@ -64,7 +64,8 @@ extension CmanNode {
     /// Whether `node` does not share this node's link.
     func hasOwnLink(_ node: UInt32) -> Bool { sharedLink.map { !$0.companions.contains(node) } ?? true }
 
-    /// The member with a link of its own that was heard last, if that was within a HELLO period and it owes no acknowledgement.
+    /// The member with a link of its own that was heard last, if that was within a HELLO period and it owes no
+    /// acknowledgement.
     func witness(except suspect: UInt32? = nil) -> UInt32? {
         guard sharedLink != nil else { return nil }
         var best: (id: UInt32, heard: Instant)?
@@ -81,7 +82,7 @@ extension CmanNode {
         record.lastHeard.map { now - $0 > configuration.timers.hello + configuration.timers.retransmit } ?? true
     }
 
-    // MARK: Stale news
+    // MARK: Stale messages
 
     /// Notices a stall of the process by its overdue HELLO or copy. Call it before anything else is done at `now`.
     mutating func noteStall(at now: Instant) {
@@ -95,7 +96,8 @@ extension CmanNode {
         (sharedLink?.resumed).map { time - $0 <= configuration.timers.retransmit } ?? false
     }
 
-    /// Whether a message may have waited, in a socket or behind the completion barrier, while its sender restarted and rejoined.
+    /// Whether a message may have waited, in a socket or behind the completion barrier, while its sender restarted and
+    /// rejoined.
     func isStale(_ sender: Sender) -> Bool {
         guard sharedLink != nil else { return false }
         return now - sender.received > configuration.timers.retransmit || isResuming(at: sender.received)
@@ -129,14 +131,15 @@ extension CmanNode {
     mutating func persists(with current: OutstandingMessage, into effects: inout CmanEffects) -> Bool {
         let timers = configuration.timers
         let age = now - current.launched
-        // By now the others would have reported a dead node. They still hear it, so this node is the one that is cut off.
+        // By now the others would have reported a dead node. They still hear it, so this node is the one that is cut
+        // off.
         guard age < timers.deadNode + timers.hello + timers.acknowledgementTimeout else {
             become(.left, reason: .inconsistent, into: &effects)
             return false
         }
         if age >= timers.acknowledgementTimeout, case .master = role, let master = witness() { handOver(to: master, into: &effects) }
-        // A kernel that has dropped this node answers every copy of a LISTENREQ, waits for each answer to be acknowledged, and meanwhile cannot
-        // take part in a transition (docs/protocol/cman-membership.md#b12).
+        // A kernel that has dropped this node answers every copy of a LISTENREQ, waits for each answer to be
+        // acknowledged, and meanwhile cannot take part in a transition (docs/protocol/cman-membership.md#b12).
         if case .withProbe = current.message.expiry, age >= timers.retransmit { forgetProbes(into: &effects) }
         guard hasExpired(current.message) else { return true }
         outstanding = nil
@@ -144,7 +147,8 @@ extension CmanNode {
         return false
     }
 
-    /// Members do not watch for silence during a transition, so its master has to. The new one finds out whether the silent node is dead.
+    /// Members do not watch for silence during a transition, so its master has to. The new one finds out whether the
+    /// silent node is dead.
     private mutating func handOver(to master: UInt32, into effects: inout CmanEffects) {
         removeJoiner(tellingItToWait: true, into: &effects)
         // The new master may not have seen any of the generations that this node started.
@@ -156,10 +160,12 @@ extension CmanNode {
         send(.nominate(Self.check), to: .node(master), flags: .noAck, into: &effects)
     }
 
-    /// Asks a member with a link of its own for a CHECK transition, which drops `suspect` unless it answers. A transition under way does the same.
+    /// Asks a member with a link of its own for a CHECK transition, which drops `suspect` unless it answers. A
+    /// transition under way does the same.
     ///
-    /// That is safer than to wait for its silence. A kernel that notices silence sends NODEDOWN first, and if another member is out of reach by
-    /// then, STARTTRANS only 4 s later. In between, a second master can admit the restarted node (docs/protocol/cman-membership.md#b6).
+    /// That is safer than to wait for its silence. A kernel that notices silence sends NODEDOWN first, and if another
+    /// member is out of reach by then, STARTTRANS only 4 s later. In between, a second master can admit the restarted
+    /// node (docs/protocol/cman-membership.md#b6).
     mutating func requestCheck(of suspect: UInt32, into effects: inout CmanEffects) {
         guard case .member = role, let master = witness(except: suspect) else { return }
         send(.nominate(Self.check), to: .node(master), flags: .noAck, into: &effects)
@@ -182,8 +188,9 @@ extension CmanNode {
 
     // MARK: Joins
 
-    /// Makes the member at `endpoint`, which has taken over from a dead master, forget that this node was joining. A kernel would count it as a
-    /// member that the others do not know, and wait for it forever. It drops a joining node that NODEDOWN names (membership.c:1730-1733@cman-kernel).
+    /// Makes the member at `endpoint`, which has taken over from a dead master, forget that this node was joining. A
+    /// kernel would count it as a member that the others do not know, and wait for it forever. It drops a joining node
+    /// that NODEDOWN names (membership.c:1730-1733@cman-kernel).
     /// - Parameter isInherited: whether the members were admitting an earlier process of this node.
     package mutating func withdrawJoin(from endpoint: Endpoint, isInherited: Bool, at now: Instant, into effects: inout CmanEffects) {
         guard isAdmitted || isInherited, id == 0 else { return }
@@ -199,8 +206,8 @@ extension CmanNode {
 
     /// Members with a link of their own that have not been heard to accept the view of `master`.
     ///
-    /// A member that has given up the nodes on the shared link rejects a view that still has them, and their votes would get it killed. Without
-    /// them the master restarts the transition, and by then it knows of their deaths.
+    /// A member that has given up the nodes on the shared link rejects a view that still has them, and their votes
+    /// would get it killed. Without them the master restarts the transition, and by then it knows of their deaths.
     private func doubters(of master: UInt32) -> [NodeRecord] {
         table.records.filter { $0.state == .member && !$0.isSelf && $0.id != master && hasOwnLink($0.id) && !$0.hasAnswered }
     }
@@ -238,7 +245,8 @@ extension CmanNode {
         releaseVote(into: &effects)
     }
 
-    /// The master restarts its transition. If that is for lack of this node's vote, and another try will not help, this node leaves.
+    /// The master restarts its transition. If that is for lack of this node's vote, and another try will not help, this
+    /// node leaves.
     mutating func givesUpVoting(into effects: inout CmanEffects) -> Bool {
         guard let master = transition.heldVote else { return false }
         transition.abstentions += 1

@@ -39,7 +39,6 @@ extension DLMControlMessage {
 
     /// A member of a lockspace.
     public struct Member: WireStructure {
-        /// Its node id.
         public var nodeID: UInt32 = 0
 
         public init() {}
@@ -172,7 +171,6 @@ extension DLMControlMessage {
         public var owner: Int32 = 0
         @usableFromInline var flags: UInt32 = 0
         @usableFromInline var pad: UInt32 = 0
-        /// The locks.
         public var locks: [HeldLock] = []
 
         public init() {}
@@ -201,7 +199,7 @@ extension DLMControlMessage {
         public var nodeID: UInt32 = 0
         /// 0, the exit status of the fence agent, or a negative error number.
         public var result: Int32 = 0
-        /// Of `fence_result`: the time, in seconds since 1970.
+        /// In `fence_result`: the time, in seconds since 1970.
         public var time: UInt64 = 0
         @usableFromInline var unused: [UInt8] = []
 
@@ -225,7 +223,7 @@ extension DLMControlMessage {
         /// The node that started it.
         public var originID: UInt32 = 0
         @usableFromInline var pid: Int32 = 0
-        /// Of a reply: the command's result on the sender.
+        /// In a reply: the command's result on the sender.
         public var result: Int32 = 0
         @usableFromInline var neededReplies: Int32 = 0, replies: Int32 = 0, failures: Int32 = 0
         @usableFromInline var flags: UInt32 = 0

@@ -1,15 +1,15 @@
 import WireFormat
 
-/// A message of dlm_controld 4 in the CPG group `dlm:controld` or `dlm:ls:NAME` (docs/protocol/dlm-controld.md). It is little-endian.
+/// A message of dlm_controld 4 in the CPG group `dlm:controld` or `dlm:ls:NAME` (docs/protocol/dlm-controld.md). It is
+/// little-endian.
 public struct DLMControlMessage: WireStructure {
     /// Prefix of the names of its fields.
     public static let protocolName: StaticString = "dlm_controld"
-    /// Bytes of the header.
+    /// The size of the header in bytes.
     public static let headerSize = 40
 
     /// The daemon protocol in use; zeros in `protocol`, `fence_result` and `fence_clear`.
     public var major: UInt16 = 0, minor: UInt16 = 0, patch: UInt16 = 0
-    /// Which message it is.
     public var type: UInt16 = 0
     /// The sender.
     public var nodeID: UInt32 = 0
@@ -21,23 +21,23 @@ public struct DLMControlMessage: WireStructure {
     public var flags: UInt32 = 0
     /// The sender's number for the membership change, in messages that belong to one.
     public var data: UInt32 = 0
-    /// Of `plocks_done`: how many `plocks_data` messages preceded it.
+    /// In `plocks_done`: how many `plocks_data` messages preceded it.
     public var secondData: UInt32 = 0
     @usableFromInline var pad: UInt64 = 0
 
-    /// Of `protocol`: the versions.
+    /// In `protocol`: the versions.
     public var versions = Versions()
-    /// Of `start` and `plocks_done`: the change.
+    /// In `start` and `plocks_done`: the change.
     public var change = Change()
-    /// Of `plock` to `plock_sync_waiter`: the POSIX lock.
+    /// In `plock` to `plock_sync_waiter`: the POSIX lock.
     public var lock = PosixLock()
-    /// Of `plocks_data`: a file and its locks.
+    /// In `plocks_data`: a file and its locks.
     public var file = LockedFile()
-    /// Of `fence_result` and `fence_clear`: the outcome.
+    /// In `fence_result` and `fence_clear`: the outcome.
     public var fence = Fence()
-    /// Of `run_request` and `run_reply`: the run.
+    /// In `run_request` and `run_reply`: the run.
     public var run = Run()
-    /// Of `run_request`: the command line, padded with NULs.
+    /// In `run_request`: the command line, padded with NULs.
     public var command: [UInt8] = []
     /// The bytes after the known fields.
     public var rest = ByteRange()

@@ -60,7 +60,8 @@ public enum DLMFraming: Hashable, Sendable {
 }
 
 extension DLMFraming {
-    /// Whether a record with a version begins somewhere in `bytes`. Bytes in the middle of a record can look like one without a version.
+    /// Whether a record with a version begins somewhere in `bytes`. Bytes in the middle of a record can look like one
+    /// without a version.
     public static func hasVersion(in bytes: UnsafeRawBufferPointer) -> Bool {
         for start in 0..<max(0, bytes.count - longestHeader) where bytes[start + 3] == 0 && 1...3 ~= bytes[start + 2] {
             if case .record(let generation, _) = DLMFraming(startOf: UnsafeRawBufferPointer(rebasing: bytes[start...])),
@@ -99,7 +100,8 @@ extension DLMHeader {
             let type = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: generation.headerSize, as: UInt32.self))
             return DLMMessageKind(command: command, type: type) != nil
         }
-        // A node that does not have the lockspace yet answers without setting the flags (reccomms.c:372-394@dlm-kernel).
+        // A node that does not have the lockspace yet answers without setting the flags
+        // (reccomms.c:372-394@dlm-kernel).
         guard let kind = DLMMessageKind(rawValue: UInt16(command)), flags <= 1 || kind == .recoverReply else { return false }
         switch kind {
         case .lockReply: return content == DLMReply.size
@@ -126,7 +128,7 @@ extension DLMHeader {
             guard bytes.count >= DLMFraming.longestHeader + 4 else { return true }
             let type = UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: DLMFraming.longestHeader, as: UInt32.self))
             return DLMMessageKind(command: command, type: type) != nil
-        // The header of another record follows, behind the options.
+        // The header of another record follows, after the options.
         case Self.optionsCommand: return content >= DLMOptions.size
         case Self.acknowledgeCommand, Self.finishCommand: return content == 0
         default: return false
@@ -135,7 +137,7 @@ extension DLMHeader {
 }
 
 extension DLMMessageKind {
-    /// The message of the next generation with `command` in the header and `type` behind it.
+    /// The message of the next generation with `command` in the header and `type` after it.
     @inlinable
     init?(command: UInt8, type: UInt32) {
         guard (1...2).contains(command), (1...255).contains(type) else { return nil }

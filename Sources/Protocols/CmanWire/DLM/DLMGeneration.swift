@@ -6,7 +6,8 @@ public enum DLMGeneration: UInt8, CaseIterable, Hashable, Sendable, Comparable {
     case first
     /// The next generation: a header of another layout, with the sender's node id.
     case second
-    /// Every kernel since 2.6.21 (2007): the same header, with other messages behind it. Versions 3.0, 3.1 and 3.2 differ in what they add.
+    /// Every kernel since 2.6.21 (2007): the same header, with other messages after it. Versions 3.0, 3.1 and 3.2
+    /// differ in what they add.
     case third
 
     @inlinable
@@ -36,6 +37,6 @@ public enum DLMGeneration: UInt8, CaseIterable, Hashable, Sendable, Comparable {
         }
     }
 
-    /// Bytes of its header.
+    /// The size of the header in bytes.
     public var headerSize: Int { self == .unversioned ? 12 : 16 }
 }

@@ -25,7 +25,7 @@ public struct DLMHeader: Hashable, Sendable {
     public var lockID: UInt32 = 0
     /// The lockspace: the service manager's id of its group.
     public var lockspace: UInt32 = 0
-    /// Of an acknowledgement: number of the record that is expected next.
+    /// In an acknowledgement: number of the record that is expected next.
     public var sequence: UInt32 = 0
     /// The sender's node id, in the next generation.
     public var nodeID: UInt32 = 0

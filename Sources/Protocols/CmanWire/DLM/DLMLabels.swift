@@ -45,7 +45,8 @@ public enum DLMLabels {
         }
     }
 
-    /// Name of a result, given as the bit pattern of an `Int64`: 0, or a negative error number (docs/protocol/cman-services.md#results).
+    /// Name of a result, given as the bit pattern of an `Int64`: 0, or a negative error number
+    /// (docs/protocol/cman-services.md#results).
     public static func result(_ value: UInt64) -> StaticString? {
         switch Int64(bitPattern: value) {
         case 0: "OK"
@@ -105,7 +106,8 @@ extension WireVisitor {
     /// The `status` of dlm-0 and dlm-1, which is declared unsigned and holds a negative error number.
     @inlinable
     mutating func status(_ value: inout UInt32, isSet: Bool) throws(WireError) {
-        // A describer gets the declared type: released field lists give `dlm.status` as u32|u8|i32, which covers both forms.
+        // A describer gets the declared type: released field lists give `dlm.status` as u32|u8|i32, which covers both
+        // forms.
         guard isSet, Self.purpose != .describe else { return try field("status", &value, order: .little, .padding) }
         var signed = Int32(bitPattern: value)
         try field("status", &signed, order: .little, .labelled(DLMLabels.result))

@@ -2,7 +2,7 @@ import WireFormat
 
 /// A request about a lock, or a notice to its holder (docs/protocol/cman-services.md#requests).
 public struct DLMRequest: WireStructure {
-    /// Bytes without the name.
+    /// The size in bytes without the name.
     static let size = 74
     /// Longest name of a resource.
     static let longestName = 64
@@ -15,13 +15,14 @@ public struct DLMRequest: WireStructure {
     public var remoteLockID: UInt32 = 0
     /// The receiver's parent lock.
     public var remoteParentID: UInt32 = 0
-    /// DLM_LKF_* of the caller with a bit for ranges; in lock-grant other flags of the lock (docs/protocol/cman-services.md#requests).
+    /// DLM_LKF_* of the caller with a bit for ranges; in lock-grant other flags of the lock
+    /// (docs/protocol/cman-services.md#requests).
     public var flags: UInt32 = 0
     /// Of a lock on a range: its first byte. Swapped to little-endian in lock-request and convert-request only.
     public var rangeStart: UInt64 = 0
     /// Of a lock on a range: its last byte.
     public var rangeEnd: UInt64 = 0
-    /// Of a notice: 0, or the bit pattern of a negative error number.
+    /// In a notice: 0, or the bit pattern of a negative error number.
     public var status: UInt32 = 0
     /// The process that owns the lock, in the sender's byte order.
     public var pid: UInt32 = 0
@@ -69,7 +70,7 @@ public struct DLMRequest: WireStructure {
 
 /// The answer to a lock-request, unlock-request, convert-request or lookup (docs/protocol/cman-services.md#replies).
 public struct DLMReply: WireStructure {
-    /// Bytes it takes.
+    /// The size on the wire, in bytes.
     static let size = 56
 
     /// The kind of reply, which determines the fields that are set (lockqueue.c:590-622, 798-1202@dlm-kernel).
@@ -132,9 +133,10 @@ public struct DLMReply: WireStructure {
     }
 }
 
-/// A message about a lock in the next generation (docs/protocol/cman-services.md#next-generation); all of it is little-endian.
+/// A message about a lock in the next generation (docs/protocol/cman-services.md#next-generation); all of it is
+/// little-endian.
 public struct DLMMessage: WireStructure {
-    /// Bytes behind the header, without `extra`.
+    /// Bytes after the header, without `extra`.
     static let size = 88
     /// The same without ranges.
     static let sizeWithoutRanges = 72
@@ -164,10 +166,10 @@ public struct DLMMessage: WireStructure {
     public var grantedMode: Int32 = 0
     /// The mode that is asked for.
     public var requestedMode: Int32 = 0
-    /// Of a bast: the mode of the lock that is blocked.
+    /// In a bast: the mode of the lock that is blocked.
     public var blockingMode: Int32 = 0
     @usableFromInline var notices: Int32 = 0
-    /// Of replies: 0 or a negative errno.
+    /// In replies: 0 or a negative errno.
     public var result: Int32 = 0
     @usableFromInline var rangeStart: UInt64 = 0
     @usableFromInline var rangeEnd: UInt64 = 0
@@ -181,7 +183,8 @@ public struct DLMMessage: WireStructure {
         (DLMMessageKind.messageRequestReply.type...DLMMessageKind.messageCancelReply.type).contains(type)
     }
 
-    /// Whether it is the error reply of a node that has no such lock or resource. Only `remoteLockID` and `result` mean anything then.
+    /// Whether it is the error reply of a node that has no such lock or resource. Only `remoteLockID` and `result` mean
+    /// anything then.
     @inlinable package var isRefusal: Bool { isLockReply && lockID == 0 && result != 0 }
 
     @inlinable

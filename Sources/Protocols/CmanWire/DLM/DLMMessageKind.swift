@@ -1,5 +1,5 @@
-/// The messages of the DLM's line protocol. The raw value is the command, for the next generation with the header's command in the upper
-/// byte and the type in the lower one (docs/protocol/cman-services.md#kernel-dlm).
+/// The messages of the DLM's line protocol. The raw value is the command, for the next generation with the header's
+/// command in the upper byte and the type in the lower one (docs/protocol/cman-services.md#kernel-dlm).
 public enum DLMMessageKind: UInt16, CaseIterable, Hashable, Sendable {
     case lookup = 1
     case lockRequest = 2
@@ -56,7 +56,7 @@ public enum DLMMessageKind: UInt16, CaseIterable, Hashable, Sendable {
     /// Its command in the header.
     public var command: UInt8 { rawValue < 0x0100 ? UInt8(rawValue) : UInt8(rawValue >> 8) }
 
-    /// In the next generation, its type behind the header.
+    /// In the next generation, its type after the header.
     public var type: UInt32 { UInt32(rawValue & 0xFF) }
 
     /// Its name in listings.

@@ -2,7 +2,7 @@ import WireFormat
 
 /// A query for the locks of a resource (docs/protocol/cman-services.md#queries).
 public struct DLMQuery: WireStructure {
-    /// Bytes it takes.
+    /// The size on the wire, in bytes.
     static let size = 12
 
     /// The lock on the master whose resource is meant.
@@ -24,7 +24,7 @@ public struct DLMQuery: WireStructure {
 
 /// A part of the answer to a query (docs/protocol/cman-services.md#queries).
 public struct DLMQueryReply: WireStructure {
-    /// Bytes without the locks.
+    /// The size in bytes without the locks.
     static let size = 56
 
     /// How many locks the sender put into it. `locks` has fewer if the end is missing.
@@ -42,7 +42,6 @@ public struct DLMQueryReply: WireStructure {
     public var converting: UInt32 = 0
     public var waiting: UInt32 = 0
     @usableFromInline var valueBlock = InlineArray<32, UInt8>(repeating: 0)
-    /// The locks.
     public var locks: [DLMQueriedLock] = []
 
     public init() {}
@@ -64,7 +63,8 @@ public struct DLMQueryReply: WireStructure {
         guard V.purpose == .read else { return try visitor.list("locks", &locks, count: locks.count) }
         let (offset, available) = (visitor.offset, visitor.remaining)
         let expected = Int(announced)
-        // The kernel counts 20 bytes for a lock and writes 24, so that its records lack their end (queries.c:225@dlm-kernel).
+        // The kernel counts 20 bytes for a lock and writes 24, so that its records lack their end
+        // (queries.c:225@dlm-kernel).
         let rangeBytes = available - 20 * expected
         if expected > 0, rangeBytes >= 0, rangeBytes % 32 == 0, rangeBytes <= 32 * expected {
             try visitor.list("locks", &locks)
@@ -80,8 +80,8 @@ public struct DLMQueryReply: WireStructure {
     }
 }
 
-/// A lock in the answer to a query (docs/protocol/cman-services.md#queries). The last one of a record can be incomplete: then it has the
-/// fields that are whole.
+/// A lock in the answer to a query (docs/protocol/cman-services.md#queries). The last one of a record can be
+/// incomplete: then it has the fields that are whole.
 public struct DLMQueriedLock: WireStructure {
     /// A range of bytes that a lock is for.
     @usableFromInline struct Range: WireStructure {

@@ -22,13 +22,11 @@ public struct DLMRecord: Sendable {
 
     /// The generation whose layouts it has.
     public let generation: DLMGeneration
-    /// Which message it is; nil for a command that no version has.
+    /// The message type; nil for a command that no version has.
     public let kind: DLMMessageKind?
     /// The prefix that version 3.2 adds, if any.
     public var options: DLMOptions?
-    /// The header.
     public var header = DLMHeader()
-    /// The message.
     public var body: Body
     /// The range of the bytes after the last field.
     public var trailing = ByteRange()
@@ -117,7 +115,7 @@ public struct DLMRecord: Sendable {
         }
     }
 
-    /// Shows every field to `visitor`, in wire order.
+    /// Visits every field, in wire order.
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         if generation == .third, visitor.includes(options != nil) {

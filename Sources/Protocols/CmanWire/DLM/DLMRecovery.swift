@@ -26,7 +26,7 @@ public enum DLMRecoveryCommand: UInt8, CaseIterable, Hashable, Sendable {
 
 /// A message of recovery (docs/protocol/cman-services.md#recovery-messages).
 public struct DLMRecovery: WireStructure {
-    /// Bytes without the data.
+    /// The size in bytes without the data.
     static let size = 8
     /// The offset of the data length from the end of the header.
     static let dataLengthOffset = 4
@@ -54,7 +54,7 @@ public struct DLMRecovery: WireStructure {
 
     public init() {}
 
-    /// Which message it is; nil for a command that does not exist.
+    /// The message type; nil for a command that does not exist.
     public var command: DLMRecoveryCommand? { DLMRecoveryCommand(rawValue: subcommand) }
 
     @inlinable
@@ -83,8 +83,8 @@ public struct DLMRecovery: WireStructure {
     }
 }
 
-/// A resource and the node that is its master, in big-endian order (docs/protocol/cman-services.md#recovery-messages). The last one has no
-/// name.
+/// A resource and the node that is its master, in big-endian order (docs/protocol/cman-services.md#recovery-messages).
+/// The last one has no name.
 public struct DLMResourceMaster: WireStructure {
     /// Node id of the master.
     public var nodeID: UInt32 = 0
@@ -133,7 +133,7 @@ public struct DLMResourceName: WireStructure {
 
 /// A message of recovery in the next generation (docs/protocol/cman-services.md#next-generation).
 public struct DLMRecoveryMessage: WireStructure {
-    /// Bytes behind the header, without what its type adds.
+    /// Bytes after the header, without what its type adds.
     static let size = 16
     /// The same in the third generation.
     static let sizeOfThird = 32
@@ -143,7 +143,7 @@ public struct DLMRecoveryMessage: WireStructure {
 
     /// Lower byte of a `DLMMessageKind`.
     public var type: UInt32 = 0
-    /// Of a reply to a status: its bits; to a lookup: node id of the master, or a negative errno.
+    /// In a reply to a status: its bits; to a lookup: node id of the master, or a negative errno.
     public var result: Int32 = 0
     /// Number of the message, which its reply repeats.
     public var messageID: UInt64 = 0
@@ -154,7 +154,8 @@ public struct DLMRecoveryMessage: WireStructure {
     /// In a status reply: the settings that must match on all nodes; nil if the sender lacks the lockspace
     /// (docs/protocol/cman-services.md#next-generation).
     public var configuration: DLMLockspaceConfiguration?
-    /// Of a lock and its reply: the lock. The reply is in the sender's own byte order (docs/protocol/cman-services.md#next-generation).
+    /// In a lock and its reply: the lock. The reply is in the sender's own byte order
+    /// (docs/protocol/cman-services.md#next-generation).
     public var lock = DLMRecoveredLock()
     /// In the reply to NAMES: resources of which the sender is the master.
     public var resources: [DLMResourceName] = []
@@ -162,7 +163,7 @@ public struct DLMRecoveryMessage: WireStructure {
     @usableFromInline package internal(set) var nameCount: Int?
     /// The length that ends the list.
     @usableFromInline var endOfNames = UInt16.max
-    /// A resource's name in requests, a lock value block behind a lock, the unused rest of the buffer behind `resources`.
+    /// A resource's name in requests, a lock value block after a lock, the unused rest of the buffer after `resources`.
     public var data: [UInt8] = []
 
     public init() {}

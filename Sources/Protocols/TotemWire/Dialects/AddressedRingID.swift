@@ -1,14 +1,14 @@
 import WireFormat
 
-/// The identity of a ring of openais 0.80 to corosync 2: `memb_ring_id`, 30 bytes (docs/protocol/totem.md#memb_ring_id).
+/// The identity of a ring of openais 0.80 to corosync 2: `memb_ring_id`, 30 bytes
+/// (docs/protocol/totem.md#memb_ring_id).
 public struct AddressedRingID: TotemRing {
-    /// Its representative, garbage included.
+    /// The representative's address, including garbage bytes.
     public var representative = TotemIPAddress()
     public var sequence: UInt64 = 0
 
     public init() {}
 
-    /// The ring `representative`.`sequence`.
     @inlinable
     public init(representative: TotemIPAddress, sequence: UInt64) {
         self.representative = representative

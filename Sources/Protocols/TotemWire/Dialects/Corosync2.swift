@@ -1,7 +1,7 @@
 import WireFormat
 
-/// corosync 2.4 "needle" of RHEL 7, without the security envelope that every packet has (docs/protocol/totem-messages.md,
-/// docs/protocol/totem-security.md#corosync-2).
+/// corosync 2.4 "needle" of RHEL 7, without the security envelope that every packet has
+/// (docs/protocol/totem-messages.md, docs/protocol/totem-security.md#corosync-2).
 public enum Corosync2: TotemDialect {
     public typealias Header = EndianDetectorHeader
     public typealias Ring = AddressedRingID
@@ -21,8 +21,8 @@ public enum Corosync2: TotemDialect {
         EndianDetector.byteOrder(of: datagram)
     }
 
-    /// A representative has an address (docs/protocol/totem-messages.md#sanity-checks). Only a member's old ring in a commit token, which
-    /// is not filled in yet, may have none.
+    /// A representative must have an address (docs/protocol/totem-messages.md#sanity-checks). The only exception is a
+    /// commit token entry that is not filled in yet.
     @inlinable
     public static func check(_ ring: Ring, at offset: Int) throws(WireError) {
         try check(ring.representative, at: offset)
@@ -40,11 +40,12 @@ public enum Corosync2: TotemDialect {
         Ring(representative: representative.first, sequence: sequence)
     }
 
-    /// `srp_addr`: how many rings there are, and the processor's address on each of them, 45 bytes (docs/protocol/totem.md#srp_addr).
+    /// `srp_addr`: the number of rings, and the processor's address on each, 45 bytes
+    /// (docs/protocol/totem.md#srp_addr).
     public struct Address: TotemAddress {
         /// How many of the addresses are configured.
         public var count: UInt8 = 0
-        /// On the first ring; the only one that counts for the identity of a processor among daemons.
+        /// The address on the first ring. Daemons identify a processor by this address alone.
         public var first = TotemIPAddress()
         /// On the second ring.
         public var second = TotemIPAddress()
@@ -58,7 +59,7 @@ public enum Corosync2: TotemDialect {
         }
 
         public init(nodeID: UInt32, at addresses: [IPAddress]) {
-            // Daemons say 2 with one ring too (capture needle2.4-udpu-form); the second address then has no family.
+            // Daemons send 2 even with one ring (capture needle2.4-udpu-form); the second address then has no family.
             count = Corosync2.ringLimit
             if let address = addresses.first { first = TotemIPAddress(nodeID: nodeID, address) }
             if addresses.count > 1 { second = TotemIPAddress(nodeID: nodeID, addresses[1]) }

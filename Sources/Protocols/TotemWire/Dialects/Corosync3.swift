@@ -1,7 +1,7 @@
 import WireFormat
 
-/// corosync 3 over udp and udpu (and inside knet, which carries the same bytes): a magic number, node ids for identities
-/// (docs/protocol/totem.md#common-header).
+/// corosync 3 over udp and udpu (and inside knet, which carries the same bytes): a magic number, node ids for
+/// identities (docs/protocol/totem.md#common-header).
 public enum Corosync3: TotemDialect {
     /// The first two bytes of every message, in the sender's byte order.
     public static let magic: UInt16 = 0xC070
@@ -31,7 +31,7 @@ public enum Corosync3: TotemDialect {
         public var encapsulated: Int8 = 0
         /// Node id of the sender; 0 in a LEAVE.
         public var nodeID: UInt32 = 0
-        /// Written by the knet transport only; whatever the buffer held with udp and udpu, and checked by nobody.
+        /// Set only by the knet transport. With udp and udpu it is garbage, and no receiver checks it.
         public var targetNodeID: UInt32 = 0
 
         public init() {}

@@ -1,6 +1,7 @@
 import WireFormat
 
-/// What the common headers before corosync 3 tell the sender's byte order with (docs/protocol/totem.md#byte-order).
+/// The field that gives the sender's byte order in the common header before corosync 3
+/// (docs/protocol/totem.md#byte-order).
 public enum EndianDetector {
     /// The value, in the sender's byte order.
     public static let value: UInt16 = 0xFF22
@@ -17,7 +18,7 @@ public enum EndianDetector {
         }
     }
 
-    /// The field itself; anything but the value is refused.
+    /// Visits the field, and refuses any other value.
     @inlinable
     @inline(__always)
     static func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
@@ -32,7 +33,7 @@ public enum EndianDetector {
 
 /// The common header of openais 0.80 to corosync 2, 8 bytes (docs/protocol/totem.md#common-header).
 public struct EndianDetectorHeader: TotemHeader {
-    /// Bytes of it.
+    /// The size on the wire, in bytes.
     public static var size: Int { 8 }
 
     public var type: Int8 = 0

@@ -26,7 +26,7 @@ public enum OpenAIS080: TotemDialect {
 
     /// `srp_addr`: the processor's address on each of up to two rings, 44 bytes (docs/protocol/totem.md#srp_addr).
     public struct Address: TotemAddress {
-        /// On the first ring; the only one that counts for the identity of a processor among daemons.
+        /// The address on the first ring. Daemons identify a processor by this address alone.
         public var first = TotemIPAddress()
         /// On the second ring.
         public var second = TotemIPAddress()

@@ -1,9 +1,11 @@
 import WireFormat
 
-/// openAIS of August 2005, below the first cman on Totem: no node ids, IPv4 only, lists of fixed room (docs/protocol/totem-messages.md).
+/// openAIS of August 2005, below the first cman on Totem: no node ids, IPv4 only, fixed-size lists
+/// (docs/protocol/totem-messages.md).
 ///
-/// Messages are read and written without the 36 bytes of security that stand in front of them, the form that a few weeks later became the
-/// whole message (docs/protocol/totem.md#dialects). Who sent a join or a merge detect is known from the UDP source alone.
+/// Messages are read and written without their 36-byte security header, which is the form that the whole message had a
+/// few weeks later (docs/protocol/totem.md#dialects). Only the UDP source identifies the sender of a join or a merge
+/// detect.
 public enum OpenAIS2005: TotemDialect {
     @inlinable
     public static var generation: TotemGeneration { .totem2005 }
@@ -14,7 +16,7 @@ public enum OpenAIS2005: TotemDialect {
     @inlinable
     public static var typeOffset: Int { 0 }
 
-    /// PROCESSOR_COUNT_MAX, and the room of every list.
+    /// PROCESSOR_COUNT_MAX, which is also the size of every list.
     @inlinable
     public static var processorLimit: Int { 16 }
 
@@ -23,7 +25,7 @@ public enum OpenAIS2005: TotemDialect {
         EndianDetector.byteOrder(of: datagram)
     }
 
-    /// The common header without the security in front of it, 4 bytes.
+    /// The common header without the security header, 4 bytes.
     public struct Header: TotemHeader {
         public var type: Int8 = 0
         public var encapsulated: Int8 = 0
@@ -62,8 +64,8 @@ public enum OpenAIS2005: TotemDialect {
             self.nodeID = nodeID
         }
 
-        /// The address as the integer that a host of this byte order holds: processors were put in order by it, so that hosts of different
-        /// byte orders disagreed (docs/protocol/totem-ring.md#representative).
+        /// The address as an integer in this byte order. Processors were sorted by it, so hosts with different byte
+        /// orders disagreed (docs/protocol/totem-ring.md#representative).
         @inlinable
         public var identity: TotemIdentity { TotemIdentity(nodeID: nodeID.bigEndian) }
 

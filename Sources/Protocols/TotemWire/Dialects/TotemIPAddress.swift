@@ -2,8 +2,8 @@ import WireFormat
 
 /// `totem_ip_address`, 22 bytes: a node id and an IP address (docs/protocol/totem.md#totem_ip_address).
 ///
-/// An IPv4 address takes the first four of its sixteen bytes; the rest is whatever the sender's memory held. All of them are kept and
-/// all of them count for equality: daemons compare ring ids with memcmp.
+/// An IPv4 address uses the first four of the sixteen address bytes, and the rest is garbage. All sixteen are kept and
+/// compared, because daemons compare ring ids with memcmp.
 public struct TotemIPAddress: WireStructure, Hashable {
     /// Its node id, as configured or made from the address.
     public var nodeID: UInt32 = 0
@@ -49,7 +49,7 @@ public struct TotemIPAddress: WireStructure, Hashable {
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("nodeid", &nodeID)
         try visitor.field("family", &family, .labelled { $0 == 2 ? "IPv4" : $0 == 10 ? "IPv6" : nil })
-        // Whoever reads is shown the address that is meant, and what lies behind it as what it is.
+        // A reader reports the IPv4 address and the garbage after it as separate fields.
         if V.purpose == .read, family == 2 {
             var number: UInt32 = 0
             try visitor.internetAddress("addr", &number)

@@ -4,14 +4,14 @@ import WireFormat
 public struct KnetData: WireStructure, Equatable {
     /// The sender's number of the message; copies over several links and all fragments of a message have the same.
     public var sequence: UInt16 = 0
-    /// What the whole message was compressed with, by number; 0 for nothing.
+    /// The compression method of the whole message; 0 for none.
     public var compression: UInt8 = 0
     @usableFromInline var pad: UInt8 = 0
     /// Whether it is for all nodes.
     public var broadcast: UInt8 = 0
     /// How many fragments the message has.
     public var fragmentCount: UInt8 = 1
-    /// Which one this is, from 1; 0 in a message of one fragment.
+    /// The fragment's number, from 1; 0 in an unfragmented message.
     public var fragmentSequence: UInt8 = 0
     /// corosync uses channel 0.
     public var channel: Int8 = 0
@@ -27,7 +27,7 @@ public struct KnetData: WireStructure, Equatable {
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         try visitor.field("seq_num", &sequence, order: .big, .decimal)
         try visitor.field("compress", &compression, .labelled { KnetCompression(rawValue: UInt8(truncatingIfNeeded: $0))?.name })
-        // The header in front has a pad1 of its own.
+        // The preceding header already has a field named pad1.
         try visitor.field("data_pad1", &pad, .padding)
         try visitor.field("bcast", &broadcast)
         try visitor.field("frag_num", &fragmentCount)
@@ -37,7 +37,7 @@ public struct KnetData: WireStructure, Equatable {
     }
 }
 
-/// What a message was compressed with (docs/protocol/knet.md#data).
+/// The compression method of a message (docs/protocol/knet.md#data).
 public enum KnetCompression: UInt8, Sendable, Hashable, CaseIterable {
     case none = 0
     case zlib = 1

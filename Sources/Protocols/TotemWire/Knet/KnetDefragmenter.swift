@@ -1,23 +1,23 @@
 import WireFormat
 
-/// Puts the fragments of knet's messages together, and tells copies from what is new (docs/protocol/knet.md#receiving).
+/// Reassembles knet messages and detects duplicates (docs/protocol/knet.md#receiving).
 ///
-/// It stands where it sees the packets of all senders to all receivers, as a recording does: every receiver has its own copy of a
-/// message, and a receiver with several links may have several. Memory is bounded whatever comes.
+/// It sees the packets of all senders to all receivers, as a capture does: every receiver gets its own copy of a
+/// message, and a receiver with several links may get several. Memory is bounded for any input.
 public struct KnetDefragmenter {
-    /// What a data packet was.
+    /// The result of adding a data packet.
     public enum Outcome: Sendable, Equatable {
         /// A whole message.
         case whole
-        /// The last missing fragment of a message of so many; the message is in `message`.
+        /// The last missing fragment of a message, which is now in `message`.
         case complete(fragments: Int)
-        /// A fragment of a message that lacks others.
+        /// A fragment of a message that is still incomplete.
         case incomplete(received: Int, fragments: Int)
-        /// The receiver has the message already, by the packet that was marked so.
+        /// The receiver already has the message, from the packet with this mark.
         case repeated(mark: Int)
         /// The receiver has this fragment already.
         case repeatedFragment
-        /// The fragment's number or size cannot be; receivers drop it.
+        /// The fragment's number or size is invalid, so receivers drop it.
         case invalid
     }
 
@@ -26,7 +26,7 @@ public struct KnetDefragmenter {
         var receiver: Receiver
     }
 
-    /// A node, when it is known which one has the address.
+    /// A node if the owner of the address is known, otherwise the address.
     private enum Receiver: Hashable {
         case node(UInt16)
         case address(IPAddress)
@@ -38,20 +38,21 @@ public struct KnetDefragmenter {
         var fragments: KnetFragments
     }
 
-    /// How many pairs of sender and receiver are known at one time; the one that was silent longest makes room.
+    /// The maximum number of sender and receiver pairs. The least recently active one is evicted.
     public static let pathLimit = 512
-    /// How many unfinished messages a pair may have: as many as a receiver's buffers (docs/protocol/knet.md#fragments).
+    /// The maximum number of incomplete messages per pair, equal to a receiver's buffer count
+    /// (docs/protocol/knet.md#fragments).
     public static let messageLimit = 32
-    /// How many there may be of all pairs, and how many bytes they may hold.
+    /// The limits on incomplete messages and their bytes over all pairs.
     public static let totalMessageLimit = 256
     public static let byteLimit = 8 << 20
     private static let addressLimit = 4096
 
-    /// Where the window of each pair stands.
+    /// The index of each pair's window.
     private var indices: [Path: Int] = [:]
     private var windows: [(path: Path, window: KnetReceiveWindow, lastUse: Int)] = []
     private var nodes: [IPAddress: UInt16] = [:]
-    /// The one that got its latest fragment longest ago comes first.
+    /// Least recently updated first.
     private var unfinished: [Unfinished] = []
     private var bytesHeld = 0
     private var spareBuffers: [[UInt8]] = []
@@ -60,15 +61,14 @@ public struct KnetDefragmenter {
     /// The message that was completed last.
     public private(set) var message: [UInt8] = []
 
-    /// Messages that were given up so far: for want of room, because newer ones overtook them by far, or because their fragments
-    /// contradict each other.
+    /// The number of messages abandoned for lack of memory, because they were too old, or because their fragments were
+    /// inconsistent.
     public private(set) var abandoned = 0
 
-    /// Nothing has come.
     public init() {}
 
-    /// Takes the data packet `data` with `payload` that `sender` sent. `mark`, at most 2^32 - 2, is what the caller calls the packet;
-    /// copies name it.
+    /// Adds a data packet from `sender`. `mark`, at most 2^32 - 2, is the caller's id for the packet, and is reported
+    /// for its duplicates.
     public mutating func add(
         _ data: KnetData,
         _ payload: UnsafeRawBufferPointer,
@@ -92,13 +92,13 @@ public struct KnetDefragmenter {
         return .whole
     }
 
-    /// Takes the ping that `sender` sent: it may say that the sender began anew.
+    /// Notes a ping, which may show that `sender` has restarted.
     public mutating func note(_ ping: KnetPing, from sender: UInt16, at source: IPAddress, to destination: IPAddress) {
         let index = window(from: sender, at: source, to: destination)
         if windows[index].window.note(ping) { abandonAll(windows[index].path) }
     }
 
-    // MARK: pairs of sender and receiver
+    // MARK: Sender and receiver pairs
 
     /// The window of a pair. A node with several links has several addresses, which are learned from what it sends.
     private mutating func window(from sender: UInt16, at source: IPAddress, to destination: IPAddress) -> Int {
@@ -127,7 +127,7 @@ public struct KnetDefragmenter {
         return oldest
     }
 
-    // MARK: fragments
+    // MARK: Fragments
 
     private mutating func addFragment(_ fragment: UnsafeRawBufferPointer, _ data: KnetData, _ path: Path) -> Outcome {
         var entry = take(data.sequence, path) ?? Unfinished(path: path, sequence: data.sequence, fragments: begin(data))
@@ -175,7 +175,7 @@ public struct KnetDefragmenter {
         while unfinished.count > Self.totalMessageLimit || bytesHeld > Self.byteLimit { abandon(0) }
     }
 
-    /// What newer messages have overtaken by more than a receiver has buffers, it reclaims (docs/protocol/knet.md#fragments).
+    /// A receiver reclaims a message once it is older than its buffer count allows (docs/protocol/knet.md#fragments).
     private mutating func abandonOvertaken(_ path: Path, by highest: UInt16) {
         for index in unfinished.indices.reversed() where unfinished[index].path == path {
             if highest &- unfinished[index].sequence > UInt16(Self.messageLimit) { abandon(index) }

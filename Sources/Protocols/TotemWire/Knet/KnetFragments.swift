@@ -1,11 +1,11 @@
-/// A message of which fragments are missing.
+/// A partly reassembled message.
 package struct KnetFragments: Sendable {
-    /// What a fragment did.
+    /// The result of adding a fragment.
     package enum Outcome: Sendable {
         case stored
         case repeated
         case complete
-        /// It contradicts those that came before.
+        /// It is inconsistent with earlier fragments.
         case contradictory
     }
 
@@ -14,16 +14,17 @@ package struct KnetFragments: Sendable {
 
     /// How many fragments it has.
     package let count: Int
-    /// How many have come.
+    /// The number of fragments received.
     package private(set) var received = 0
-    /// What has come, each fragment in its place. The last one waits in `last` when it comes before the others' size is known.
+    /// The received fragments, each at its offset. The last one waits in `last` if it arrives before the fragment size
+    /// is known.
     private var bytes: [UInt8]
     private var last: [UInt8] = []
     private var lastSize: Int?
     private var size: Int?
     private var present: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
 
-    /// A message of `count` fragments; `buffer` is memory to be used again.
+    /// A message of `count` fragments that reuses `buffer`.
     package init(count: Int, buffer: consuming [UInt8]) {
         self.count = count
         bytes = buffer
@@ -33,7 +34,8 @@ package struct KnetFragments: Sendable {
     /// Memory that it holds.
     var bytesHeld: Int { bytes.count + last.count }
 
-    /// Takes the fragment `sequence`, from 1 to `count`. All have one size but for the last one (docs/protocol/knet.md#fragments).
+    /// Adds fragment `sequence`, from 1 to `count`. All but the last have the same size
+    /// (docs/protocol/knet.md#fragments).
     package mutating func add(_ fragment: UnsafeRawBufferPointer, sequence: Int) -> Outcome {
         guard !isPresent(sequence) else { return .repeated }
         if sequence == count {
@@ -55,13 +57,13 @@ package struct KnetFragments: Sendable {
         return .complete
     }
 
-    /// Hands over what has come, in exchange for memory to be used again.
+    /// Swaps the received bytes with a reusable buffer.
     package mutating func exchange(_ buffer: inout [UInt8]) {
         swap(&bytes, &buffer)
     }
 
     private mutating func store(_ fragment: UnsafeRawBufferPointer, at offset: Int) {
-        // As they nearly always come.
+        // Fast path: fragments nearly always arrive in order.
         guard offset != bytes.count else { return bytes.append(contentsOf: fragment) }
         let end = offset + fragment.count
         if bytes.count < end { bytes.append(contentsOf: [UInt8](repeating: 0, count: end - bytes.count)) }

@@ -1,14 +1,14 @@
 import WireFormat
 
-/// Asks whether a link works; the answer repeats it (docs/protocol/knet.md#ping-and-pong).
+/// Tests a link; the pong echoes it (docs/protocol/knet.md#ping-and-pong).
 public struct KnetPing: WireStructure, Equatable {
     /// Number of the link.
     public var link: UInt8 = 0
-    /// The sender's clock, for nobody else.
+    /// The sender's clock, opaque to the receiver.
     public var time = InlineBytes<16>()
     /// The sender's latest data sequence number.
     public var sequence: UInt16 = 0
-    /// 1 when it is sent regularly, 0 when it is there to tell the sequence number.
+    /// 1 for a periodic ping, 0 for one that announces the sequence number.
     public var timed: UInt8 = 0
 
     public init() {}
@@ -22,13 +22,13 @@ public struct KnetPing: WireStructure, Equatable {
     }
 }
 
-/// Finds the largest packet that comes through a link, or says that one did (docs/protocol/knet.md#path-mtu).
+/// A path MTU probe, or its reply (docs/protocol/knet.md#path-mtu).
 public struct KnetPMTUD: WireStructure, Equatable {
     /// Number of the link.
     public var link: UInt8 = 0
-    /// Bytes of the probe with its IP and UDP headers and what encryption adds, in the byte order of the host that sent the probe.
+    /// The probe's size including IP and UDP headers and encryption overhead, in the byte order of the probe's sender.
     public var size: UInt16 = 0
-    /// What fills the probe; nothing in a reply.
+    /// The probe's padding; empty in a reply.
     public var filling = ByteRange()
 
     public init() {}

@@ -1,9 +1,8 @@
 import WireFormat
 
-/// A packet of knet, version 1, below which corosync 3 sends its messages by default (docs/protocol/knet.md#header). Encrypted packets are
-/// such packets inside an envelope (docs/protocol/totem-security.md#knet).
+/// A packet of knet version 1, the default transport of corosync 3 (docs/protocol/knet.md#header). An encrypted packet
+/// is the same packet inside an envelope (docs/protocol/totem-security.md#knet).
 public struct KnetPacket: WireMessage, Equatable {
-    /// What a packet says.
     public enum Body: Sendable, Equatable {
         case data(KnetData)
         case ping(KnetPing)
@@ -31,9 +30,8 @@ public struct KnetPacket: WireMessage, Equatable {
 
     /// Node id of the sender.
     public var node: UInt16 = 0
-    /// What it says.
     public var body: Body
-    /// What follows the last field of a ping or pong; knet sends nothing there.
+    /// The bytes after the last field of a ping or pong; knet sends none.
     public var trailing = ByteRange()
 
     @usableFromInline var pad1: UInt8 = 0
@@ -54,7 +52,6 @@ public struct KnetPacket: WireMessage, Equatable {
         self.body = body
     }
 
-    /// What kind of packet it is.
     public var kind: KnetPacketKind {
         switch body {
         case .data: .data
@@ -65,7 +62,7 @@ public struct KnetPacket: WireMessage, Equatable {
         }
     }
 
-    /// The part that is written separately: a fragment of a message, what fills a probe, or what follows a ping.
+    /// The part that is written separately: a message fragment, a probe's padding, or the bytes after a ping.
     public var payload: ByteRange {
         switch body {
         case .data(let data): data.payload
@@ -79,8 +76,8 @@ public struct KnetPacket: WireMessage, Equatable {
         datagram.count > 6 && datagram[0] == version && KnetPacketKind(rawValue: datagram[1]) != nil
     }
 
-    /// The byte order of the sender of `datagram`, as far as a packet shows it: only a probe's size, which is near the datagram's.
-    /// Little-endian otherwise.
+    /// The sender's byte order. Only a probe reveals it, by a size field close to the datagram's length. Little-endian
+    /// otherwise.
     public static func byteOrder(of datagram: UnsafeRawBufferPointer) -> ByteOrder {
         guard datagram.count >= 9, datagram[1] == KnetPacketKind.pmtud.rawValue else { return .little }
         let size = datagram.loadUnaligned(fromByteOffset: 7, as: UInt16.self)

@@ -1,14 +1,14 @@
-/// What a knet packet is for (docs/protocol/knet.md#header).
+/// The type of a knet packet (docs/protocol/knet.md#header).
 public enum KnetPacketKind: UInt8, Sendable, Hashable, CaseIterable {
     /// A message of corosync, or a fragment of one.
     case data = 0x00
-    /// Asks whether a link works.
+    /// Tests a link.
     case ping = 0x81
-    /// Says that it does.
+    /// The reply to a ping.
     case pong = 0x82
-    /// A packet of some size, to find the largest one that comes through.
+    /// A path MTU probe.
     case pmtud = 0x83
-    /// Says that it came through.
+    /// The reply to a probe.
     case pmtudReply = 0x84
 
     /// Its name in listings.

@@ -1,20 +1,19 @@
-/// Which data packets of one sender have come already, by sequence number, as a receiver keeps it (docs/protocol/knet.md#duplicates).
+/// A receiver's record of the sequence numbers delivered from one sender (docs/protocol/knet.md#duplicates).
 package struct KnetReceiveWindow: Sendable {
     /// KNET_CBUFFER_SIZE.
     static let size = 4096
 
     /// The highest number so far; nil before the first packet.
     package private(set) var highest: UInt16?
-    /// The caller's mark of the packet that delivered each number, one higher; 0 for none.
+    /// For each sequence number, the mark of the packet that delivered it, plus one; 0 for none.
     private var marks = [UInt32](repeating: 0, count: size)
     private var hasDataSincePing = false
     private var lastUntimed: UInt16?
     private var lastTimed: UInt16?
 
-    /// Nothing has come.
     package init() {}
 
-    /// Moves the window so that `sequence` is in it, and says what delivered it before; nil when nothing did.
+    /// Moves the window to include `sequence`, and returns the mark of its earlier delivery, if any.
     package mutating func lookUp(_ sequence: UInt16) -> UInt32? {
         guard let highest else {
             self.highest = sequence
@@ -28,24 +27,24 @@ package struct KnetReceiveWindow: Sendable {
         if ahead > 0, ahead < Self.size {
             for step in 1...ahead { marks[(Int(highest) + step) % Self.size] = 0 }
         } else {
-            // So far away that it is another numbering: the sender began anew.
+            // A number this far away means that the sender has restarted.
             clear()
         }
         self.highest = sequence
         return nil
     }
 
-    /// The packet `sequence` was delivered by what the caller calls `mark`.
+    /// Records that the packet with `mark` delivered `sequence`.
     package mutating func deliver(_ sequence: UInt16, mark: UInt32) {
         marks[Int(sequence) % Self.size] = mark &+ 1
     }
 
-    /// A data packet came, whatever became of it.
+    /// Records that a data packet arrived, delivered or not.
     package mutating func noteData() {
         hasDataSincePing = true
     }
 
-    /// A ping came; says whether the sender began anew, so that what it sent before is of no use any more.
+    /// Handles a ping. Returns whether the sender has restarted, which invalidates its earlier packets.
     package mutating func note(_ ping: KnetPing) -> Bool {
         if ping.timed != 0 {
             // Pings come over all links; the first one counts.
@@ -67,7 +66,6 @@ package struct KnetReceiveWindow: Sendable {
         return beginsAnew
     }
 
-    /// Forgets everything.
     package mutating func reset() {
         clear()
         highest = nil

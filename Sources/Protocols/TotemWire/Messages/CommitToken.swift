@@ -1,11 +1,11 @@
 import WireFormat
 
-/// The token that goes round twice before a ring exists and collects what each member has of its old ring
+/// The token that circulates twice before a ring is formed, and collects each member's state on its old ring
 /// (docs/protocol/totem-messages.md#commit-token).
 public struct CommitToken<Dialect: TotemDialect>: WireMessage, Equatable {
-    /// What one member has of the ring it comes from.
+    /// One member's state on its old ring.
     public struct Entry: WireStructure, Hashable {
-        /// The ring it comes from.
+        /// The member's old ring.
         public var ring = Dialect.Ring()
         /// The member has every message of that ring up to this one.
         public var allReceivedUpTo: UInt32 = 0
@@ -31,7 +31,6 @@ public struct CommitToken<Dialect: TotemDialect>: WireMessage, Equatable {
     public static var protocolName: StaticString { "totem" }
     public static var messageName: StaticString { TotemMessageKind.commitToken.name }
 
-    /// The common header.
     public var header = Dialect.Header()
     /// Number of this hop.
     public var tokenSequence: UInt32 = 0
@@ -45,9 +44,9 @@ public struct CommitToken<Dialect: TotemDialect>: WireMessage, Equatable {
     public var addresses: [Dialect.Address] = []
     /// One entry per member, in the same order.
     public var entries: [Entry] = []
-    /// 2005: what the slots behind the addresses hold.
+    /// 2005: the contents of the unused address slots.
     public var unusedAddresses: [Dialect.Address] = []
-    /// 2005: what the slots behind the entries hold.
+    /// 2005: the contents of the unused entry slots.
     public var unusedEntries: [Entry] = []
 
     public init() {}

@@ -1,13 +1,14 @@
 import WireFormat
 
-/// Lists of the layout of 2005: room for 16 elements, of which a count elsewhere tells how many are in use. What the others hold is kept.
+/// Lists in the layout of 2005: 16 slots, with a separate count of those in use. The contents of unused slots are
+/// preserved.
 @usableFromInline
 enum FixedRoom {
-    /// Elements a list has room for (PROCESSOR_COUNT_MAX of 2005).
+    /// The number of slots (PROCESSOR_COUNT_MAX of 2005).
     @usableFromInline
     static var slots: Int { 16 }
 
-    /// Divides what was read from the slots: the first `count` are in `used`, the others in `unused`.
+    /// Splits the slots that were read: the first `count` stay in `used`, and the rest move to `unused`.
     @inlinable
     static func divide<Element>(
         _ used: inout [Element],
@@ -16,7 +17,7 @@ enum FixedRoom {
         field: StaticString,
         offset: Int
     ) throws(WireError) {
-        // A writer has shown its own count, a describer has none.
+        // Only a reader splits: a writer's count already matches, and a describer has none.
         guard used.count != Int(count) else { return }
         guard count >= 0, Int(count) <= used.count else {
             throw WireError(.outOfBounds(value: Int(count), limit: slots), field: field, offset: offset)
@@ -27,7 +28,7 @@ enum FixedRoom {
 }
 
 extension WireVisitor {
-    /// The slots of a list: those in use, and the others. A reader puts all of them into `used`.
+    /// Visits the used and unused slots of a list. A reader puts all of them into `used`.
     @inlinable
     mutating func slots<Element: WireStructure>(
         _ name: StaticString,

@@ -1,11 +1,10 @@
 import WireFormat
 
-/// Asks the representative to let a held token go (docs/protocol/totem-messages.md#hold-cancel).
+/// Asks the representative to release a held token (docs/protocol/totem-messages.md#hold-cancel).
 public struct HoldCancel<Dialect: TotemDialect>: WireMessage, Equatable {
     public static var protocolName: StaticString { "totem" }
     public static var messageName: StaticString { TotemMessageKind.holdCancel.name }
 
-    /// The common header.
     public var header = Dialect.Header()
     /// The ring whose token is held.
     public var ring = Dialect.Ring()

@@ -1,7 +1,7 @@
 import WireFormat
 
-/// A message of the total order (docs/protocol/totem-messages.md#mcast). The payload is a totempg packet or, in recovery, a whole mcast of
-/// the old ring.
+/// A message of the total order (docs/protocol/totem-messages.md#mcast). The payload is a totempg packet or, in
+/// recovery, a whole mcast of the old ring.
 public struct Mcast<Dialect: TotemDialect>: WireMessage, Equatable {
     public static var protocolName: StaticString { "totem" }
     public static var messageName: StaticString { TotemMessageKind.mcast.name }
@@ -11,19 +11,17 @@ public struct Mcast<Dialect: TotemDialect>: WireMessage, Equatable {
     /// The value of `encapsulated` otherwise.
     public static var notEncapsulated: Int8 { 2 }
 
-    /// The common header.
     public var header = Dialect.Header()
-    /// Who sent it; in 2005 the field is called `source` and stands behind the ring.
+    /// The sender. In 2005 the field is called `source`, and follows the ring id.
     public var systemFrom = Dialect.Address()
     /// Its place in the total order of its ring.
     public var sequence: UInt32 = 0
     /// A counter of the sender, informative.
     public var thisSequence: Int32 = 0
-    /// Its ring.
     public var ring = Dialect.Ring()
-    /// Never filled by the daemons; not there in 2005.
+    /// Never set by the daemons; absent in 2005.
     public var nodeID: UInt32 = 0
-    /// What the application asked for; no dialect acts on it.
+    /// The delivery guarantee that the application requested. No dialect acts on it.
     public var guarantee: Int32 = 0
     /// The rest of the datagram.
     public var payload = ByteRange()

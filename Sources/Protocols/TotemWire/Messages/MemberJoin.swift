@@ -1,29 +1,29 @@
 import WireFormat
 
-/// JOIN: who the sender thinks can form a ring, and who cannot (docs/protocol/totem-messages.md#join). With node id 0 in the header it is a
-/// LEAVE: the sender is going (docs/protocol/totem-ring.md#leave).
+/// JOIN: the processors that the sender considers for a ring, and those it considers failed
+/// (docs/protocol/totem-messages.md#join). With node id 0 in the header it is a LEAVE
+/// (docs/protocol/totem-ring.md#leave).
 public struct MemberJoin<Dialect: TotemDialect>: WireMessage, Equatable {
     public static var protocolName: StaticString { "totem" }
     public static var messageName: StaticString { TotemMessageKind.join.name }
 
-    /// The common header.
     public var header = Dialect.Header()
-    /// Who sent it; in 2005 only the UDP source tells.
+    /// The sender. In 2005 only the UDP source identifies it.
     public var systemFrom = Dialect.Address()
     /// Sequence number of the sender's ring.
     public var ringSequence: UInt64 = 0
-    /// Everyone the sender knows of.
+    /// All processors that the sender knows.
     public var processors: [Dialect.Address] = []
-    /// Those of them that it holds to have failed.
+    /// The processors that it considers failed.
     public var failed: [Dialect.Address] = []
-    /// 2005: what the slots behind `processors` hold.
+    /// 2005: the contents of the unused slots of `processors`.
     public var unusedProcessors: [Dialect.Address] = []
-    /// 2005: what the slots behind `failed` hold.
+    /// 2005: the contents of the unused slots of `failed`.
     public var unusedFailed: [Dialect.Address] = []
 
     public init() {}
 
-    /// Whether the sender is going. There is no LEAVE in 2005.
+    /// Whether the sender is leaving. There is no LEAVE in 2005.
     @inlinable
     public var isLeave: Bool { header.sender == 0 }
 
@@ -51,7 +51,7 @@ public struct MemberJoin<Dialect: TotemDialect>: WireMessage, Equatable {
         throw WireError(.outOfBounds(value: Int(entries), limit: Dialect.processorLimit), field: field, offset: offset)
     }
 
-    /// The layout of 2005 behind the header: every list has room for 16, and the count of those in use stands behind it.
+    /// The body in the layout of 2005: each list has 16 slots, followed by the count of those in use.
     @inlinable
     mutating func visitFixedRoom<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         var processorEntries = Int32(truncatingIfNeeded: processors.count)

@@ -1,15 +1,13 @@
 import WireFormat
 
-/// Tells other rings that this one exists (docs/protocol/totem-messages.md#merge-detect).
+/// Announces this ring to other rings (docs/protocol/totem-messages.md#merge-detect).
 public struct MergeDetect<Dialect: TotemDialect>: WireMessage, Equatable {
     public static var protocolName: StaticString { "totem" }
     public static var messageName: StaticString { TotemMessageKind.mergeDetect.name }
 
-    /// The common header.
     public var header = Dialect.Header()
-    /// The representative that sent it; in 2005 only the UDP source tells.
+    /// The sending representative. In 2005 only the UDP source identifies it.
     public var systemFrom = Dialect.Address()
-    /// Its ring.
     public var ring = Dialect.Ring()
 
     public init() {}

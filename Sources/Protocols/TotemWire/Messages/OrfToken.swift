@@ -2,7 +2,7 @@ import WireFormat
 
 /// The token of an operational or recovering ring (docs/protocol/totem-messages.md#orf-token).
 public struct OrfToken<Dialect: TotemDialect>: WireMessage, Equatable {
-    /// A message that someone on the ring lacks.
+    /// A request to retransmit a message.
     public struct RetransmitItem: WireStructure, Hashable {
         /// The ring in which the message was sent.
         public var ring = Dialect.Ring()
@@ -28,25 +28,25 @@ public struct OrfToken<Dialect: TotemDialect>: WireMessage, Equatable {
     public static var protocolName: StaticString { "totem" }
     public static var messageName: StaticString { TotemMessageKind.token.name }
 
-    /// The common header.
     public var header = Dialect.Header()
     /// Sequence number of the last message sent on the ring.
     public var sequence: UInt32 = 0
-    /// Number of this hop; what tells a new token from a copy.
+    /// The hop counter, which distinguishes a new token from a retransmitted one.
     public var tokenSequence: UInt32 = 0
-    /// All received up to: everyone has every message up to this one.
+    /// All received up to: every processor has every message up to this one.
     public var allReceivedUpTo: UInt32 = 0
-    /// Node id of the processor that lowered `aru`, in 2005 its IPv4 address as a number; 0 when nobody lacks anything.
+    /// The node id of the processor that lowered `aru` (in 2005, its IPv4 address as a number); 0 if no processor lacks
+    /// a message.
     public var allReceivedUpToAddress: UInt32 = 0
     /// The ring it belongs to.
     public var ring = Dialect.Ring()
-    /// Messages that wait on all processors together; not there in 2005.
+    /// The total of messages queued on all processors; absent in 2005.
     public var backlog: UInt32 = 0
-    /// Flow control count: messages sent in the last rotation by all; 16 bits with sign in 2005.
+    /// Flow control count: the messages sent by all processors in the last rotation. A signed 16-bit number in 2005.
     public var flowControlCount: UInt32 = 0
-    /// In recovery: whether someone still has old messages to send.
+    /// In recovery: whether any processor still has old messages to send.
     public var retransmitFlag: Int32 = 0
-    /// Messages asked for.
+    /// The retransmission requests.
     public var retransmitList: [RetransmitItem] = []
 
     public init() {}
@@ -88,7 +88,7 @@ public struct OrfToken<Dialect: TotemDialect>: WireMessage, Equatable {
 }
 
 extension WireVisitor {
-    /// A sequence number that is compared modulo 2^32; in 2005 it was an integer with sign.
+    /// A sequence number that is compared modulo 2^32; in 2005 it was a signed integer.
     @inlinable
     @inline(__always)
     mutating func sequenceNumber<Dialect: TotemDialect>(

@@ -1,11 +1,11 @@
 import WireFormat
 
-/// What every totempg message begins with: the names of the groups it is for (docs/protocol/process-groups.md#groups).
+/// The header of every totempg message: the names of its target groups (docs/protocol/process-groups.md#groups).
 public struct GroupHeader: WireMessage, Equatable {
     public static var protocolName: StaticString { "totempg" }
     public static var messageName: StaticString { "group" }
 
-    /// Most groups a sane message names.
+    /// The maximum number of groups in a valid message.
     public static var groupLimit: Int { 64 }
 
     /// The groups' names, one entry per group.
@@ -47,7 +47,7 @@ public struct GroupHeader: WireMessage, Equatable {
         try visitor.payload("message", &message)
     }
 
-    /// Keeps the memory of names that stay, so that a value that is read again and again allocates nothing.
+    /// Reuses the names' storage, so that repeated reads into one value do not allocate.
     @inlinable
     mutating func resizeNames(to count: Int) {
         while names.count > count { names.removeLast() }

@@ -1,6 +1,6 @@
 import WireFormat
 
-/// What an mcast carries: pieces of messages, packed by totempg (docs/protocol/process-groups.md#packet).
+/// The payload of an mcast: messages and fragments, packed by totempg (docs/protocol/process-groups.md#packet).
 public struct ProcessGroupPacket: WireMessage, Equatable {
     public static var protocolName: StaticString { "totempg" }
     public static var messageName: StaticString { "packet" }
@@ -15,12 +15,12 @@ public struct ProcessGroupPacket: WireMessage, Equatable {
     public var continuation: UInt8 = 0
     /// Number of bytes of each message, or piece of one, in `data`.
     public var messageLengths: [UInt16] = []
-    /// The messages, one behind the other.
+    /// The concatenated messages.
     public var data = ByteRange()
 
     public init() {}
 
-    /// Bytes in front of the lengths.
+    /// The number of bytes before the lengths.
     public static var fixedSize: Int { 8 }
 
     @inlinable
@@ -35,8 +35,8 @@ public struct ProcessGroupPacket: WireMessage, Equatable {
         try visitor.payload("data", &data)
     }
 
-    /// Whether receivers of `generation` take the packet. Until corosync 1 a full fragment was sent with its greatest length, whatever was
-    /// in it, so bytes behind the messages mean nothing (docs/protocol/process-groups.md#packet).
+    /// Whether receivers of `generation` accept the packet. Up to corosync 1, a full fragment was always sent at its
+    /// maximum length, so bytes after the messages are meaningless (docs/protocol/process-groups.md#packet).
     @inlinable
     public func lengthsAreSound(in generation: TotemGeneration) -> Bool {
         generation >= .corosync2 ? lengthsMatchData : messageLengths.reduce(0) { $0 + Int($1) } <= data.count

@@ -1,10 +1,10 @@
 import WireFormat
 
-/// Which of the two messages of the redundant ring it is, by the `type` of the common header.
+/// The two messages of the redundant ring protocol, by the `type` of the common header.
 public enum RingTestKind: Int8, Sendable, Hashable, CaseIterable {
-    /// A faulty ring is tried.
+    /// Tests a faulty ring.
     case active = 6
-    /// The ring works again: everyone is to use it.
+    /// The ring works again, and all processors must re-enable it.
     case activate = 7
 
     /// The message's name in listings.
@@ -16,22 +16,23 @@ public enum RingTestKind: Int8, Sendable, Hashable, CaseIterable {
     }
 }
 
-/// A packet of the redundant ring protocol of corosync 1 and 2 that goes round a faulty ring, in the place of a token, to find out whether
-/// it works again (docs/protocol/totem-messages.md#ring-test). It never reaches the single ring protocol, and it has a header of its own.
+/// A packet of the redundant ring protocol of corosync 1 and 2. It circulates on a faulty ring instead of a token, to
+/// test whether the ring has recovered (docs/protocol/totem-messages.md#ring-test). It has its own header, and never
+/// reaches the single ring protocol.
 public struct RingTest: WireMessage, Hashable {
     public static var protocolName: StaticString { "totem" }
     public static var messageName: StaticString { "ring-test" }
 
-    /// Number of bytes on the wire.
+    /// The size on the wire, in bytes.
     public static let size = 12
 
     /// 6 or 7; `RingTestKind` names them.
     public var type: Int8 = 0
     /// 0.
     public var encapsulated: Int8 = 0
-    /// The ring that is tried.
+    /// The ring under test.
     public var ringNumber: Int32 = 0
-    /// Node id of who began the test.
+    /// The node that started the test.
     public var activator: Int32 = 0
 
     public init() {}
@@ -43,7 +44,7 @@ public struct RingTest: WireMessage, Hashable {
         self.activator = activator
     }
 
-    /// Which of the two `datagram` is, and its sender's byte order; nil when it is none.
+    /// The kind of ring test in `datagram` and its sender's byte order; nil if it is not a ring test.
     @inlinable
     public static func identify(_ datagram: UnsafeRawBufferPointer) -> (RingTestKind, ByteOrder)? {
         guard let order = EndianDetector.byteOrder(of: datagram), let kind = RingTestKind(rawValue: Int8(bitPattern: datagram[0])) else {

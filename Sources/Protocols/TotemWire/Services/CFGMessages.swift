@@ -15,9 +15,8 @@ public struct CFGRingReenable: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "cfg" }
     public static var messageName: StaticString { "ringreenable" }
 
-    /// The header.
     public var header = ServiceHeader(.cfg, function: CFGFunction.ringreenable.rawValue, size: 32)
-    /// The sender as it names itself.
+    /// The source, as filled in by the sender.
     public var source = ServiceMessageSource()
 
     public init() {}
@@ -34,21 +33,20 @@ public struct CFGKillNode: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "cfg" }
     public static var messageName: StaticString { "killnode" }
 
-    /// Number of bytes on the wire.
+    /// The size on the wire, in bytes.
     public static let byteCount = 288
 
-    /// The header.
     public var header = ServiceHeader(.cfg, function: CFGFunction.killnode.rawValue, size: byteCount)
     /// The node that is to exit.
     public var nodeid: UInt32 = 0
-    /// Bytes after `nodeid`.
+    /// Padding after `nodeid`.
     public var pad: UInt32 = 0
     /// Why, for the log.
     public var reason = MarshalledName()
 
     public init() {}
 
-    /// Node `nodeid` is to exit because of `reason`, of which 255 bytes are sent.
+    /// Orders node `nodeid` to exit. Only the first 255 bytes of `reason` are sent.
     public init(nodeid: UInt32, reason: String) {
         self.nodeid = nodeid
         self.reason = MarshalledName(reason.utf8)
@@ -68,7 +66,6 @@ public struct CFGShutdown: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "cfg" }
     public static var messageName: StaticString { "shutdown" }
 
-    /// The header.
     public var header = ServiceHeader(.cfg, function: CFGFunction.shutdown.rawValue, size: 16)
 
     public init() {}
@@ -79,8 +76,8 @@ public struct CFGShutdown: ServiceStructure, Hashable {
     }
 }
 
-/// `cfg.crypto-set` of corosync 1: every node is to use another kind of encryption (docs/protocol/totem-services.md#crypto-set). It has the
-/// number that `cfg.reload` has later.
+/// `cfg.crypto-set` of corosync 1: every node must switch its encryption type
+/// (docs/protocol/totem-services.md#crypto-set). Later versions reuse its number for `cfg.reload`.
 public struct CFGCryptoSet: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "cfg" }
     public static var messageName: StaticString { "crypto-set" }
@@ -88,11 +85,10 @@ public struct CFGCryptoSet: ServiceStructure, Hashable {
     /// Function number of the service.
     public static let function: UInt16 = 3
 
-    /// The header.
     public var header = ServiceHeader(of: .corosync1)
     /// 0 SOBER-128, 1 NSS.
     public var type: UInt32 = 0
-    /// Bytes after `type`.
+    /// Padding after `type`.
     public var pad: UInt32 = 0
 
     public init() {}
@@ -105,14 +101,13 @@ public struct CFGCryptoSet: ServiceStructure, Hashable {
     }
 }
 
-/// `cfg.reload`: every node is to read its configuration file again (docs/protocol/totem-services.md#reload).
+/// `cfg.reload`: every node must reload its configuration file (docs/protocol/totem-services.md#reload).
 public struct CFGReload: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "cfg" }
     public static var messageName: StaticString { "reload" }
 
-    /// The header.
     public var header = ServiceHeader(.cfg, function: CFGFunction.reload.rawValue, size: 32)
-    /// The sender as it names itself.
+    /// The source, as filled in by the sender.
     public var source = ServiceMessageSource()
 
     public init() {}
@@ -129,11 +124,10 @@ public struct CFGCryptoReconfig: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "cfg" }
     public static var messageName: StaticString { "crypto-reconfig" }
 
-    /// The header.
     public var header = ServiceHeader(.cfg, function: CFGFunction.cryptoReconfig.rawValue, size: 24)
     /// The step.
     public var phase: UInt32 = 0
-    /// Bytes after `phase`.
+    /// Padding after `phase`.
     public var pad: UInt32 = 0
 
     public init() {}

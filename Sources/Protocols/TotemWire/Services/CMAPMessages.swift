@@ -5,7 +5,8 @@ public enum CMAPFunction: UInt16, Sendable, Hashable, CaseIterable {
     case mcast = 0
 }
 
-/// `cmap.mcast`: values of configuration keys, in practice the version of the configuration (docs/protocol/totem-services.md#cmapmcast).
+/// `cmap.mcast`: values of configuration keys, in practice the version of the configuration
+/// (docs/protocol/totem-services.md#cmapmcast).
 public struct CMAPMulticast: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "cmap" }
     public static var messageName: StaticString { "mcast" }
@@ -20,14 +21,15 @@ public struct CMAPMulticast: ServiceStructure, Hashable {
 
     /// A key and its value.
     public struct Item: WireStructure, Hashable {
-        /// Bytes in front of the value.
+        /// The number of bytes before the value.
         public static let prefixCount = 280
 
         /// Name of the key.
         public var key = MarshalledName()
-        /// Type of the value: 0 the key does not exist, 8 a number of 64 bits (docs/protocol/totem-services.md#cmapmcast).
+        /// Type of the value: 0 the key does not exist, 8 a number of 64 bits
+        /// (docs/protocol/totem-services.md#cmapmcast).
         public var valueType: UInt8 = 0
-        /// Bytes after `valueType`.
+        /// Padding after `valueType`.
         public var pad = InlineBytes<7>()
         /// Length of the value in bytes.
         public var valueLength: UInt64 = 0
@@ -97,30 +99,29 @@ public struct CMAPMulticast: ServiceStructure, Hashable {
     /// The key of the configuration's version.
     public static let configurationVersionKey = "totem.config_version"
 
-    /// The header.
     public var header = ServiceHeader()
     /// Why it is sent: 0 synchronisation, 1 a new version.
     public var reason: UInt8 = 0
-    /// Bytes after `reason`.
+    /// Padding after `reason`.
     public var pad1 = InlineBytes<7>()
     /// Number of items.
     public var noItems: UInt8 = 0
-    /// Bytes after `noItems`.
+    /// Padding after `noItems`.
     public var pad2 = InlineBytes<7>()
     /// Unused.
     public var reserved1: UInt8 = 0
-    /// Bytes after `reserved1`.
+    /// Padding after `reserved1`.
     public var pad3 = InlineBytes<7>()
     /// Unused.
     public var reserved2: UInt8 = 0
-    /// Bytes after `reserved2`.
+    /// Padding after `reserved2`.
     public var pad4 = InlineBytes<7>()
     /// The keys and their values.
     public var items: [Item] = []
 
     public init() {}
 
-    /// The version of the sender's configuration; nil says that it has none.
+    /// Announces the sender's config version; nil if it has none.
     public init(_ reason: Reason, configurationVersion: UInt64?) {
         var item = Item()
         item.key = MarshalledName(Self.configurationVersionKey.utf8)
@@ -135,7 +136,7 @@ public struct CMAPMulticast: ServiceStructure, Hashable {
         items = [item]
     }
 
-    /// The version of the configuration that the message tells; 0 when it says that there is none, nil when it says nothing about it
+    /// The config version in the message; 0 if the sender has none, nil if the message lacks the key
     /// (docs/protocol/totem-services.md#cmapmcast).
     public var configurationVersion: UInt64? {
         guard let item = items.first(where: { $0.key.content.elementsEqual(Self.configurationVersionKey.utf8) }) else { return nil }

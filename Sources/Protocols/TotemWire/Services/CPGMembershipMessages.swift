@@ -6,28 +6,26 @@ public enum CPGFunction: UInt16, Sendable, Hashable, CaseIterable {
     case procleave = 1
     case joinlist = 2
     case mcast = 3
-    /// The downlist of openais, which nobody reads any more.
+    /// The downlist of openais, which corosync ignores.
     case downlistOld = 4
     case downlist = 5
     case partialMcast = 6
 }
 
-/// What `cpg.procjoin` and `cpg.procleave` have in common, 168 bytes (docs/protocol/cpg.md#procjoin-and-procleave).
+/// The common body of `cpg.procjoin` and `cpg.procleave`, 168 bytes (docs/protocol/cpg.md#procjoin-and-procleave).
 public struct CPGProcessChange: WireStructure, Hashable {
-    /// Number of bytes on the wire.
+    /// The size on the wire, in bytes.
     public static let byteCount = 168
 
-    /// The header.
     public var header = ServiceHeader()
-    /// The group.
     public var groupName = CPGName()
     /// Process id of the process that joins or leaves.
     public var pid: UInt32 = 0
-    /// Bytes after `pid`.
+    /// Padding after `pid`.
     public var pad1: UInt32 = 0
-    /// Why: 1 join, 2 leave, 3 node down, 4 node up, 5 process down.
+    /// The reason: 1 join, 2 leave, 3 node down, 4 node up, 5 process down.
     public var reason: UInt32 = 0
-    /// Bytes after `reason`.
+    /// Padding after `reason`.
     public var pad2: UInt32 = 0
 
     public init() {}
@@ -120,12 +118,12 @@ public struct CPGJoinList: ServiceStructure, Hashable {
 
     /// A process in a group, 144 bytes.
     public struct Entry: WireStructure, Hashable {
-        /// Number of bytes on the wire.
+        /// The size on the wire, in bytes.
         public static let byteCount = 144
 
         /// Process id.
         public var pid: UInt32 = 0
-        /// Bytes after `pid`.
+        /// Padding after `pid`.
         public var pad: UInt32 = 0
         /// The group it is in.
         public var groupName = CPGName()
@@ -146,16 +144,15 @@ public struct CPGJoinList: ServiceStructure, Hashable {
         }
     }
 
-    /// Bytes in front of the entries.
+    /// The number of bytes before the entries.
     public static let prefixCount = 24
 
-    /// The header; its size tells the number of entries.
+    /// The header, whose size determines the number of entries.
     public var header = ServiceHeader()
     /// Third word of the response header, which this one message has instead of the request header.
     public var error: UInt32 = 0
-    /// Bytes after `error`.
+    /// Padding after `error`.
     public var pad: UInt32 = 0
-    /// The processes.
     public var entries: [Entry] = []
 
     public init() {}
@@ -184,8 +181,8 @@ public struct CPGJoinList: ServiceStructure, Hashable {
     }
 }
 
-/// `cpg.downlist`: the nodes that have gone, as the sender sees it. corosync 1 applies one of the lists that it receives, later ones go by
-/// their own view (docs/protocol/cpg.md#downlist).
+/// `cpg.downlist`: the nodes that have left, in the sender's view. corosync 1 applies one of the lists that it
+/// receives; later versions use their own view (docs/protocol/cpg.md#downlist).
 public struct CPGDownList: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "cpg" }
     public static var messageName: StaticString { "downlist" }
@@ -193,17 +190,16 @@ public struct CPGDownList: ServiceStructure, Hashable {
     /// Entries of the list on the wire, used or not.
     public static let capacity = 384
 
-    /// The header.
     public var header = ServiceHeader(.cpg, function: CPGFunction.downlist.rawValue, size: 1568)
     /// Members of the sender's last synchronised ring.
     public var oldMembers: UInt32 = 0
-    /// Bytes after `oldMembers`.
+    /// Padding after `oldMembers`.
     public var pad1: UInt32 = 0
     /// Used entries of `nodeids`.
     public var leftNodes: UInt32 = 0
-    /// Bytes after `leftNodes`.
+    /// Padding after `leftNodes`.
     public var pad2: UInt32 = 0
-    /// All 384 entries. The daemons keep the list in one place, so that behind the used entries lie those of earlier lists.
+    /// All 384 entries. The daemons reuse one buffer, so unused entries are left over from earlier lists.
     public var nodeids: [UInt32] = []
 
     public init() {}
@@ -224,8 +220,8 @@ public struct CPGDownList: ServiceStructure, Hashable {
 }
 
 extension WireVisitor {
-    /// The list of a downlist, which has always the same length. Entries behind the used ones are left over from earlier lists: they have a
-    /// name of their own, so that nobody takes them for nodes that have left.
+    /// Visits the fixed-size array of a downlist. Unused entries are left over from earlier lists, and get a different
+    /// field name so that they are not mistaken for departed nodes.
     @inlinable
     mutating func nodeList(_ nodeids: inout [UInt32], used count: Int) throws(WireError) {
         var left = Array(nodeids.prefix(count))
@@ -236,17 +232,16 @@ extension WireVisitor {
     }
 }
 
-/// `cpg.downlist-old`: the downlist of openais 0.80, where the member with the lowest node id fills it; ignored by corosync
-/// (docs/protocol/cpg.md#downlist).
+/// `cpg.downlist-old`: the downlist of openais 0.80, where the member with the lowest node id fills it; ignored by
+/// corosync (docs/protocol/cpg.md#downlist).
 public struct CPGDownListOld: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "cpg" }
     public static var messageName: StaticString { "downlist-old" }
 
-    /// The header.
     public var header = ServiceHeader(.cpg, function: CPGFunction.downlistOld.rawValue, size: 1560)
     /// Used entries of `nodeids`.
     public var leftNodes: UInt32 = 0
-    /// Bytes after `leftNodes`.
+    /// Padding after `leftNodes`.
     public var pad: UInt32 = 0
     /// All 384 entries.
     public var nodeids: [UInt32] = []

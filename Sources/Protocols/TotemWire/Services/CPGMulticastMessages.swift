@@ -5,24 +5,22 @@ public struct CPGMulticast: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "cpg" }
     public static var messageName: StaticString { "mcast" }
 
-    /// Bytes in front of the process's own.
+    /// The size of the fields before the payload.
     public static let prefixCount = 184
 
-    /// The header.
     public var header = ServiceHeader()
-    /// The group.
     public var groupName = CPGName()
     /// Length of the process's message in bytes.
     public var msglen: UInt32 = 0
-    /// Bytes after `msglen`.
+    /// Padding after `msglen`.
     public var pad1: UInt32 = 0
     /// Process id of the sender.
     public var pid: UInt32 = 0
-    /// Bytes after `pid`.
+    /// Padding after `pid`.
     public var pad2: UInt32 = 0
-    /// The sender as it names itself.
+    /// The source, as filled in by the sender.
     public var source = ServiceMessageSource()
-    /// The process's message, and whatever lies behind it.
+    /// The payload, including any trailing bytes.
     public var message = ByteRange()
 
     public init() {}
@@ -36,7 +34,7 @@ public struct CPGMulticast: ServiceStructure, Hashable {
         source.nodeid = node
     }
 
-    /// The process's message without anything behind it.
+    /// The payload without trailing bytes.
     @inlinable
     public var content: ByteRange { ByteRange(start: message.start, count: min(message.count, Int(msglen))) }
 
@@ -57,49 +55,49 @@ public struct CPGMulticast: ServiceStructure, Hashable {
     }
 }
 
-/// `cpg.partial-mcast`: a piece of a message that is larger than a client's request may be (docs/protocol/cpg.md#partial-mcast).
+/// `cpg.partial-mcast`: a fragment of a message that exceeds the maximum size of a client request
+/// (docs/protocol/cpg.md#partial-mcast).
 public struct CPGPartialMulticast: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "cpg" }
     public static var messageName: StaticString { "partial-mcast" }
 
-    /// Which piece of the message it is (`type` on the wire; docs/protocol/cpg.md#partial-mcast).
+    /// The position of the fragment (`type` on the wire; docs/protocol/cpg.md#partial-mcast).
     public enum Part: UInt32, Sendable, Hashable {
         case first = 1
         case continued = 2
         case last = 3
     }
 
-    /// Bytes in front of the piece.
+    /// The size of the fields before the fragment.
     public static let prefixCount = 200
 
-    /// The header.
     public var header = ServiceHeader()
-    /// The group.
     public var groupName = CPGName()
     /// Length of the whole message in bytes.
     public var msglen: UInt32 = 0
-    /// Bytes after `msglen`.
+    /// Padding after `msglen`.
     public var pad1: UInt32 = 0
-    /// Length of this piece in bytes.
+    /// Length of this fragment in bytes.
     public var fraglen: UInt32 = 0
-    /// Bytes after `fraglen`.
+    /// Padding after `fraglen`.
     public var pad2: UInt32 = 0
     /// Process id of the sender.
     public var pid: UInt32 = 0
-    /// Bytes after `pid`.
+    /// Padding after `pid`.
     public var pad3: UInt32 = 0
-    /// Which piece it is: 1 the first, 2 one in between, 3 the last.
+    /// The position of the fragment: 1 first, 2 middle, 3 last.
     public var type: UInt32 = 0
-    /// Bytes after `type`.
+    /// Padding after `type`.
     public var pad4: UInt32 = 0
-    /// The sender as it names itself.
+    /// The source, as filled in by the sender.
     public var source = ServiceMessageSource()
-    /// The piece, and whatever lies behind it.
+    /// The fragment, including any trailing bytes.
     public var message = ByteRange()
 
     public init() {}
 
-    /// The prefix of the piece `part` of `count` bytes, of a message of `total` bytes to `groupName` from process `pid` of `node`.
+    /// The prefix of a fragment of `count` bytes, from a message of `total` bytes that process `pid` of `node` sends to
+    /// `groupName`.
     public init(groupName: CPGName, pid: UInt32, node: UInt32, part: Part, count: Int, total: Int) {
         header = ServiceHeader(.cpg, function: CPGFunction.partialMcast.rawValue, size: Self.prefixCount + count)
         self.groupName = groupName
@@ -110,7 +108,7 @@ public struct CPGPartialMulticast: ServiceStructure, Hashable {
         source.nodeid = node
     }
 
-    /// The piece without anything behind it.
+    /// The fragment without trailing bytes.
     public var content: ByteRange { ByteRange(start: message.start, count: min(message.count, Int(fraglen))) }
 
     @usableFromInline

@@ -1,17 +1,17 @@
 import WireFormat
 
-/// The name of a closed process group as it lies in CPG messages, 136 bytes (`mar_cpg_name_t`, docs/protocol/cpg.md).
+/// The name of a closed process group in CPG messages, 136 bytes (`mar_cpg_name_t`, docs/protocol/cpg.md).
 ///
-/// Two names are the same when they agree in length and in that many bytes; what lies behind is not looked at.
+/// Two names are equal if their lengths and used bytes are. Unused bytes are ignored.
 public struct CPGName: WireStructure {
-    /// Most bytes a name can have.
+    /// The maximum length in bytes.
     public static let capacity = 128
 
     /// Used bytes of `value`.
     public var length: UInt32 = 0
-    /// Bytes after `length`.
+    /// Padding after `length`.
     public var pad: UInt32 = 0
-    /// The name, and whatever lies behind it.
+    /// The name, followed by unused bytes.
     public var value = InlineArray<128, UInt8>(repeating: 0)
 
     public init() {}
@@ -62,7 +62,7 @@ extension CPGName: Comparable {
 }
 
 extension CPGName: CustomStringConvertible {
-    /// The name as text. Bytes that are no UTF-8 are shown as corosync logs them (`\xNN`, docs/protocol/cpg.md).
+    /// The name as text. Invalid UTF-8 is escaped as in corosync's log (`\xNN`, docs/protocol/cpg.md).
     public var description: String {
         withBytes { bytes in
             if let text = String(validating: bytes, as: UTF8.self) { return text }

@@ -1,15 +1,14 @@
 import WireFormat
 
-/// `votequorum.nodeinfo` of corosync 1: votes and state of the sender, 48 bytes (docs/protocol/votequorum.md#corosync-1).
+/// `votequorum.nodeinfo` of corosync 1: votes and state of the sender, 48 bytes
+/// (docs/protocol/votequorum.md#corosync-1).
 public struct Corosync1NodeInfo: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "votequorum" }
     public static var messageName: StaticString { "nodeinfo" }
 
-    /// The header.
     public var header = ServiceHeader(of: .corosync1)
     /// Whether it is the sender's first.
     public var firstTransition: UInt32 = 0
-    /// Its votes.
     public var votes: UInt32 = 0
     /// Votes that it expects in the whole cluster.
     public var expectedVotes: UInt32 = 0
@@ -44,27 +43,26 @@ public struct Corosync1NodeInfo: ServiceStructure, Hashable {
     }
 }
 
-/// `votequorum.reconfigure` of corosync 1: an administrator changes votes, or a node leaves (docs/protocol/votequorum.md#corosync-1).
+/// `votequorum.reconfigure` of corosync 1: an administrator changes votes, or a node leaves
+/// (docs/protocol/votequorum.md#corosync-1).
 public struct Corosync1Reconfigure: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "votequorum" }
     public static var messageName: StaticString { "reconfigure" }
 
-    /// What is changed (`param` on the wire).
+    /// The changed parameter (`param` on the wire).
     public enum Parameter: UInt32, Sendable, Hashable {
         case expectedVotes = 1
         case nodeVotes = 2
         case leaving = 3
     }
 
-    /// The header.
     public var header = ServiceHeader(of: .corosync1)
-    /// What is changed: 1 expected votes, 2 votes of a node, 3 the node leaves.
+    /// The changed parameter: 1 expected votes, 2 votes of a node, 3 the node leaves.
     public var param: UInt32 = 0
-    /// The node.
     public var nodeid: UInt32 = 0
     /// The new value.
     public var value: UInt32 = 0
-    /// Bytes behind the value, for the structure's alignment.
+    /// Padding after the value, for the structure's alignment.
     public var pad: UInt32 = 0
 
     public init() {}
@@ -104,9 +102,9 @@ public struct Corosync1VoteQuorumKill: ServiceStructure, Hashable {
     /// Function number of the service.
     public static let function: UInt16 = 2
 
-    /// The header.
     public var header = ServiceHeader(of: .corosync1)
-    /// Why: 1 rejected, 2 a program wants it, 3 it came back with its old state (docs/protocol/votequorum.md#corosync-1).
+    /// The reason: 1 rejected, 2 a program wants it, 3 it came back with its old state
+    /// (docs/protocol/votequorum.md#corosync-1).
     public var reason: UInt32 = 0
     /// The node that is to exit.
     public var nodeid: UInt32 = 0

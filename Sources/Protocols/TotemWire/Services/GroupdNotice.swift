@@ -1,21 +1,19 @@
 import WireFormat
 
-/// What groupd of RHEL 5 says to its group: a program of this node has stopped or started for a change of members
+/// The notice of RHEL 5's groupd to its group that a local program has stopped or started for a membership change
 /// (docs/protocol/cman-services.md#groupd-of-rhel-5).
 public struct GroupdNotice: WireStructure {
     /// Prefix of the names of its fields: groupd of 2005, whose messages have another layout, has `groupd`.
     public static let protocolName: StaticString = "groupd1"
-    /// Bytes it takes.
+    /// The size on the wire, in bytes.
     public static let size = 64
 
-    /// What a notice is.
     public enum Kind: UInt16, CaseIterable, Hashable, Sendable {
         case stopped = 1
         case started = 2
         case recover = 3
         case globalID = 5
 
-        /// What a number means.
         public static func label(_ value: UInt64) -> StaticString? {
             switch UInt16(exactly: value).flatMap({ Kind(rawValue: $0) }) {
             case .stopped: "stopped"
@@ -36,11 +34,11 @@ public struct GroupdNotice: WireStructure {
     @usableFromInline var length: UInt32 = 0
     /// Id of the group: a number, and in the lower half the node that created it.
     public var groupID: UInt32 = 0
-    /// What has happened: 1 a node joined, 2 one left, 3 one failed.
+    /// The event: 1 a node joined, 2 a node left, 3 a node failed.
     public var event: UInt16 = 0
-    /// Members of the group then.
+    /// The number of group members at that time.
     public var memberCount: UInt16 = 0
-    /// The node to which it has happened.
+    /// The node that the event concerns.
     public var nodeID: UInt32 = 0
     @usableFromInline var nameField = InlineArray<32, UInt8>(repeating: 0)
 
@@ -49,14 +47,14 @@ public struct GroupdNotice: WireStructure {
     /// Name of the group, up to its NUL.
     public var name: [UInt8] { Array(nameField.indices.map { nameField[$0] }.prefix { $0 != 0 }) }
 
-    /// Whether `payload`, a message of a CPG group, is one: its length, its version and the ranges of its fields say so.
+    /// Whether `payload`, a CPG message, is a notice, judging by its length, version and field ranges.
     public static func matches(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard payload.count == size, let notice = try? GroupdNotice(reading: payload) else { return false }
         return (notice.major, notice.minor, notice.patch) == (1, 0, 0) && Kind(rawValue: notice.type) != nil && notice.level < 4
             && notice.event < 4
     }
 
-    /// Whose group a level is.
+    /// The program that uses a level.
     public static func levelLabel(_ value: UInt64) -> StaticString? {
         switch value {
         case 0: "fence"
@@ -66,7 +64,6 @@ public struct GroupdNotice: WireStructure {
         }
     }
 
-    /// What has happened, by its number.
     public static func eventLabel(_ value: UInt64) -> StaticString? {
         switch value {
         case 1: "join"

@@ -1,6 +1,5 @@
-/// A few bytes stored in line that can be compared, for padding that is kept.
+/// A small inline byte array that is equatable, for padding that must be preserved.
 public struct InlineBytes<let count: Int>: Sendable {
-    /// The bytes.
     public var bytes = InlineArray<count, UInt8>(repeating: 0)
 
     /// All zero.

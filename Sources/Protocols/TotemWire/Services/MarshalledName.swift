@@ -1,15 +1,16 @@
 import WireFormat
 
-/// A text of at most 255 bytes and a NUL as services send it, 264 bytes (`mar_name_t`, docs/protocol/totem-services.md#header).
+/// A service's string of at most 255 bytes and a NUL, 264 bytes in all (`mar_name_t`,
+/// docs/protocol/totem-services.md#header).
 public struct MarshalledName: WireStructure, Hashable {
     /// Bytes for the text on the wire.
     public static let capacity = 256
 
     /// Used bytes of `value`.
     public var length: UInt16 = 0
-    /// Bytes after `length`.
+    /// Padding after `length`.
     public var pad = InlineBytes<6>()
-    /// The text, and whatever lies behind it, 256 bytes.
+    /// The text and the unused bytes after it, 256 bytes.
     public var value: [UInt8] = []
 
     public init() {}
@@ -21,7 +22,7 @@ public struct MarshalledName: WireStructure, Hashable {
         value = used + Array(repeating: 0, count: Self.capacity - used.count)
     }
 
-    /// The text without what lies behind it.
+    /// The text without the unused bytes.
     public var content: ArraySlice<UInt8> { value.prefix(Int(length)) }
 
     @inlinable

@@ -1,18 +1,18 @@
 import WireFormat
 
-/// What a daemon of Pacemaker says to those of other nodes, in a message of its CPG group: who speaks to whom, and XML. The layout has been the
-/// same since Pacemaker 1.1, so that nodes can be upgraded one by one (Pacemaker's lib/cluster/cpg.c:48-78 at 01b5a5e).
+/// A CPG message between Pacemaker daemons: sender, recipient and XML. The layout has not changed since Pacemaker 1.1,
+/// which allows rolling upgrades (Pacemaker's lib/cluster/cpg.c:48-78 at 01b5a5e).
 public struct PacemakerMessage: WireStructure {
     public static let protocolName: StaticString = "pacemaker"
 
-    /// Bytes in front of the XML.
+    /// The number of bytes before the XML.
     public static let prefixCount = 592
-    /// Result of a message that says something: CS_OK.
+    /// The result code of a normal message: CS_OK.
     static let success: Int32 = 1
 
-    /// A daemon that speaks, or is spoken to.
+    /// The sending or receiving daemon.
     public struct Peer: WireStructure {
-        /// Node id; 0 where the name tells, and for all.
+        /// The node id; 0 if the name identifies the node, and for all nodes.
         public var nodeID: UInt32 = 0
         /// Process id; 0 where it does not matter.
         public var pid: UInt32 = 0
@@ -55,9 +55,8 @@ public struct PacemakerMessage: WireStructure {
     public var messageID: UInt32 = 0
     /// Not 0 when the XML is compressed with bzip2.
     public var isCompressed: Int32 = 0
-    /// Whom it is for.
+    /// The recipient.
     public var host = Peer()
-    /// Who says it.
     public var sender = Peer()
     /// Bytes of the XML with its NUL.
     public var textSize: UInt32 = 0
@@ -70,7 +69,7 @@ public struct PacemakerMessage: WireStructure {
 
     public init() {}
 
-    /// Whether `payload` is one: all its lengths fit.
+    /// Whether `payload` is a Pacemaker message: all its lengths are consistent.
     public static func matches(_ payload: UnsafeRawBufferPointer, _ byteOrder: ByteOrder) -> Bool {
         guard payload.count > prefixCount else { return false }
         func number(_ offset: Int) -> Int {

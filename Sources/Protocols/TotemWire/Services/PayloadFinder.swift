@@ -1,6 +1,6 @@
 import WireFormat
 
-/// Finds the payload of a message, which whoever writes the message appends.
+/// Finds a message's payload, which the writer of the message must append.
 struct PayloadFinder: WireVisitor {
     /// The payload; nil when the message has none.
     private(set) var payload: ByteRange?

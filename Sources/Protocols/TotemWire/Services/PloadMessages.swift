@@ -6,12 +6,12 @@ public enum PloadFunction: UInt16, Sendable, Hashable, CaseIterable {
     case mcast = 1
 }
 
-/// `pload.start`: every node is to send so many messages of such a size, a measurement (docs/protocol/totem-services.md#pload).
+/// `pload.start`: every node must send the given number and size of messages, as a benchmark
+/// (docs/protocol/totem-services.md#pload).
 public struct PloadStart: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "pload" }
     public static var messageName: StaticString { "start" }
 
-    /// The header.
     public var header = ServiceHeader()
     /// A code for the messages; corosync 1 only.
     public var msgCode: UInt32 = 0
@@ -34,12 +34,11 @@ public struct PloadStart: ServiceStructure, Hashable {
     }
 }
 
-/// `pload.mcast`: one of the messages of a measurement; what it holds means nothing (docs/protocol/totem-services.md#pload).
+/// `pload.mcast`: a benchmark message with meaningless content (docs/protocol/totem-services.md#pload).
 public struct PloadMulticast: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "pload" }
     public static var messageName: StaticString { "mcast" }
 
-    /// The header.
     public var header = ServiceHeader()
     /// The load.
     public var data = ByteRange()

@@ -1,16 +1,16 @@
 import WireFormat
 
-/// What rgmanager of RHEL 5 asks of another node's: to do something with a service, or what it answers
+/// A request from RHEL 5's rgmanager to its peer on another node to act on a service, or the reply
 /// (docs/protocol/cman-services.md#rgmanager).
 public struct RgmanagerRequest: WireStructure {
     public static let protocolName: StaticString = "rgmanager"
     /// The port of cman that it listens to.
     public static let port: UInt8 = 177
-    /// Bytes it takes.
+    /// The size on the wire, in bytes.
     public static let size = 136
-    /// What is in `control` of a message, and in `command` of a request.
+    /// The values of `control` in a message and of `command` in a request.
     static let data: UInt8 = 4, request: UInt32 = 0x138582
-    /// What `magic` is without its last byte, a version.
+    /// `magic` without its last byte, which is a version.
     static let magic: UInt32 = 0x123A_BC00
 
     /// The conversation, by its number at the sender and at the receiver, and the two nodes.
@@ -21,17 +21,17 @@ public struct RgmanagerRequest: WireStructure {
     @usableFromInline var magicNumber: UInt32 = 0x123A_BC00
     @usableFromInline var length: UInt32 = 0
     @usableFromInline var command: UInt32 = 0
-    /// Of a request to move a service: where to, and the like.
+    /// The arguments, such as the target node of a relocation.
     public var firstArgument: UInt32 = 0, secondArgument: UInt32 = 0
     @usableFromInline var thirdArgument: UInt32 = 0
     @usableFromInline var nameField = InlineArray<64, UInt8>(repeating: 0)
-    /// What is to be done with the service.
+    /// The action on the service.
     public var action: UInt32 = 0
     /// State of the service.
     public var state: UInt32 = 0
-    /// The node that has the service, or is to have it.
+    /// The current or intended owner of the service.
     public var owner: UInt32 = 0
-    /// Of an answer: 0, or why nothing was done.
+    /// In a reply: 0, or the reason for failure.
     public var result: Int32 = 0
 
     public init() {}
@@ -39,13 +39,13 @@ public struct RgmanagerRequest: WireStructure {
     /// Name of the service, up to its NUL.
     public var name: [UInt8] { Array(nameField.indices.map { nameField[$0] }.prefix { $0 != 0 }) }
 
-    /// Whether `payload`, a message to `port`, is one.
+    /// Whether `payload`, a message to `port`, is an rgmanager request.
     public static func matches(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard payload.count == size, let message = try? RgmanagerRequest(reading: payload) else { return false }
         return message.control == data && message.magicNumber & ~0xFF == magic && message.command == request
     }
 
-    /// What an action is called: RG_* (rgmanager/include/resgroup.h:76-102@cluster2).
+    /// The name of an action: RG_* (rgmanager/include/resgroup.h:76-102@cluster2).
     public static func actionLabel(_ value: UInt64) -> StaticString? {
         let names: [StaticString] = [
             "success", "fail", "start", "stop", "status", "disable", "stop to recover", "start to recover", "restart", "exiting", "init",
@@ -55,7 +55,7 @@ public struct RgmanagerRequest: WireStructure {
         return value < UInt64(names.count) ? names[Int(value)] : nil
     }
 
-    /// What a state is called: RG_STATE_* (rgmanager/include/resgroup.h:114-125@cluster2).
+    /// The name of a state: RG_STATE_* (rgmanager/include/resgroup.h:114-125@cluster2).
     public static func stateLabel(_ value: UInt64) -> StaticString? {
         let names: [StaticString] = [
             "stopped", "starting", "started", "stopping", "failed", "uninitialised", "checking", "recoverable", "recovering", "disabled",

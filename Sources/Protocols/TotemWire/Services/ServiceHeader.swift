@@ -1,22 +1,23 @@
 import WireFormat
 
-/// What every message of the services starts with, 16 bytes (docs/protocol/totem-services.md#header).
+/// The header of every service message, 16 bytes (docs/protocol/totem-services.md#header).
 ///
-/// openais 0.80 and corosync 1 have a header of their own with the size in front; corosync 2 and 3 have libqb's request header with the id
-/// in front.
+/// openais 0.80 and corosync 1 have their own header, with the size first. corosync 2 and 3 use libqb's request header,
+/// with the id first.
 public struct ServiceHeader: WireStructure, Hashable {
-    /// The generation of the sender. It decides the layout of the header, and of the message behind it where generations differ.
+    /// The sender's generation, which determines the layout of the header and, where generations differ, of the body.
     public var generation: TotemGeneration
-    /// The service in the upper 16 bits, its function in the lower 16. Messages of the groups of synchronisation have the function alone.
+    /// The service in the upper 16 bits, its function in the lower 16. Messages of the groups of synchronisation have
+    /// the function alone.
     public var id: UInt32 = 0
-    /// Bytes after `id`.
+    /// Padding after `id`.
     public var pad1: UInt32 = 0
     /// Length of the message, this header included, in bytes.
     public var size: UInt32 = 0
-    /// Bytes after `size`.
+    /// Padding after `size`.
     public var pad2: UInt32 = 0
 
-    /// Number of bytes on the wire.
+    /// The size on the wire, in bytes.
     public static let byteCount = 16
 
     /// A header of corosync 3 whose fields are all zero.
@@ -43,8 +44,8 @@ public struct ServiceHeader: WireStructure, Hashable {
         self.size = UInt32(truncatingIfNeeded: size)
     }
 
-    /// The header for the same function of the same service, as a daemon of `generation` writes it; for messages whose layout is the same
-    /// in both generations.
+    /// The header for the same function of the same service, as a daemon of `generation` writes it; for messages whose
+    /// layout is the same in both generations.
     public func restated(for generation: TotemGeneration) -> ServiceHeader {
         guard generation != self.generation else { return self }
         var header = self
@@ -61,7 +62,7 @@ public struct ServiceHeader: WireStructure, Hashable {
         try visit(&reader)
     }
 
-    /// Where the size stands in the header.
+    /// The offset of the size in the header.
     @inlinable
     var sizeOffset: Int { generation.hasSizeFirst ? 0 : 8 }
 
@@ -121,7 +122,7 @@ extension TotemGeneration {
 public struct ServiceMessageSource: WireStructure, Hashable {
     /// Node id of the sender.
     public var nodeid: UInt32 = 0
-    /// Bytes after `nodeid`.
+    /// Padding after `nodeid`.
     public var pad: UInt32 = 0
     /// The sender's own pointer to the client's connection.
     public var conn: UInt64 = 0

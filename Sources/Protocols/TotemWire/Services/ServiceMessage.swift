@@ -40,36 +40,35 @@ public struct ServiceMessage: Sendable {
         case ckpt(CKPTMessage)
         case opaque(OpaqueServiceMessage)
         case cman(CmanOnTotemMessage)
-        /// A service or function that the generation does not have; everything behind the header is `trailing`.
+        /// A service or function that the generation does not have; everything after the header is `trailing`.
         case unknown(ServiceHeader)
     }
 
-    /// What the table says of it; nil for a message that the generation does not have.
+    /// The message's row in the table; nil if the generation lacks the message.
     public let row: ServiceMessageRow?
-    /// The message.
     public var body: Body
     /// A message that only the table knows; `body` has it as an unknown one.
     public var other: (any WireStructure)?
-    /// Bytes behind the message. Receivers ignore them.
+    /// Bytes after the message. Receivers ignore them.
     public var trailing = ByteRange()
 
-    /// Which message it is; nil for one that the generation does not have, or that only the table knows.
+    /// The message type; nil for one that the generation does not have, or that only the table knows.
     public var kind: ServiceMessageKind? { row?.kind }
 
-    /// What a row of the table makes.
+    /// The value that a row of the table creates.
     enum Content {
         case body(Body)
         case other(any WireStructure)
     }
 
-    /// A message of `kind` of `generation` whose fields are all zero; readers and describers start from it. Nil stands for a message that
-    /// the generation does not have.
+    /// A zeroed message of `kind` in `generation`, for readers and describers. Nil means a message that the generation
+    /// lacks.
     public init(_ kind: ServiceMessageKind?, of generation: TotemGeneration) {
         let index = ServiceMessageIndex.standard
         self.init(row: kind.flatMap { index.row(of: $0, in: generation) }, of: index, ServiceMessageBytes(noneOf: generation))
     }
 
-    /// The message of row `row` of `index`, of the shape that `bytes` have, with zero fields; nil stands for one that is unknown.
+    /// A zeroed message for `row` of `index`, with the shape of `bytes`. Nil means an unknown message.
     package init(row: Int?, of index: ServiceMessageIndex, _ bytes: ServiceMessageBytes) {
         self.row = row.map { index.rows[$0] }
         body = .unknown(ServiceHeader(of: bytes.generation))
@@ -80,8 +79,7 @@ public struct ServiceMessage: Sendable {
         }
     }
 
-    /// The message with zero fields of the kind that the first bytes of `payload` tell, for whoever walks over it with a visitor
-    /// of its own.
+    /// A zeroed message of the kind that `payload` starts with, for callers that use their own visitor.
     public init(
         matching payload: UnsafeRawBufferPointer,
         in group: ServiceGroup,
@@ -112,16 +110,16 @@ public struct ServiceMessage: Sendable {
         try visit(&reader)
     }
 
-    /// The bytes at the end of the message that are not fields: a program's message, what is not taken apart, what is left over.
+    /// The undecoded bytes at the end of the message: an application's payload, an opaque body, or trailing bytes.
     public var rest: ByteRange {
         var message = self
         var finder = PayloadFinder()
-        // A message that cannot be written has no payload that anybody could append.
+        // A message that cannot be written has no payload to append.
         try? message.visit(&finder)
         return finder.payload ?? trailing
     }
 
-    /// Shows every field to `visitor`, in wire order.
+    /// Visits every field, in wire order.
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         if var layout = other {

@@ -1,6 +1,6 @@
 import WireFormat
 
-/// A table of messages above totempg, prepared for finding them by what they begin with.
+/// A table of the messages above totempg, indexed by their leading bytes.
 public struct ServiceMessageIndex: Sendable {
     /// The messages that Ringbridge knows.
     public static let standard = ServiceMessageIndex(ServiceMessages.self)
@@ -14,9 +14,9 @@ public struct ServiceMessageIndex: Sendable {
     /// The rows of a kind, which can have another layout in later generations.
     private let rowsOfKind: [ServiceMessageKind: [Int]]
 
-    /// Numbers of a line: as many as any service has functions, and more.
+    /// The entries per line: more than any service has functions.
     private static let width = 64
-    /// Numbers of services, and behind them the groups that have no services.
+    /// One line per service number, followed by the groups without services.
     private static let lines = 32 + 4
 
     /// The messages of `table`.
@@ -54,16 +54,17 @@ public struct ServiceMessageIndex: Sendable {
         }
     }
 
-    // MARK: By what a message begins with
+    // MARK: By header
 
-    /// The row of a message of Totem group `group` that starts with `header`; nil when the header's generation has no such message, or
-    /// when messages of the group have no such header.
+    /// The row of a message of Totem group `group` that starts with `header`; nil when the header's generation has no
+    /// such message, or when messages of the group have no such header.
     public func row(of header: ServiceHeader, in group: ServiceGroup) -> Int? {
         switch group {
         case .services:
-            // Behind the services stand the lines of the other groups.
+            // The lines of the other groups follow those of the services.
             header.service < Self.line(of: .synchronisation) ? row(header.function, line: Int(header.service), header.generation) : nil
-        // Totem's group alone tells the service here: the id is the bare function (docs/protocol/totem-services.md#header).
+        // Here the Totem group identifies the service, and the id is only the function
+        // (docs/protocol/totem-services.md#header).
         case .synchronisation, .syncv2: UInt16(exactly: header.id).flatMap { row($0, line: Self.line(of: group), header.generation) }
         case .ykd, .cman: nil
         }
@@ -85,10 +86,10 @@ public struct ServiceMessageIndex: Sendable {
         }
     }
 
-    /// The row of a command of cman; nil is a program's message.
+    /// The row of a command of cman; nil is an application message.
     private func row(ofCommand command: UInt8?, in generation: TotemGeneration) -> Int? {
         guard command != 0 else { return nil }
-        // There has been no other cman since that on corosync 1.
+        // cman on corosync 1 was the last version.
         return row(ServiceMessagePlace.cman(command).number, line: Self.line(of: .cman), min(generation, .corosync1))
     }
 
@@ -107,7 +108,7 @@ public struct ServiceMessageIndex: Sendable {
         (generation.number * lines + line) * width + number
     }
 
-    /// Where the number of a message stands in `places`; nil when its service has no number in `generation`.
+    /// The index of a message in `places`; nil if its service has no number in `generation`.
     private static func place(of row: ServiceMessageRow, in generation: TotemGeneration) -> Int? {
         precondition(row.place.number < width, "\(row.name) has a number that no service has")
         guard let service = row.place.service else { return place(Int(row.place.number), line: line(of: row.place.group), generation) }
@@ -148,7 +149,7 @@ public struct ServiceMessageIndex: Sendable {
 }
 
 extension TotemGeneration {
-    /// Its place among all generations.
+    /// The generation's index.
     fileprivate var number: Int {
         switch self {
         case .totem2005: 0

@@ -1,7 +1,7 @@
 import WireFormat
 
-/// Which message above totempg it is: of a service, of synchronisation, or of cman. The list is complete: what is added to the table of
-/// `ServiceMessages` has no case.
+/// The messages above totempg: those of the services, of synchronisation, and of cman. The list is final: rows added to
+/// `ServiceMessages` get no case.
 public enum ServiceMessageKind: Sendable, Hashable {
     case syncBarrier
     case syncServiceBuild
@@ -42,7 +42,7 @@ public enum ServiceMessageKind: Sendable, Hashable {
     case cman(CmanOnTotemKind)
 }
 
-// What the table says of it.
+// Properties from the message table.
 extension ServiceMessageKind {
     private var rows: [ServiceMessageRow] { ServiceMessageIndex.standard.rows(of: self) }
 
@@ -66,8 +66,8 @@ extension ServiceMessageKind {
         ServiceMessageIndex.standard.rows.filter { $0.generations.contains(generation) }.compactMap(\.kind)
     }
 
-    /// The kind of a message of Totem group `group` that starts with `header`; nil when the header's generation has no such message, or
-    /// when messages of the group have no such header.
+    /// The kind of a message of Totem group `group` that starts with `header`; nil when the header's generation has no
+    /// such message, or when messages of the group have no such header.
     public init?(_ header: ServiceHeader, in group: ServiceGroup) {
         let index = ServiceMessageIndex.standard
         guard let row = index.row(of: header, in: group), let kind = index.rows[row].kind else { return nil }
@@ -84,26 +84,21 @@ extension ServiceMessageKind {
 }
 
 extension CPGFunction {
-    /// The message of this function.
     public var kind: ServiceMessageKind { ServiceMessageKind(.cpg, self) }
 }
 
 extension VoteQuorumFunction {
-    /// The message of this function.
     public var kind: ServiceMessageKind { ServiceMessageKind(.votequorum, self) }
 }
 
 extension CFGFunction {
-    /// The message of this function.
     public var kind: ServiceMessageKind { ServiceMessageKind(.cfg, self) }
 }
 
 extension CMAPFunction {
-    /// The message of this function.
     public var kind: ServiceMessageKind { ServiceMessageKind(.cmap, self) }
 }
 
 extension PloadFunction {
-    /// The message of this function.
     public var kind: ServiceMessageKind { ServiceMessageKind(.pload, self) }
 }

@@ -1,21 +1,20 @@
 import WireFormat
 
-/// What the table says of a message above totempg, besides its layout.
+/// The description of a message above totempg, apart from its layout.
 public struct ServiceMessageRow: Sendable {
     /// Its name in listings: the protocol, and the message's own name in lower case.
     public let name: StaticString
-    /// By what it is known on the wire.
+    /// How it is identified on the wire.
     public let place: ServiceMessagePlace
     /// The generations that have it.
     public let generations: ClosedRange<TotemGeneration>
-    /// What is said of it on one line, behind its name.
+    /// The one-line summary that follows its name.
     public let summary: [ServiceSummaryPart]
-    /// What its fields mean, by name without the protocol, where that is not said of the fields of all messages.
+    /// Descriptions of the fields specific to this message, by name without the protocol prefix.
     public let fields: [(name: StaticString, meaning: StaticString)]
     /// The case of `ServiceMessageKind` that it has; nil for a message that the table alone knows.
     public let kind: ServiceMessageKind?
 
-    /// A row of the table.
     public init(
         _ name: StaticString,
         _ place: ServiceMessagePlace,
@@ -35,15 +34,16 @@ public struct ServiceMessageRow: Sendable {
     /// The prefix of the names of its fields.
     public var protocolName: StaticString { place.service?.name ?? place.group.protocolName }
 
-    /// Whether rings in which openais 0.80 and corosync 1 are mixed have it: they look like openais 0.80, which lacks what corosync 1 adds.
-    /// Services that are not taken apart give their numbers anew in each generation, so that theirs cannot be told there.
+    /// Whether the message can occur in a ring that mixes openais 0.80 and corosync 1. Such a ring looks like openais
+    /// 0.80, which lacks corosync 1's additions. Opaque services renumber their functions in each generation, so their
+    /// messages cannot be identified there.
     var isInMixedRings: Bool {
         if case .opaque = kind { return false }
         return generations.contains(.corosync1)
     }
 }
 
-/// Where a message above totempg has its number.
+/// The group, service and number that identify a message above totempg.
 public struct ServiceMessagePlace: Sendable, Hashable {
     /// Totem's group.
     public let group: ServiceGroup
@@ -72,26 +72,27 @@ public struct ServiceMessagePlace: Sendable, Hashable {
         ServiceMessagePlace(group: .syncv2, service: nil, number: number)
     }
 
-    /// A message of group `ykd`. Both have the same id; what they are, their length tells (docs/protocol/totem-sync.md#ykd).
+    /// A message of group `ykd`. Both messages have the same id, and differ in length
+    /// (docs/protocol/totem-sync.md#ykd).
     public static func ykd(hasState: Bool) -> ServiceMessagePlace {
         ServiceMessagePlace(group: .ykd, service: nil, number: hasState ? 1 : 0)
     }
 
-    /// A command of cman on Totem; nil is a program's message.
+    /// A command of cman on Totem; nil is an application message.
     public static func cman(_ command: UInt8?) -> ServiceMessagePlace {
         ServiceMessagePlace(group: .cman, service: nil, number: UInt16(command ?? 0))
     }
 }
 
-/// A part of the line that is said of a message. It is left out when the message has no such field, or was cut in front of it.
+/// A part of a message's summary. It is omitted if the message lacks the field, or was truncated before it.
 public enum ServiceSummaryPart: Sendable {
-    /// This very text.
+    /// Literal text.
     case constant(StaticString)
     /// A text, and the node id of the sender.
     case sender(StaticString)
     /// A text, and a field as a number.
     case number(StaticString, StaticString)
-    /// A text, and what the number in a field means.
+    /// A text, and the label of a field's value.
     case label(StaticString, StaticString)
     /// A text, and the flags that are set in a field; nothing when none is.
     case flags(StaticString, StaticString)
@@ -110,7 +111,8 @@ public enum ServiceSummaryPart: Sendable {
 }
 
 extension ServiceGroup {
-    /// The prefix of the names of the fields of its messages; those of the services have their service's name where that is known.
+    /// The prefix of the names of the fields of its messages; those of the services have their service's name where
+    /// that is known.
     public var protocolName: StaticString {
         switch self {
         case .services: "service"

@@ -1,16 +1,16 @@
 import WireFormat
 
-/// A table of messages above totempg. Whoever needs it brings a visitor along, which is compiled for the layout of every message, so that
-/// none is walked through witness tables.
+/// A table of messages above totempg. Callers pass a visitor, which is specialised for each message's layout, so that
+/// no field goes through a witness table.
 public protocol ServiceMessageTable {
-    /// Shows every message to `visitor`.
+    /// Visits every message.
     static func visit<V: ServiceMessageVisitor>(_ visitor: inout V)
 }
 
-/// Is shown the messages of a table, one after the other.
+/// Visits the messages of a table in order.
 public protocol ServiceMessageVisitor {
-    /// A message. `layout` makes one whose fields are all zero, of the shape that the given bytes have. `body` puts it into a case of
-    /// `ServiceMessage.Body`; nil for a message that has none.
+    /// A message. `layout` makes one whose fields are all zero, of the shape that the given bytes have. `body` puts it
+    /// into a case of `ServiceMessage.Body`; nil for a message that has none.
     mutating func message<Layout: WireStructure>(
         _ row: ServiceMessageRow,
         _ body: (@Sendable (Layout) -> ServiceMessage.Body)?,
@@ -18,9 +18,9 @@ public protocol ServiceMessageVisitor {
     )
 }
 
-/// A message as it came, for layouts that differ between senders.
+/// A message as received, for layouts that differ between senders.
 public struct ServiceMessageBytes {
-    /// All of it; empty when there is no message, as for those who write or describe one.
+    /// The whole message; empty when writing or describing.
     public var payload: UnsafeRawBufferPointer
     /// The generation of its sender.
     public var generation: TotemGeneration

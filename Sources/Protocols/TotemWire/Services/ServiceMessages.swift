@@ -2,11 +2,11 @@ import WireFormat
 
 // A row is read along the line: swift-format would put every part of it on one of its own.
 // swift-format-ignore
-/// All messages above totempg, one a row (docs/protocol/totem-services.md, docs/protocol/totem-sync.md). Decoding, names, filters, schema
-/// and the line of text follow from it.
+/// All messages above totempg, one per row (docs/protocol/totem-services.md, docs/protocol/totem-sync.md). Decoding,
+/// names, filters, the schema and the summary are derived from this table.
 ///
-/// A message that programs can find as a case of `ServiceMessageKind` and `ServiceMessage.Body` has these in front. Both enumerations are
-/// complete, so that a program's `switch` stays exhaustive: a new message is a row without them.
+/// A row starts with its cases of `ServiceMessageKind` and `ServiceMessage.Body`, if it has them. Both enumerations are
+/// final, so that a client's `switch` stays exhaustive: a new message is a row without cases.
 public enum ServiceMessages: ServiceMessageTable {
     public typealias Body = ServiceMessage.Body
 
@@ -23,7 +23,8 @@ public enum ServiceMessages: ServiceMessageTable {
 
     @inlinable
     static func synchronisation<V: ServiceMessageVisitor>(_ table: inout V) {
-        // The representative is a number, or a structure that begins with one: a message has one of both.
+        // The representative is either a number or a structure that begins with one, so only one of these fields is
+        // present.
         table.message(
             .syncBarrier, Body.syncBarrier, "sync.barrier", .synchronisation(SyncBarrier.function), .openais080 ... .corosync3,
             .number(" ring ", "rep"), .number(" ring ", "nodeid"), .number(".", "seq")
@@ -209,7 +210,7 @@ public enum ServiceMessages: ServiceMessageTable {
         }
     }
 
-    /// Services whose messages are not taken apart behind the header, by number (docs/protocol/openais-services.md#lck-msg-and-amf).
+    /// Services that are decoded only up to the header, by number (docs/protocol/openais-services.md#lck-msg-and-amf).
     @inlinable
     static func openaisOpaque<V: ServiceMessageVisitor>(_ table: inout V) {
         opaque(
@@ -258,7 +259,7 @@ public enum ServiceMessages: ServiceMessageTable {
         }
     }
 
-    /// cman on Totem (docs/protocol/cman-on-totem.md#messages). In 2005 it is all that there is.
+    /// cman on Totem (docs/protocol/cman-on-totem.md#messages). These are the only messages in 2005.
     @inlinable
     static func cman<V: ServiceMessageVisitor>(_ table: inout V) {
         cman(&table, .ack, "cman.ack", .totem2005 ... .corosync1)

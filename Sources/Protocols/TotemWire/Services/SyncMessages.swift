@@ -2,9 +2,10 @@ import WireFormat
 
 /// The ring that is being synchronised, as messages of synchronisation name it, with the bytes that align what follows.
 public enum SyncRing: Sendable, Hashable {
-    /// openais 0.80 to corosync 2: 30 bytes, compared with memcmp (docs/protocol/totem-sync.md#messages), and 2 behind them.
+    /// openais 0.80 to corosync 2: 30 bytes, compared with memcmp (docs/protocol/totem-sync.md#messages), and 2 after
+    /// them.
     case addressed(AddressedRingID, pad: UInt16)
-    /// corosync 3: 12 bytes, and 4 behind them.
+    /// corosync 3: 12 bytes, and 4 after them.
     case bare(RingID, pad: UInt32)
 
     /// `ring`, as messages of its generation name it.
@@ -17,7 +18,7 @@ public enum SyncRing: Sendable, Hashable {
         self = .addressed(ring, pad: 0)
     }
 
-    /// No ring, as `generation` says it.
+    /// The empty ring id of `generation`.
     public init(of generation: TotemGeneration) {
         switch generation {
         case .totem2005, .openais080, .corosync1, .corosync2: self = .addressed(AddressedRingID(), pad: 0)
@@ -33,7 +34,7 @@ public enum SyncRing: Sendable, Hashable {
         }
     }
 
-    /// Whether both are the same ring: every byte of it the same, whatever the padding (docs/protocol/totem-sync.md#messages).
+    /// Whether both are the same ring, comparing every byte except the padding (docs/protocol/totem-sync.md#messages).
     public func isSameRing(as other: SyncRing) -> Bool {
         switch (self, other) {
         case (.addressed(let ring, _), .addressed(let other, _)): ring == other
@@ -42,7 +43,7 @@ public enum SyncRing: Sendable, Hashable {
         }
     }
 
-    /// Number of bytes on the wire.
+    /// The size on the wire, in bytes.
     var byteCount: Int {
         switch self {
         case .addressed: 32
@@ -65,9 +66,10 @@ public enum SyncRing: Sendable, Hashable {
     }
 }
 
-/// `sync.barrier`: its sender has finished the service that is being synchronised (docs/protocol/totem-sync.md#barrier). Group `syncv2` of
-/// corosync 1 has the same message, and one more of the same layout, `syncv2.memb-determine`: its sender will take part in that
-/// synchronisation (docs/protocol/totem-sync.md#memb-determine).
+/// `sync.barrier`: its sender has finished the service that is being synchronised
+/// (docs/protocol/totem-sync.md#barrier). Group `syncv2` of corosync 1 has the same message, and one more of the same
+/// layout, `syncv2.memb-determine`: its sender will take part in that synchronisation
+/// (docs/protocol/totem-sync.md#memb-determine).
 public struct SyncBarrier: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "sync" }
     public static var messageName: StaticString { "barrier" }
@@ -77,7 +79,6 @@ public struct SyncBarrier: ServiceStructure, Hashable {
     /// Function number of MEMB_DETERMINE in group `syncv2`.
     public static let membershipDetermineFunction: UInt16 = 2
 
-    /// The header.
     public var header = ServiceHeader(synchronisation: function, size: 32)
     /// Ring that is being synchronised, as it is on the wire.
     public var ring = SyncRing(of: .corosync3)
@@ -94,7 +95,8 @@ public struct SyncBarrier: ServiceStructure, Hashable {
         ring = SyncRing(ringID)
     }
 
-    /// A barrier of `ring`, or with another `function` the message of the same layout, as a daemon of `generation` writes it.
+    /// A barrier of `ring`, or with another `function` the message of the same layout, as a daemon of `generation`
+    /// writes it.
     public init(_ ring: SyncRing, function: UInt16 = SyncBarrier.function, of generation: TotemGeneration) {
         header = ServiceHeader(synchronisation: function, size: ServiceHeader.byteCount + ring.byteCount, of: generation)
         self.ring = ring
@@ -110,8 +112,8 @@ public struct SyncBarrier: ServiceStructure, Hashable {
     }
 }
 
-/// `sync.service-build`: the services its sender wants to synchronise on a new ring (docs/protocol/totem-sync.md#service-build);
-/// `syncv2.service-build` in corosync 1.
+/// `sync.service-build`: the services its sender wants to synchronise on a new ring
+/// (docs/protocol/totem-sync.md#service-build); `syncv2.service-build` in corosync 1.
 public struct SyncServiceBuild: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "sync" }
     public static var messageName: StaticString { "service-build" }
@@ -121,13 +123,12 @@ public struct SyncServiceBuild: ServiceStructure, Hashable {
     /// Entries of the list on the wire, used or not.
     public static let capacity = 128
 
-    /// The header.
     public var header = ServiceHeader(synchronisation: function, size: 552)
     /// Ring that is being synchronised, as it is on the wire.
     public var ring = SyncRing(of: .corosync3)
     /// Used entries of `serviceList`, at most 128.
     public var serviceListEntries: UInt32 = 0
-    /// Bytes behind the number of entries.
+    /// Padding after the number of entries.
     public var pad: UInt32 = 0
     /// All 128 entries; the used ones are numbers of services.
     public var serviceList: [Int32] = []

@@ -20,7 +20,7 @@ public struct VoteQuorumFlags: OptionSet, Sendable, Hashable {
 
     /// The node's partition is quorate.
     public static let quorate = VoteQuorumFlags(rawValue: 1)
-    /// The node leaves for good; the others lower expected votes.
+    /// The node is leaving permanently, so the other nodes lower expected votes.
     public static let leaving = VoteQuorumFlags(rawValue: 2)
     /// The node still waits for all nodes to have been present once.
     public static let waitForAllStatus = VoteQuorumFlags(rawValue: 4)
@@ -34,10 +34,10 @@ public struct VoteQuorumFlags: OptionSet, Sendable, Hashable {
     public static let qdeviceCastVote = VoteQuorumFlags(rawValue: 64)
     /// The partition with the quorum device's vote wins.
     public static let qdeviceMasterWins = VoteQuorumFlags(rawValue: 128)
-    /// The quorum device has told more about itself; of the version after 3.1.9.
+    /// The quorum device has set extra information; added after 3.1.9.
     public static let qdeviceExtraInfoSet = VoteQuorumFlags(rawValue: 256)
 
-    /// How the word is shown.
+    /// The display format of the flags.
     @usableFromInline
     static let format = FieldFormat.flags([
         FlagLabel(1, "QUORATE"), FlagLabel(2, "LEAVING"), FlagLabel(4, "WFASTATUS"), FlagLabel(8, "FIRST"),
@@ -51,11 +51,9 @@ public struct VoteQuorumNodeInfo: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "votequorum" }
     public static var messageName: StaticString { "nodeinfo" }
 
-    /// The header.
     public var header = ServiceHeader(.votequorum, function: VoteQuorumFunction.nodeinfo.rawValue, size: 32)
     /// The node; 0 is the quorum device.
     public var nodeid: UInt32 = 0
-    /// Its votes.
     public var votes: UInt32 = 0
     /// Votes that it expects in the whole cluster.
     public var expectedVotes: UInt32 = 0
@@ -87,22 +85,21 @@ public struct VoteQuorumReconfigure: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "votequorum" }
     public static var messageName: StaticString { "reconfigure" }
 
-    /// What is changed (`param` on the wire).
+    /// The changed parameter (`param` on the wire).
     public enum Parameter: UInt8, Sendable, Hashable {
         case expectedVotes = 1
         case nodeVotes = 2
         case cancelWaitForAll = 3
     }
 
-    /// The header.
     public var header = ServiceHeader(.votequorum, function: VoteQuorumFunction.reconfigure.rawValue, size: 32)
     /// The node whose votes change; for the other parameters the sender.
     public var nodeid: UInt32 = 0
     /// The new value.
     public var value: UInt32 = 0
-    /// What is changed: 1 expected votes, 2 votes of a node, 3 wait_for_all is over.
+    /// The changed parameter: 1 expected votes, 2 votes of a node, 3 wait_for_all is over.
     public var param: UInt8 = 0
-    /// Bytes behind `param`: three declared ones and four of the structure's alignment.
+    /// Padding after `param`: three declared ones and four of the structure's alignment.
     public var pad = InlineBytes<7>()
 
     public init() {}
@@ -139,13 +136,12 @@ public struct VoteQuorumQdeviceRegistration: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "votequorum" }
     public static var messageName: StaticString { "qdevice-reg" }
 
-    /// The header.
     public var header = ServiceHeader(.votequorum, function: VoteQuorumFunction.qdeviceReg.rawValue, size: 280)
     /// 0 unregister, 1 register.
     public var operation: UInt32 = 0
     /// Name of the device, padded with NUL to 255 bytes.
     public var name: [UInt8] = []
-    /// Bytes behind the name.
+    /// Padding after the name.
     public var pad = InlineBytes<5>()
 
     public init() {}
@@ -169,18 +165,18 @@ public struct VoteQuorumQdeviceRegistration: ServiceStructure, Hashable {
     }
 }
 
-/// `votequorum.qdevice-reconfigure`: the quorum device gets another name (docs/protocol/votequorum.md#qdevice-reconfigure).
+/// `votequorum.qdevice-reconfigure`: the quorum device gets another name
+/// (docs/protocol/votequorum.md#qdevice-reconfigure).
 public struct VoteQuorumQdeviceReconfigure: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "votequorum" }
     public static var messageName: StaticString { "qdevice-reconfigure" }
 
-    /// The header.
     public var header = ServiceHeader(.votequorum, function: VoteQuorumFunction.qdeviceReconfigure.rawValue, size: 528)
     /// Present name, padded with NUL to 255 bytes.
     public var oldname: [UInt8] = []
     /// New name, padded with NUL to 255 bytes.
     public var newname: [UInt8] = []
-    /// Bytes behind the names.
+    /// Padding after the names.
     public var pad = InlineBytes<2>()
 
     public init() {}
@@ -194,19 +190,16 @@ public struct VoteQuorumQdeviceReconfigure: ServiceStructure, Hashable {
     }
 }
 
-/// `votequorum.qdevice-set-extra-info`: what the quorum device of a node tells about itself, of the version after 3.1.9
+/// `votequorum.qdevice-set-extra-info`: extra information from a node's quorum device; added after 3.1.9
 /// (docs/protocol/votequorum.md#set-extra-info).
 public struct VoteQuorumQdeviceExtraInfo: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "votequorum" }
     public static var messageName: StaticString { "qdevice-set-extra-info" }
 
-    /// The header.
     public var header = ServiceHeader(.votequorum, function: VoteQuorumFunction.qdeviceSetExtraInfo.rawValue, size: 24)
-    /// The node.
     public var nodeid: UInt32 = 0
-    /// Length of what it tells in bytes.
+    /// Length of `extraInfo` in bytes.
     public var extraInfoSize: UInt32 = 0
-    /// What it tells.
     public var extraInfo = ByteRange()
 
     public init() {}

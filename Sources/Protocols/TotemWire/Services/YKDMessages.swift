@@ -1,7 +1,7 @@
 import WireFormat
 
-/// `ykd.state` and `ykd.attempt`: the filter that decides which partition is primary (docs/protocol/totem-sync.md#ykd). Both have the same
-/// id, 0; an attempt is what nothing follows.
+/// `ykd.state` and `ykd.attempt`: the filter that decides which partition is primary (docs/protocol/totem-sync.md#ykd).
+/// Both have id 0; an attempt has no body.
 public struct YKDMessage: WireMessage, Hashable {
     public static var protocolName: StaticString { "ykd" }
     public static var messageName: StaticString { "state" }
@@ -28,7 +28,7 @@ public struct YKDMessage: WireMessage, Hashable {
         }
     }
 
-    /// What a processor remembers, 8852 bytes.
+    /// A processor's state, 8852 bytes.
     public struct State: WireStructure, Hashable {
         /// The last primary component.
         public var lastPrimary = Session()
@@ -36,7 +36,7 @@ public struct YKDMessage: WireMessage, Hashable {
         public var lastFormed: [Session] = []
         /// Used entries of `lastFormed`.
         public var lastFormedEntries: Int32 = 0
-        /// Attempts of which it is not known whether they succeeded; 32 entries, used or not.
+        /// Attempts whose outcome is unknown; 32 entries, used or not.
         public var ambiguousSessions: [Session] = []
         /// Used entries of `ambiguousSessions`.
         public var ambiguousSessionsEntries: Int32 = 0

@@ -2,23 +2,23 @@ import WireFormat
 
 /// The header of cman on Totem, 16 bytes (docs/protocol/cman-on-totem.md#header).
 ///
-/// Mapping `cman` puts it, little-endian, in front of the payload of a CPG message, so that source, target and ports of a legacy
-/// message survive.
+/// Mapping `cman` puts it, little-endian, in front of the payload of a CPG message, so that source, target and ports of
+/// a legacy message survive.
 public struct CmanOnTotemHeader: WireStructure, Hashable {
-    /// Number of bytes on the wire.
+    /// The size on the wire, in bytes.
     public static let byteCount = 16
 
-    /// Port that it is for; 0 is cman's own.
+    /// The target port; 0 is cman itself.
     public var tgtport: UInt8 = 0
-    /// Port that it comes from.
+    /// The source port.
     public var srcport: UInt8 = 0
-    /// Bytes after the ports.
+    /// Padding after the ports.
     public var pad: UInt16 = 0
-    /// What a program asked for; no Totem acts on it.
+    /// The flags that the application requested. No Totem version acts on them.
     public var flags: UInt32 = 0
-    /// Node that sends.
+    /// The sending node.
     public var srcid: Int32 = 0
-    /// Node that it is for; 0 is every one, -1 in the first cman a node that is joining.
+    /// The target node; 0 for all. In the first cman, -1 is a joining node.
     public var tgtid: Int32 = 0
 
     public init() {}
@@ -31,7 +31,7 @@ public struct CmanOnTotemHeader: WireStructure, Hashable {
         tgtport = targetPort
     }
 
-    /// How the flags are shown (docs/protocol/cman-on-totem.md#header).
+    /// The display format of the flags (docs/protocol/cman-on-totem.md#header).
     @usableFromInline
     static let flagLabels = FieldFormat.flags([
         FlagLabel(0x0100_0000, "TOTEM_AGREED"), FlagLabel(0x0200_0000, "TOTEM_SAFE"), FlagLabel(0x0400_0000, "BCASTSELF"),

@@ -1,6 +1,6 @@
 import WireFormat
 
-/// Which message of cman on Totem it is: cman's own on port 0, or a program's (docs/protocol/cman-on-totem.md#messages).
+/// The messages of cman on Totem: cman's own on port 0, or an application's (docs/protocol/cman-on-totem.md#messages).
 public enum CmanOnTotemKind: Sendable, Hashable, CaseIterable {
     /// Never sent.
     case ack
@@ -18,7 +18,7 @@ public enum CmanOnTotemKind: Sendable, Hashable, CaseIterable {
     case joinRequest
     /// Of the first cman only.
     case joinConfirmation
-    /// A program's message.
+    /// An application message.
     case data
 
     /// Its name in listings.
@@ -30,7 +30,7 @@ public enum CmanOnTotemKind: Sendable, Hashable, CaseIterable {
         self = kind
     }
 
-    /// Number of the command on port 0; nil for a program's message.
+    /// Number of the command on port 0; nil for an application message.
     public var command: UInt8? {
         switch self {
         case .ack: 1

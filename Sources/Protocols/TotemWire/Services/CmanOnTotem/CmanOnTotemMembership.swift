@@ -21,20 +21,20 @@ public struct CmanOnTotemNodeFlags: OptionSet, Sendable, Hashable {
     /// The node read its configuration again; cman3 only.
     public static let reread = CmanOnTotemNodeFlags(rawValue: 32)
 
-    /// How the word is shown.
+    /// The display format of the flags.
     @usableFromInline static let format = FieldFormat.flags([
         FlagLabel(1, "BEENDOWN"), FlagLabel(2, "FENCED"), FlagLabel(4, "FENCEDWHILEUP"), FlagLabel(8, "SEESDISALLOWED"),
         FlagLabel(16, "DIRTY"), FlagLabel(32, "REREAD"),
     ])
 }
 
-/// TRANSITION: what every member says of itself on every new ring, and by which it becomes a member
+/// TRANSITION: each member's description of itself on every new ring, which makes it a cman member
 /// (docs/protocol/cman-on-totem.md#transition).
 public struct CmanOnTotemTransition: WireStructure, Hashable {
     /// Longest name of a fence agent (MAX_FENCE_AGENT_NAME_LEN).
     public static let fenceAgentLimit = 255
 
-    /// Whether the third word holds the sender's votes, as since cman3, or a node id that nobody reads.
+    /// Whether the third word holds the sender's votes, as since cman3, or a node id that receivers ignore.
     public let hasVotes: Bool
     /// Whether it is the sender's first.
     public var firstTransition: UInt8 = 0
@@ -54,11 +54,11 @@ public struct CmanOnTotemTransition: WireStructure, Hashable {
     public var flags: UInt32 = 0
     /// When the sender was last fenced, in seconds since 1970.
     public var fenceTime: UInt64 = 0
-    /// When the sender joined, in seconds since 1970; the same in all of a daemon's life.
+    /// When the sender joined, in seconds since 1970; constant while the daemon runs.
     public var joinTime: UInt64 = 0
-    /// The cluster's name up to the first NUL, and whatever lies behind it.
+    /// The cluster's name up to the first NUL, followed by unused bytes.
     public var clusterName = InlineBytes<16>()
-    /// Who fenced the sender last.
+    /// The agent that last fenced the sender.
     public var fenceAgent: [UInt8] = []
 
     public init() {
@@ -74,8 +74,8 @@ public struct CmanOnTotemTransition: WireStructure, Hashable {
         self.hasVotes = hasVotes
     }
 
-    /// The shape of the message in `content`, which starts with the command. Rings mix both cmans while they are upgraded, so the minor
-    /// version decides, and the generation only where that is cut off.
+    /// The shape of the message in `content`, which starts with the command. A ring mixes both cman versions during an
+    /// upgrade, so the minor version decides. The generation decides only if that field is truncated.
     init(matching content: UnsafeRawBufferPointer, of generation: TotemGeneration, byteOrder: ByteOrder) {
         let minorOffset = 16
         guard content.count >= minorOffset + 4 else {
@@ -104,13 +104,14 @@ public struct CmanOnTotemTransition: WireStructure, Hashable {
     }
 }
 
-/// KILLNODE: the node that it names exits at once (docs/protocol/cman-on-totem.md#killnode). The first cman has no reason.
+/// KILLNODE: the node that it names exits at once (docs/protocol/cman-on-totem.md#killnode). The first cman has no
+/// reason.
 public struct CmanOnTotemKill: WireStructure, Hashable {
-    /// Whether the bytes of the reason mean something.
+    /// Whether `reason` is meaningful.
     public let hasReason: Bool
-    /// Bytes after the command.
+    /// Padding after the command.
     public var pad1: UInt8 = 0
-    /// Why: 1 rejected, 2 by an administrator, 3 it came back with its old state.
+    /// The reason: 1 rejected, 2 by an administrator, 3 it came back with its old state.
     public var reason: UInt16 = 0
     /// The node that is to exit.
     public var nodeID: Int32 = 0
@@ -130,7 +131,7 @@ public struct CmanOnTotemKill: WireStructure, Hashable {
         case rejoin = 3
     }
 
-    /// Node `nodeID` is to exit for `reason`, which the first cman does not tell.
+    /// Orders node `nodeID` to exit. The first cman does not send the `reason`.
     public init(node nodeID: Int32, reason: Reason, of generation: TotemGeneration) {
         self.init(of: generation)
         self.nodeID = nodeID
@@ -160,9 +161,9 @@ public struct CmanOnTotemKill: WireStructure, Hashable {
 
 /// LEAVE: its sender leaves (docs/protocol/cman-on-totem.md#leave).
 public struct CmanOnTotemLeave: WireStructure, Hashable {
-    /// Bytes after the command.
+    /// Padding after the command.
     public var pad1: UInt8 = 0
-    /// Why: 0 it goes down, 3 it is removed and quorum may fall; 0x10 says that it was forced.
+    /// The reason: 0 down, 3 removed (quorum may decrease); 0x10 is added if forced.
     public var reason: UInt16 = 0
 
     public init() {}
@@ -196,9 +197,10 @@ public struct CmanOnTotemLeave: WireStructure, Hashable {
     }
 }
 
-/// RECONFIGURE: an administrator changes votes or announces a new configuration (docs/protocol/cman-on-totem.md#reconfigure).
+/// RECONFIGURE: an administrator changes votes or announces a new configuration
+/// (docs/protocol/cman-on-totem.md#reconfigure).
 public struct CmanOnTotemReconfigure: WireStructure, Hashable {
-    /// What is changed (`param` on the wire).
+    /// The changed parameter (`param` on the wire).
     public enum Parameter: UInt8, Sendable, Hashable, CaseIterable {
         case expectedVotes = 1
         case nodeVotes = 2
@@ -206,9 +208,9 @@ public struct CmanOnTotemReconfigure: WireStructure, Hashable {
         case ccs = 4
     }
 
-    /// What is changed: see `Parameter`.
+    /// The changed parameter: see `Parameter`.
     public var param: UInt8 = 0
-    /// Bytes after `param`.
+    /// Padding after `param`.
     public var pad: UInt16 = 0
     /// The node whose votes change.
     public var nodeID: Int32 = 0
@@ -247,13 +249,12 @@ public struct CmanOnTotemReconfigure: WireStructure, Hashable {
 public struct CmanOnTotemFenceStatus: WireStructure, Hashable {
     /// 1 when it was fenced.
     public var fenced: UInt8 = 0
-    /// Bytes after `fenced`.
+    /// Padding after `fenced`.
     public var pad: UInt16 = 0
-    /// The node.
     public var nodeID: Int32 = 0
     /// When, in seconds since 1970.
     public var seconds: UInt64 = 0
-    /// By whom.
+    /// The fence agent.
     public var agent: [UInt8] = []
 
     public init() {}

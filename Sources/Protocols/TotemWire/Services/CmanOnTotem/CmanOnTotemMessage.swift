@@ -1,11 +1,11 @@
 import WireFormat
 
-/// A message of cman on Totem: the header, on port 0 a command, and what follows (docs/protocol/cman-on-totem.md).
+/// A message of cman on Totem: the header, a command if the port is 0, and the body (docs/protocol/cman-on-totem.md).
 public struct CmanOnTotemMessage: WireMessage {
     public static var protocolName: StaticString { "cman" }
     public static var messageName: StaticString { "data" }
 
-    /// What follows the command, by message.
+    /// The body that follows the command.
     public enum Body: Sendable {
         case ack
         case portOpened(CmanOnTotemPort)
@@ -20,22 +20,20 @@ public struct CmanOnTotemMessage: WireMessage {
         case fenceStatus(CmanOnTotemFenceStatus)
         case joinRequest(CmanOnTotemJoinRequest)
         case joinConfirmation(CmanOnTotemJoinConfirmation)
-        /// A program's message.
+        /// An application message.
         case data(ByteRange)
-        /// A command of port 0 that cman does not have; everything behind it is left over.
+        /// An unknown command on port 0. The rest of the message is trailing bytes.
         case unknown(command: UInt8)
         /// A message to port 0 that has no command.
         case none
     }
 
-    /// The generation of Totem below, by which the first cman is told from its successors.
+    /// The underlying Totem generation, which distinguishes the first cman from its successors.
     public let generation: TotemGeneration
-    /// The header.
     public var header = CmanOnTotemHeader()
-    /// What follows.
     public var body: Body
 
-    /// A program's message of no bytes on corosync 1.
+    /// An application message of no bytes on corosync 1.
     public init() {
         self.init(.data, of: .corosync1)
     }
@@ -78,7 +76,7 @@ public struct CmanOnTotemMessage: WireMessage {
         body = bytes.payload.count > CmanOnTotemHeader.byteCount ? .unknown(command: bytes.payload[CmanOnTotemHeader.byteCount]) : .none
     }
 
-    /// Which message it is; nil for an unknown command.
+    /// The message type; nil for an unknown command.
     public var kind: CmanOnTotemKind? {
         switch body {
         case .ack: .ack

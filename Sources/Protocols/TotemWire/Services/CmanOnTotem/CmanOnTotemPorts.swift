@@ -3,12 +3,10 @@ import WireFormat
 /// PORTOPENED and PORTCLOSED: a program of the sender listens to a port, or no longer does
 /// (docs/protocol/cman-on-totem.md#portopened-and-portclosed).
 public struct CmanOnTotemPort: WireStructure, Hashable {
-    /// The port.
     public var port: UInt8 = 0
 
     public init() {}
 
-    /// The port `port`.
     public init(_ port: UInt8) {
         self.port = port
     }
@@ -39,7 +37,7 @@ public struct CmanOnTotemPortStatus: WireStructure, Hashable {
 
 /// BARRIER (docs/protocol/cman-on-totem.md#barrier). The first cman kept two fields of its predecessor.
 public struct CmanOnTotemBarrier: WireStructure, Hashable {
-    /// What is done (`subcmd` on the wire).
+    /// The operation (`subcmd` on the wire).
     public enum Operation: UInt8, Sendable, Hashable, CaseIterable {
         case register = 1
         case change = 2
@@ -47,11 +45,11 @@ public struct CmanOnTotemBarrier: WireStructure, Hashable {
         case complete = 5
     }
 
-    /// Whether flags and number of nodes stand in front of the name, as in the first cman.
+    /// Whether flags and a node count precede the name, as in the first cman.
     public let hasFlags: Bool
-    /// What is done: see `Operation`.
+    /// See `Operation`.
     public var subcmd: UInt8 = 0
-    /// Bytes after `subcmd`.
+    /// Padding after `subcmd`.
     public var pad: UInt16 = 0
     /// Flags; the first cman only.
     public var flags: UInt32 = 0
@@ -59,7 +57,7 @@ public struct CmanOnTotemBarrier: WireStructure, Hashable {
     public var nodes: UInt32 = 0
     /// Name of the barrier, up to the first NUL.
     public var name = InlineBytes<33>()
-    /// Bytes behind the name, for the structure's alignment.
+    /// Padding after the name, for the structure's alignment.
     public var filler: [UInt8] = []
 
     public init() {
@@ -70,7 +68,8 @@ public struct CmanOnTotemBarrier: WireStructure, Hashable {
         hasFlags = generation == .totem2005
     }
 
-    /// `operation` on barrier `name`, as cman on Totem of `generation` sends it; nil when the name has more than 32 bytes.
+    /// `operation` on barrier `name`, as cman on Totem of `generation` sends it; nil when the name has more than 32
+    /// bytes.
     public init?(_ operation: Operation, name: some Collection<UInt8>, of generation: TotemGeneration = .corosync1) {
         guard name.count < 33 else { return nil }
         self.init(of: generation)

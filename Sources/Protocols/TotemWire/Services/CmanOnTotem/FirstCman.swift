@@ -1,6 +1,6 @@
 import WireFormat
 
-/// JOINREQ of the first cman on Totem: a node asks to be taken in (docs/protocol/cman-on-totem.md#the-first-cman).
+/// JOINREQ of the first cman on Totem: a node requests admission (docs/protocol/cman-on-totem.md#the-first-cman).
 public struct CmanOnTotemJoinRequest: WireStructure, Hashable {
     /// Longest name of a node (MAX_CLUSTER_MEMBER_NAME_LEN).
     public static let nameLimit = 255
@@ -11,7 +11,6 @@ public struct CmanOnTotemJoinRequest: WireStructure, Hashable {
     public var clusterID: UInt16 = 0
     /// The node id that it wants; 0 lets the cluster choose.
     public var nodeID: Int32 = 0
-    /// Its votes.
     public var votes: Int32 = 0
     /// Votes that it expects in the whole cluster.
     public var expectedVotes: Int32 = 0
@@ -21,11 +20,11 @@ public struct CmanOnTotemJoinRequest: WireStructure, Hashable {
     public var patchVersion: UInt32 = 0
     /// Version of the configuration file.
     public var configVersion: UInt32 = 0
-    /// The cluster's name up to the first NUL, and whatever lies behind it.
+    /// The cluster's name up to the first NUL, followed by unused bytes.
     public var clusterName = InlineBytes<16>()
     /// The node's name.
     public var name: [UInt8] = []
-    /// Bytes behind the name, for the structure's alignment.
+    /// Padding after the name, for the structure's alignment.
     public var filler: [UInt8] = []
 
     public init() {}
@@ -47,16 +46,14 @@ public struct CmanOnTotemJoinRequest: WireStructure, Hashable {
     }
 }
 
-/// JOINCONF of the first cman on Totem: the lowest member takes a node in and tells it of all others
+/// JOINCONF of the first cman on Totem: the lowest member admits a node and sends it the node list
 /// (docs/protocol/cman-on-totem.md#the-first-cman).
 public struct CmanOnTotemJoinConfirmation: WireStructure, Hashable {
     /// A node, 116 bytes.
     public struct Node: WireStructure, Hashable {
-        /// Its node id.
         public var nodeID: Int32 = 0
         /// Votes that it expects in the whole cluster.
         public var expectedVotes: UInt32 = 0
-        /// Its votes.
         public var votes: UInt32 = 0
         /// 1 joining, 2 member, 3 dead, 4 leaving.
         public var state: UInt32 = 0
@@ -64,7 +61,7 @@ public struct CmanOnTotemJoinConfirmation: WireStructure, Hashable {
         public var address = InlineBytes<4>()
         /// The ports that its programs listen to; see `CmanOnTotemPortStatus`.
         public var portBits = InlineBytes<32>()
-        /// Its name up to the first NUL, and whatever lies behind it.
+        /// Its name up to the first NUL, followed by unused bytes.
         public var name = InlineBytes<64>()
 
         public init() {}
@@ -96,7 +93,7 @@ public struct CmanOnTotemJoinConfirmation: WireStructure, Hashable {
     public var param: UInt8 = 0
     /// Not set by the daemon.
     public var pad: UInt16 = 0
-    /// The node id of the node that is taken in.
+    /// The id of the admitted node.
     public var nodeID: Int32 = 0
     /// All nodes.
     public var nodes: [Node] = []

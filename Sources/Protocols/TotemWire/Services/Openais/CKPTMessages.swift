@@ -20,24 +20,22 @@ public enum CKPTFunction: UInt16, Sendable, Hashable, CaseIterable {
     /// Whether it belongs to synchronisation, and names the ring instead of a client.
     @inlinable var isSynchronisation: Bool { rawValue >= CKPTFunction.syncCheckpoint.rawValue }
 
-    /// Whether the message is about a section, whose name's length it tells.
+    /// Whether the message concerns a section, and so carries the length of its name.
     @inlinable
     var hasSection: Bool {
         (CKPTFunction.sectionCreate.rawValue...CKPTFunction.sectionRead.rawValue).contains(rawValue) || self == .syncCheckpointSection
     }
 }
 
-/// A message of the checkpoint service: what is done to which checkpoint (docs/protocol/openais-services.md#ckpt). What is particular to a
-/// function is bytes.
+/// A message of the checkpoint service: a function and a checkpoint (docs/protocol/openais-services.md#ckpt). The
+/// function-specific part is not decoded.
 public struct CKPTMessage: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "ckpt" }
     public static var messageName: StaticString { "checkpointopen" }
 
-    /// What is done.
     public var function: CKPTFunction
-    /// The header.
     public var header = ServiceHeader(of: .openais080)
-    /// The sender as it names itself; not in messages of synchronisation.
+    /// The source, as filled in by the sender; not in messages of synchronisation.
     public var source = ServiceMessageSource()
     /// The ring on which synchronisation takes place.
     public var ring = SyncRing(of: .openais080)
@@ -45,24 +43,24 @@ public struct CKPTMessage: ServiceStructure, Hashable {
     public var checkpointName = MarshalledName()
     /// Its number.
     public var checkpointID: UInt32 = 0
-    /// Bytes after `checkpointID`.
+    /// Padding after `checkpointID`.
     public var pad1: UInt32 = 0
     /// Length of the name of the section in bytes.
     public var sectionNameLength: UInt32 = 0
-    /// Bytes after `sectionNameLength`.
+    /// Padding after `sectionNameLength`.
     public var pad2: UInt32 = 0
-    /// What the function has besides, with name and content of the section.
+    /// The function-specific part, including the section's name and content.
     public var data = ByteRange()
 
     public init() {
         function = .checkpointOpen
     }
 
-    /// The name of the checkpoint by which the number for the next one is synchronised (docs/protocol/openais-services.md#ckpt); it is no
-    /// checkpoint.
+    /// The pseudo-checkpoint that synchronises the number of the next checkpoint
+    /// (docs/protocol/openais-services.md#ckpt).
     public static let globalName: StaticString = "global_checkpoint_name_do_not_use_in_an_application"
 
-    /// Tells on `ring` the number that the next checkpoint gets. `data` is what has to be appended.
+    /// Announces the number of the next checkpoint on `ring`. The caller must append `data`.
     public init(nextCheckpoint number: UInt32, ring: SyncRing) {
         function = .syncCheckpoint
         header = ServiceHeader(.ckpt, function: CKPTFunction.syncCheckpoint.rawValue, size: 392, of: .openais080)

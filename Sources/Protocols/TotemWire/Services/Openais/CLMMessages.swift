@@ -1,7 +1,7 @@
 import WireFormat
 
-/// `clm.nodejoin`: a member describes itself to the others on a new ring, 392 bytes (docs/protocol/openais-services.md#clmnodejoin).
-/// corosync 1 sends it for the sake of openais 0.80.
+/// `clm.nodejoin`: a member describes itself to the others on a new ring, 392 bytes
+/// (docs/protocol/openais-services.md#clmnodejoin). corosync 1 sends it for the sake of openais 0.80.
 public struct CLMNodeJoin: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "clm" }
     public static var messageName: StaticString { "nodejoin" }
@@ -10,13 +10,13 @@ public struct CLMNodeJoin: ServiceStructure, Hashable {
     public struct Address: WireStructure, Hashable {
         /// Used bytes of `value`.
         public var length: UInt16 = 0
-        /// Bytes after `length`.
+        /// Padding after `length`.
         public var pad1 = InlineBytes<6>()
         /// 1 IPv4, 2 IPv6.
         public var family: UInt32 = 0
-        /// Bytes after `family`.
+        /// Padding after `family`.
         public var pad2: UInt32 = 0
-        /// The address as text, and whatever lies behind it.
+        /// The address as text, followed by unused bytes.
         public var value = InlineBytes<64>()
 
         public init() {}
@@ -31,19 +31,16 @@ public struct CLMNodeJoin: ServiceStructure, Hashable {
         }
     }
 
-    /// The header.
     public var header = ServiceHeader(of: .openais080)
-    /// Its node id.
     public var nodeID: UInt32 = 0
-    /// Bytes after `nodeID`.
+    /// Padding after `nodeID`.
     public var pad1: UInt32 = 0
-    /// Its address.
     public var address = Address()
     /// Its name, which is its address again.
     public var name = MarshalledName()
     /// 1 for a member.
     public var member: UInt32 = 0
-    /// Bytes after `member`.
+    /// Padding after `member`.
     public var pad2: UInt32 = 0
     /// When it started, in nanoseconds since 1970.
     public var bootTimestamp: UInt64 = 0
@@ -52,8 +49,8 @@ public struct CLMNodeJoin: ServiceStructure, Hashable {
 
     public init() {}
 
-    /// Node `nodeID` at `address` of a host that started at `bootTime`, in nanoseconds since 1970; its name is its address
-    /// (docs/protocol/openais-services.md#clmnodejoin).
+    /// Node `nodeID` at `address` of a host that started at `bootTime`, in nanoseconds since 1970; its name is its
+    /// address (docs/protocol/openais-services.md#clmnodejoin).
     public init(nodeID: UInt32, address: IPAddress?, bootTime: UInt64, initialView: UInt64) {
         header = ServiceHeader(.clm, function: 0, size: 392, of: .openais080)
         self.nodeID = nodeID

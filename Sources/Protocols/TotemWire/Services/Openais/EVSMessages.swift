@@ -1,14 +1,13 @@
 import WireFormat
 
-/// `evs.mcast`: a program's message to groups of extended virtual synchrony (docs/protocol/openais-services.md#evs). The numbers in front
-/// of the groups have four bytes in openais 0.80 and eight in corosync 1.
+/// `evs.mcast`: an application message to groups of extended virtual synchrony (docs/protocol/openais-services.md#evs).
+/// The numbers in front of the groups have four bytes in openais 0.80 and eight in corosync 1.
 public struct EVSMulticast: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "evs" }
     public static var messageName: StaticString { "mcast" }
 
     /// A group's name, 32 bytes.
     public struct Group: WireStructure, Hashable {
-        /// The name.
         public var key = InlineBytes<32>()
 
         public init() {}
@@ -19,13 +18,11 @@ public struct EVSMulticast: ServiceStructure, Hashable {
         }
     }
 
-    /// The header.
     public var header = ServiceHeader(of: .openais080)
     /// Number of groups.
     public var groupEntries: UInt64 = 0
     /// Length of the program's message in bytes.
     public var msgLength: UInt64 = 0
-    /// The groups.
     public var groups: [Group] = []
     /// The program's message.
     public var message = ByteRange()

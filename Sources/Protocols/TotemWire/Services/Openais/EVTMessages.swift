@@ -7,15 +7,15 @@ public enum EVTFunction: UInt16, Sendable, Hashable, CaseIterable {
     case recoveryEventData = 2
 }
 
-/// `evt.chancmd`: something is done to an event channel, or a step of the service's recovery
+/// `evt.chancmd`: an operation on an event channel, or a step of the service's recovery
 /// (docs/protocol/openais-services.md#evtchancmd).
 ///
-/// What follows the operation depends on it and is as large as the largest, 272 bytes; corosync 1 sends the operation alone.
+/// The operands are a union of 272 bytes; corosync 1 sends only the operation.
 public struct EVTChannelCommand: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "evt" }
     public static var messageName: StaticString { "chancmd" }
 
-    /// What is done (`chc_op` on the wire; docs/protocol/openais-services.md#evtchancmd).
+    /// The operation (`chc_op` on the wire; docs/protocol/openais-services.md#evtchancmd).
     public enum Operation: UInt32, Sendable, Hashable, CaseIterable {
         case openChannel = 0
         case closeChannel = 1
@@ -29,9 +29,7 @@ public struct EVTChannelCommand: ServiceStructure, Hashable {
 
     /// A channel and a number of it: the serial number of an open request, or the number of an unlinked channel.
     public struct NumberedChannel: WireStructure, Hashable {
-        /// The channel.
         public var name = MarshalledName()
-        /// The number.
         public var number: UInt64 = 0
 
         public init() {}
@@ -45,11 +43,10 @@ public struct EVTChannelCommand: ServiceStructure, Hashable {
 
     /// How often the sender has a channel open.
     public struct OpenCount: WireStructure, Hashable {
-        /// The channel.
         public var name = MarshalledName()
         /// How often it is open.
         public var count: UInt32 = 0
-        /// Bytes after `count`.
+        /// Padding after `count`.
         public var pad: UInt32 = 0
 
         public init() {}
@@ -64,9 +61,8 @@ public struct EVTChannelCommand: ServiceStructure, Hashable {
 
     /// The highest event id that was seen of a node.
     public struct LastID: WireStructure, Hashable {
-        /// The node.
         public var nodeID: UInt32 = 0
-        /// Bytes after `nodeID`.
+        /// Padding after `nodeID`.
         public var pad: UInt32 = 0
         /// The event id.
         public var lastID: UInt64 = 0
@@ -87,27 +83,26 @@ public struct EVTChannelCommand: ServiceStructure, Hashable {
         }
     }
 
-    /// The header.
     public var header = ServiceHeader(of: .openais080)
-    /// What is done; see `Operation`.
+    /// See `Operation`.
     public var operation: UInt32 = 0
-    /// Bytes after `operation`.
+    /// Padding after `operation`.
     public var pad: UInt32 = 0
     /// The channel that is opened, closed or unlinked.
     public var channel = NumberedChannel()
     /// The event whose retention ends.
     public var eventID: UInt64 = 0
-    /// An event id to go on from.
+    /// The event id from which to continue.
     public var lastID = LastID()
     /// A channel that is open.
     public var openCount = OpenCount()
-    /// Bytes behind what the operation has.
+    /// The unused bytes after the operands.
     public var unused = ByteRange()
 
     public init() {}
 
-    /// `operation` as a daemon of `generation` sends it; `unused` is what has to be appended.
-    /// The operations with a channel are not made here.
+    /// `operation` as a daemon of `generation` sends it. The caller must append `unused`. Operations on a channel are
+    /// not supported here.
     public init(_ operation: Operation, lastID: LastID = LastID(), of generation: TotemGeneration) {
         let room = generation == .openais080 ? Self.roomOfOpenais : 0
         header = ServiceHeader(.evt, function: EVTFunction.channelCommand.rawValue, size: Self.prefixCount + room, of: generation)
@@ -116,9 +111,9 @@ public struct EVTChannelCommand: ServiceStructure, Hashable {
         unused = ByteRange(start: 0, count: max(0, room - (operation == .setID ? 16 : 0)))
     }
 
-    /// Bytes in front of what belongs to the operation.
+    /// The size of the fields before the operands.
     static let prefixCount = 24
-    /// Bytes for what belongs to the operation, whatever the operation is, in openais 0.80 (docs/protocol/openais-services.md#evtchancmd).
+    /// The size of the operand union in openais 0.80 (docs/protocol/openais-services.md#evtchancmd).
     static let roomOfOpenais = 272
 
     @usableFromInline static let operations = FieldFormat.labelled { value in
@@ -150,7 +145,7 @@ public struct EVTChannelCommand: ServiceStructure, Hashable {
     }
 }
 
-/// `evt.eventdata`, and `evt.recovery-eventdata` where a retained event is told to those who missed it: an event that was published
+/// `evt.eventdata`: a published event. `evt.recovery-eventdata` resends a retained event to nodes that missed it
 /// (docs/protocol/openais-services.md#evteventdata).
 public struct EVTEventData: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "evt" }
@@ -160,21 +155,20 @@ public struct EVTEventData: ServiceStructure, Hashable {
     public var header = ServiceHeader(of: .openais080)
     /// Third word of the response header.
     public var error: UInt32 = 0
-    /// Bytes after `error`.
+    /// Padding after `error`.
     public var pad1: UInt32 = 0
     /// Node that published the event.
     public var nodeID: UInt32 = 0
-    /// Bytes after `nodeID`.
+    /// Padding after `nodeID`.
     public var pad2: UInt32 = 0
     /// When it was received.
     public var receiveTime: UInt64 = 0
     /// A handle of the sender.
     public var serverChannelHandle: UInt32 = 0
-    /// Bytes after `serverChannelHandle`.
+    /// Padding after `serverChannelHandle`.
     public var pad3: UInt32 = 0
     /// A handle of the sender's client.
     public var libraryChannelHandle: UInt64 = 0
-    /// The channel.
     public var channelName = MarshalledName()
     /// Not 0 for a channel that was unlinked.
     public var channelUnlinkID: UInt64 = 0
@@ -186,7 +180,7 @@ public struct EVTEventData: ServiceStructure, Hashable {
     public var subscriptionID: UInt64 = 0
     /// Node of the publisher.
     public var publisherNodeID: UInt32 = 0
-    /// Bytes after `publisherNodeID`.
+    /// Padding after `publisherNodeID`.
     public var pad4: UInt32 = 0
     /// Name of the publisher.
     public var publisherName = MarshalledName()
@@ -196,19 +190,19 @@ public struct EVTEventData: ServiceStructure, Hashable {
     public var publishTime: UInt64 = 0
     /// 0 is the highest.
     public var priority: UInt8 = 0
-    /// Bytes after `priority`.
+    /// Padding after `priority`.
     public var pad5 = InlineBytes<7>()
-    /// Where in the body the program's bytes are.
+    /// The offset of the user data in the body.
     public var userDataOffset: UInt32 = 0
-    /// Bytes after `userDataOffset`.
+    /// Padding after `userDataOffset`.
     public var pad6: UInt32 = 0
-    /// How many they are.
+    /// The size of the user data.
     public var userDataSize: UInt32 = 0
-    /// Bytes after `userDataSize`.
+    /// Padding after `userDataSize`.
     public var pad7: UInt32 = 0
     /// Number of patterns in the body.
     public var patternsNumber: UInt32 = 0
-    /// Bytes after `patternsNumber`.
+    /// Padding after `patternsNumber`.
     public var pad8: UInt32 = 0
     /// Patterns and the program's bytes.
     public var body = ByteRange()

@@ -1,9 +1,8 @@
 import WireFormat
 
-/// A function of a service whose messages are not taken apart behind the header: locks, message queues and the availability framework of
-/// openais, which lie in their C structures' own alignment.
+/// A function of a service that is decoded only up to the header: the locks, message queues and availability framework
+/// of openais, whose messages use the native alignment of their C structures.
 public struct OpaqueFunction: Sendable, Hashable {
-    /// The service.
     public let service: ClusterService
     /// Its number within the service.
     public let number: UInt16
@@ -23,9 +22,8 @@ public struct OpaqueServiceMessage: ServiceStructure, Hashable {
     public static var protocolName: StaticString { "service" }
     public static var messageName: StaticString { "opaque" }
 
-    /// The header.
     public var header = ServiceHeader(of: .openais080)
-    /// Everything behind it.
+    /// The bytes after the header.
     public var data = ByteRange()
 
     public init() {}
