@@ -2,10 +2,9 @@
 public struct ConfigurationPlace: Sendable, Hashable, CustomStringConvertible {
     /// The file as the operator named it.
     public var file: String
-    /// The line, from 1; nil where the whole file is meant.
+    /// The line number, from 1; nil for the whole file.
     public var line: Int?
 
-    /// Line `line` of `file`.
     public init(file: String, line: Int? = nil) {
         self.file = file
         self.line = line

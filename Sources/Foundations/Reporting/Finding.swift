@@ -1,14 +1,14 @@
-/// Something that a command has found, and what to do about it.
+/// A result of a check or an analysis, with its remedy.
 public struct Finding: Sendable, Hashable {
     /// How much a finding matters, worst first.
     public enum Severity: String, Sendable, Hashable, Comparable, CaseIterable, Encodable {
-        /// It harms the cluster, or would.
+        /// Harms the cluster, or would harm it.
         case critical
-        /// It needs attention, and the administrator can clear it.
+        /// Needs attention, and the administrator can clear it.
         case warning
-        /// It is worth knowing and needs no change. What could not be checked is a notice too.
+        /// Worth knowing, but needs no change. A check that could not run is also a notice.
         case notice
-        /// It was checked, and is as it should be.
+        /// The check passed.
         case passed
 
         public static func < (left: Severity, right: Severity) -> Bool {
@@ -16,20 +16,18 @@ public struct Finding: Sendable, Hashable {
         }
     }
 
-    /// How much it matters.
     public var severity: Severity
-    /// What it is about, in a word or two that programs can match, e.g. `token` or `node-lost`.
+    /// The topic, in a word or two that programs can match, such as `token` or `node-lost`.
     public var subject: String
-    /// Where it stands, if in a file.
+    /// The position in a file, if the finding has one.
     public var place: ConfigurationPlace?
-    /// What was found, in one sentence.
+    /// The finding in one sentence.
     public var summary: String
-    /// What to do; nil if there is nothing to do.
+    /// Nil if no action is needed.
     public var remedy: String?
     /// The evidence, one sentence each.
     public var details: [String]
 
-    /// A finding with all its values.
     public init(
         _ severity: Severity,
         about subject: String = "",
@@ -45,7 +43,7 @@ public struct Finding: Sendable, Hashable {
     /// Place, summary and remedy in one line, not yet escaped.
     package var sentence: String { "\(place.map { "\($0): " } ?? "")\(summary)\(remedy.map { "; \($0)" } ?? "")" }
 
-    /// The same finding about `subject`.
+    /// A copy with another subject.
     package func about(_ subject: String) -> Finding {
         Finding(severity, about: subject, at: place, summary, remedy: remedy, details: details)
     }

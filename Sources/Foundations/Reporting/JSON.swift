@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// JSON as every command and state file has it, with sorted keys. Only the decoder has a writer of its own, for speed.
+/// The JSON of all commands and state files, with sorted keys. Only the packet decoder has its own writer, for speed.
 package enum JSON {
     /// `value` on one line, with a final newline.
     package static func line(_ value: some Encodable) throws -> String { try text(value, encoder()) + "\n" }
@@ -19,7 +19,6 @@ package enum JSON {
         return isPlain ? "\"\(string)\"" : (try? text(string, encoder())) ?? "null"
     }
 
-    /// The value that `bytes` hold.
     package static func read<Value: Decodable>(_ type: Value.Type, from bytes: some Sequence<UInt8>) throws -> Value {
         try JSONDecoder().decode(type, from: Data(bytes))
     }

@@ -1,6 +1,6 @@
 extension String {
-    /// The same for a terminal, which must not obey what a file says: with a control character in it, each of those stands as `\xNN`, byte by
-    /// byte, and each backslash twice.
+    /// The string escaped for a terminal, so that input cannot inject escape sequences. If it contains a control
+    /// character, each byte of such a character becomes `\xNN` and each backslash is doubled.
     package var visible: String {
         guard unicodeScalars.contains(where: Self.isControl) else { return self }
         var result = ""
@@ -16,8 +16,8 @@ extension String {
         return result
     }
 
-    /// Whether a terminal does something else than to show it or to go to the right. Among the format characters are those that turn the
-    /// direction of text.
+    /// Whether a terminal would do more than print `scalar` or advance the cursor. Format characters count because some
+    /// of them reverse the text direction.
     private static func isControl(_ scalar: Unicode.Scalar) -> Bool {
         scalar != "\t" && [.control, .format, .lineSeparator, .paragraphSeparator].contains(scalar.properties.generalCategory)
     }

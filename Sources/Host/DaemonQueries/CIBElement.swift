@@ -35,7 +35,7 @@ package struct CIBElement: Equatable {
         return nil
     }
 
-    /// The value of the pair called `name` in one of its sets of the kind `set`.
+    /// The value of the nvpair `name` in a child element named `set`.
     package func value(of name: String, in set: String) -> String? {
         children.lazy.filter { $0.name == set }.flatMap(\.children).first { $0.name == "nvpair" && $0["name"] == name }?["value"]
     }

@@ -1,6 +1,6 @@
 import UpgradeModel
 
-/// The output of a tool cannot be understood.
+/// A tool's output cannot be parsed.
 public struct UnreadableOutput: Error, CustomStringConvertible {
     public let description: String
 
@@ -21,7 +21,7 @@ extension CorosyncState {
         cluster = keys.values["totem.cluster_name"]
         quorumOptions = keys.below("quorum.")
         token = keys.values["runtime.config.totem.token"].flatMap { UInt32($0) }
-        // Up to corosync 3.1.7 it subtracts a time of 32 bits from one of 64.
+        // Up to version 3.1.7, corosync subtracts a 32-bit time from a 64-bit one.
         tokenWait = keys.values["stats.srp.time_since_token_last_received"].flatMap { UInt64($0) }.map { UInt32(truncatingIfNeeded: $0) }
         isGathering = ["stats.srp.", "runtime.totem.pg.mrp.srp."].contains { keys.values[$0 + "continuous_gather"] ?? "0" != "0" }
         let known = keys.groups(below: "runtime.members.").merging(keys.groups(below: "runtime.totem.pg.mrp.srp.members.")) { new, _ in new
@@ -55,7 +55,7 @@ extension CorosyncState {
                 guard words.count > 1, let id = UInt32(words[0]), let votes = UInt32(words[1]) else {
                     throw UnreadableOutput(of: "corosync-quorumtool")
                 }
-                // The device has a row of its own, with id 0. Its column is missing if it runs nowhere.
+                // The quorum device has its own row, with id 0. Its column is missing if it runs on no node.
                 let flags = words.dropFirst(2).first?.split(separator: ",") ?? []
                 let device: Device = flags.starts(with: ["A", "V"]) ? .voting : flags.count == 3 ? .notVoting : .notRunning
                 if id > 0 { members.append(Member(id: id, votes: votes, device: quorumOptions["device.model"] ?? "" == "" ? nil : device)) }
@@ -147,7 +147,7 @@ public struct PacemakerGroups: Sendable {
         }
     }
 
-    /// The nodes on which any of its daemons runs.
+    /// The nodes on which any Pacemaker daemon runs.
     public var nodes: Set<UInt32> { Set(members.values.joined()) }
 
     /// The nodes on which both the CIB manager and the controller run.

@@ -6,9 +6,9 @@ import LinuxRuntime
 import Synchronization
 import UpgradeModel
 
-/// Asks the daemons of this node through their own tools. It changes nothing, and never runs inside a relay's loop.
+/// Queries this node's daemons through their own tools. It is read-only, and never runs in a relay's event loop.
 package struct DaemonQuery: Sendable {
-    /// Runs a tool. With `true`, its errors are part of the output.
+    /// Runs a tool. The Boolean includes its standard error in the output.
     package typealias Tools = @Sendable (String, [String], Bool) throws(ClusterTool.Failure) -> ClusterTool.Answer
 
     private static let watchdogQuery = ["--query", "--quiet", "--name", "have-watchdog", "--default", "false"]
@@ -32,7 +32,7 @@ package struct DaemonQuery: Sendable {
         self.tools = tools
     }
 
-    /// Asks all of them at once, so that one that hangs does not hide the others.
+    /// Queries all daemons concurrently, so that one that hangs does not hide the others.
     package func observe() -> ClusterObservation {
         let sbd = findSBD()
         let (pacemaker, dlm) = (Later { self.pacemaker(hasSBD: sbd != nil) }, Later { self.dlm() })
@@ -59,14 +59,14 @@ package struct DaemonQuery: Sendable {
                 let isStopped = cmap.output.split(whereSeparator: \.isWhitespace).last == "CS_ERR_LIBRARY"
                 return isStopped ? .absent : .unknown("corosync-cmapctl: \(cmap.output.prefix(200).prefix { $0 != "\n" })")
             }
-            // corosync 2 has no map of statistics.
+            // corosync 2 has no stats map.
             let first = CmapKeys(cmap.output).below("runtime.totem.pg.").isEmpty ? try statistics() : ""
             var isRetransmitting = false
             if CmapKeys(first).count("mcast_retx") > 0 {
                 usleep(150_000)
                 isRetransmitting = CorosyncState.keepsRetransmitting(from: CmapKeys(first), to: CmapKeys(try statistics()))
             }
-            // Its exit status tells of quorum, not of success.
+            // The exit status of corosync-quorumtool reports quorum, not success.
             var state = try CorosyncState(
                 cmap: cmap.output + first,
                 quorumtool: try tools("corosync-quorumtool", ["-s", "-i"], false).output,
@@ -79,7 +79,7 @@ package struct DaemonQuery: Sendable {
         }
     }
 
-    /// Asks the resolver through a tool, which ends at the deadline.
+    /// Resolves through getent, which can be killed at the deadline.
     private func addresses(of name: String) -> [String] {
         let lines = (try? output(of: "getent", ["--", "ahosts", name]))?.split(separator: "\n") ?? []
         return lines.map { String($0.prefix { !$0.isWhitespace }) }
@@ -146,7 +146,7 @@ package struct DaemonQuery: Sendable {
     }
 }
 
-/// A value that another thread computes, or this one if no thread can be started.
+/// A value computed on another thread, or on this one if no thread can be started.
 private final class Later<Value: Sendable>: Sendable {
     private let result = Mutex<Value?>(nil)
     private let isDone = DispatchSemaphore(value: 0)
@@ -164,7 +164,7 @@ private final class Later<Value: Sendable>: Sendable {
         }
     }
 
-    /// Waits for it. Read it only once.
+    /// Blocks until the value is ready. Read it only once.
     var value: Value {
         isDone.wait()
         return result.withLock { $0 } ?? compute()

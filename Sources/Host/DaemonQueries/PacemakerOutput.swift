@@ -14,9 +14,9 @@ private final class CrmMonReader: XMLElementHandler {
     var state = PacemakerState()
     var hasSummary = false
     private var path: [String] = []
-    /// The resource that is open.
+    /// The resource element being parsed.
     private var resource: (id: String, isManaged: Bool, isPromoted: Bool)?
-    /// The clone that is open, with the nodes of its instances.
+    /// The clone element being parsed, with the nodes of its instances.
     private var clone: (id: String, active: Set<String>, promoted: Set<String>)?
     /// The latest finished fencing of each node.
     private var fencing: [String: (time: String, hasFailed: Bool)] = [:]

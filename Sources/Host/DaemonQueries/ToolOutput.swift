@@ -1,6 +1,6 @@
 import UpgradeModel
 
-/// What `ringbridge upgrade` needs from the tools' output, beyond the state of the cluster.
+/// Parses the tool output that `ringbridge upgrade` needs beyond the cluster state.
 public enum ToolOutput {
     /// Where each resource is active, from the XML of crm_mon.
     public static func instances(crmMon text: String) throws(UnreadableOutput) -> [ResourceInstance] {

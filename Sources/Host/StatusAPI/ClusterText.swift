@@ -1,7 +1,7 @@
 import Reporting
 import UpgradeModel
 
-/// The status of a relay, or of a node without one, as lines for people.
+/// The status of a relay, or of a node without one, as text.
 package enum ClusterText {
     package static func render(_ status: RelayStatus, width: Int = .max) -> String {
         let refused = status.packets.refused.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }

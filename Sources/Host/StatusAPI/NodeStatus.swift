@@ -1,6 +1,7 @@
 import UpgradeModel
 
-/// What `ringbridge status --cluster` reports on a node without a relay. Its keys mean what those of `RelayStatus` do.
+/// The report of `ringbridge status --cluster` on a node without a relay. Its keys have the same meaning as in
+/// `RelayStatus`.
 public struct NodeStatus: Codable, Sendable, Equatable {
     /// Always `node`.
     public var program = "node"
@@ -16,7 +17,7 @@ public struct NodeStatus: Codable, Sendable, Equatable {
     public var nextStep: String
     public var guardAction: GuardAction?
 
-    /// `hasDeadRelay` tells that a relay has left its socket behind, and does not answer.
+    /// `hasDeadRelay` means that a relay has left its socket behind and does not answer.
     package init(_ observation: ClusterObservation, at time: Double, hasDeadRelay: Bool = false, guardAction: GuardAction? = nil) {
         let corosync = observation.corosync.value
         let dead = Problem(

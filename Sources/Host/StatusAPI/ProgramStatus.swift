@@ -2,14 +2,14 @@ import LinuxRuntime
 import Reporting
 import UpgradeModel
 
-/// What `ringbridge status` and the monitor report.
+/// The status that `ringbridge status` and the monitor report.
 public enum ProgramStatus: Sendable {
     case bridge(StatusDocument)
     case relay(RelayStatus)
     case node(NodeStatus)
     case gateway(GatewayStatus)
 
-    /// The status as lines for people. Its tables fit into `width` columns if they can.
+    /// The status as text. Its tables fit into `width` columns if possible.
     public func text(width: Int = .max) -> String {
         switch self {
         case .bridge(let status): StatusText.render(status, width: width)
@@ -31,13 +31,13 @@ public enum ProgramStatus: Sendable {
         }
     }
 
-    /// What all kinds have.
+    /// The fields common to all programs.
     package struct Summary {
         package var program: String
         package var cluster: String
         package var problems: [String]
         package var nextStep: String
-        /// From the oldest to the newest.
+        /// Oldest first.
         package var events: [StatusEvent] = []
         /// The bridge or relay that answered, and when it started, in seconds since 1970.
         package var process: (id: Int32, started: Double)?
@@ -76,10 +76,10 @@ public enum ProgramStatus: Sendable {
         }
     }
 
-    /// What needs attention; empty when the next step is safe.
+    /// Empty if the next step is safe.
     public var problems: [String] { summary.problems }
 
-    /// How old it is at present, in seconds; and whether the program still works, as far as that tells.
+    /// The current age in seconds, and whether it is low enough to show that the program is still working.
     package var age: (seconds: Double, isFresh: Bool) {
         let (now, clock) = (WallClock.now(), MonotonicClock.now())
         let (age, limit) =

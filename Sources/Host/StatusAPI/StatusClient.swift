@@ -5,19 +5,19 @@ import Glibc
 import LinuxRuntime
 import UpgradeModel
 
-/// Asks a bridge or a relay for its status, and beside a relay the daemons too.
+/// Queries the status of a bridge or a relay. With a relay it also queries the daemons.
 public struct StatusClient: Sendable {
-    /// Nobody answers, or not with a status.
+    /// There is no answer, or the answer is not a status.
     public struct Failure: Error, CustomStringConvertible {
         public var description: String
     }
 
     /// The Unix socket of the bridge or relay.
     public let path: String
-    /// Whether the daemons alone are enough when nobody answers there.
+    /// Whether to fall back to the daemons alone if the socket does not answer.
     private let needsNoRelay: Bool
 
-    /// For how long the relay and the daemons together are waited for. `ringbridge status` answers within 3 s.
+    /// The total timeout for the relay and the daemons, so that `ringbridge status` answers within 3 s.
     package static let timeout = Interval.milliseconds(2200)
 
     /// Without `path`, it asks the only bridge or relay that has a socket in /run/ringbridge.
@@ -26,13 +26,13 @@ public struct StatusClient: Sendable {
         self.path = try path ?? (needsNoRelay ? RelayPaths.statusSocket : Self.onlySocket())
     }
 
-    /// The status now.
+    /// The current status.
     public func ask() throws -> ProgramStatus {
         let deadline = MonotonicClock.now() + Self.timeout
         return try ask { DaemonQuery(until: deadline, replicas: geteuid() == 0 ? .applications : .cib).observe() }
     }
 
-    /// The status with what `observe` returns, which is not called for a bridge.
+    /// The status combined with the result of `observe`, which is not called for a bridge.
     package func ask(observe: () -> ClusterObservation) throws -> ProgramStatus {
         var cause = "it sent no status"
         do throws(SystemCallError) {
@@ -67,7 +67,7 @@ public struct StatusClient: Sendable {
         return document
     }
 
-    /// The one status socket in `folder`.
+    /// The only status socket in `directory`.
     static func onlySocket(in folder: String = "/run/ringbridge") throws -> String {
         let sockets = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).filter { $0.hasSuffix(".sock") }.sorted()
         if sockets.count == 1 { return "\(folder)/\(sockets[0])" }

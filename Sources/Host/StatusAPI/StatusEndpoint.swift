@@ -4,22 +4,21 @@ import Glibc
 import LinuxRuntime
 import Synchronization
 
-/// Answers `ringbridge status` on a Unix socket, from a thread of its own that sees snapshots only.
+/// Answers `ringbridge status` on a Unix socket, from a separate thread that sees only snapshots.
 ///
-/// The protocol is one JSON object per connection: whoever may connect (mode 0600) is told, and nothing is read from it. A privileged
-/// daemon needs no web server for that.
+/// Each client that may connect (mode 0600) gets one JSON object, and nothing is read from it. This keeps a web server
+/// out of a privileged daemon.
 public final class StatusEndpoint: Sendable {
-    /// What does not change while the process lives.
+    /// The identity of the process.
     public struct Process: Sendable {
         public var id: Int32
         /// Nanoseconds since 1970.
         public var started: Int64
     }
 
-    /// Makes the bytes of an answer; called from the thread that answers.
+    /// Encodes an answer. It is called on the endpoint's thread.
     public typealias Answer = @Sendable () -> [UInt8]?
 
-    /// The process that answers.
     public let process: Process
     private let path: String
     private let snapshot: SnapshotBox
@@ -28,10 +27,11 @@ public final class StatusEndpoint: Sendable {
         let latest = Mutex<Answer?>(nil)
     }
 
-    /// Listens at `path`. A socket that an earlier process left behind is replaced; one that answers is an error, whose message calls the
-    /// other program `program`.
+    /// Listens at `path`. A stale socket is replaced. A live one is an error, whose message names its owner as
+    /// `program`.
     public init(path: String, of program: String) throws(SystemCallError) {
-        // First: once all properties are set, an error runs `deinit`, which would remove the other program's socket.
+        // Open the socket first: once all properties are set, an error runs `deinit`, which would remove the other
+        // program's socket.
         let listener = try UnixListener.open(path, of: program)
         self.path = path
         process = Process(id: getpid(), started: WallClock.now())
@@ -44,12 +44,12 @@ public final class StatusEndpoint: Sendable {
         unlink(path)
     }
 
-    /// From now on `answer` makes the answers.
+    /// Replaces the source of answers.
     public func publish(_ answer: @escaping Answer) {
         snapshot.latest.withLock { $0 = answer }
     }
 
-    /// What the endpoint at `path` answers; empty when nothing came within `timeout`.
+    /// The answer of the endpoint at `path`; empty if nothing arrives within `timeout`.
     public static func ask(_ path: String, timeout: Interval = .seconds(5)) throws(SystemCallError) -> [UInt8] {
         let number = try SystemCallError.check(linuxnet_unix_connect(path), "connect to \(path)")
         defer { close(number) }
@@ -72,12 +72,12 @@ public final class StatusEndpoint: Sendable {
             self.snapshot = snapshot
         }
 
-        /// Serves one client after the other, for as long as the process lives.
+        /// Serves clients one at a time, for the lifetime of the process.
         func serve() {
             while true {
                 let client = accept(listener.number, nil, nil)
                 guard client >= 0 else {
-                    // Out of descriptors, perhaps: it passes.
+                    // The error is probably transient, such as a lack of descriptors.
                     usleep(100_000)
                     continue
                 }

@@ -1,24 +1,24 @@
 import ClusterServices
 
-/// Something that happened to a cluster, as a bridge or relay saw it.
+/// A cluster event, as seen by a bridge or relay.
 public struct StatusEvent: Codable, Sendable, Equatable {
-    /// What it is about. A later version may have further kinds.
+    /// A later version may add kinds.
     public enum Kind: String, Sendable, CaseIterable {
-        /// A node has come, on `side`.
+        /// A node has joined `side`.
         case up
-        /// A node is gone from `side`.
+        /// A node has left `side`.
         case down
-        /// A node's proxy on `side` has come, gone, or is about to.
+        /// A node's proxy on `side` has changed its phase.
         case proxy
-        /// The quorum of a side.
+        /// The quorum of a side has changed.
         case quorum
-        /// A ring has formed, or is being formed anew.
+        /// A ring has formed, or is re-forming.
         case ring
-        /// How far the upgrade is.
+        /// The upgrade has progressed.
         case progress
         /// Something was refused.
         case refused
-        /// What an operator has to look at.
+        /// An event that needs the operator's attention.
         case alarm
         /// The connection between two gateways has come up or gone down.
         case link
@@ -26,34 +26,34 @@ public struct StatusEvent: Codable, Sendable, Equatable {
         case gap
     }
 
-    /// Counts up from 1 since the process began.
+    /// Counts from 1 since the process started.
     public var number: UInt64
     /// Seconds since 1970.
     public var time: Double
     /// A `Kind`, by its name.
     public var kind: String
-    /// The side on which it happened, if on one of two.
+    /// The affected side, if any.
     public var side: String?
-    /// The node that it happened to, if to one.
+    /// The affected node, if any.
     public var node: UInt32?
-    /// The same for people.
+    /// The event in words.
     public var text: String
-    /// Of a bridge: how it changed who is in the cluster.
+    /// For a bridge, the resulting change of the cluster's membership.
     public var clm: ClusterView.Notification?
 }
 
-/// The last events of a process.
+/// The recent events of a process.
 package struct StatusEvents: Sendable {
-    /// From the oldest to the newest.
+    /// Oldest first.
     package private(set) var list: [StatusEvent] = []
     private var count: UInt64 = 0
 
-    /// As many as somebody reads who comes back after a while; the log has them all.
+    /// Enough for an operator who returns after a while. The log has all events.
     package static let limit = 100
 
     package init() {}
 
-    /// Adds what happens at `time`, in nanoseconds since 1970.
+    /// `time` is in nanoseconds since 1970.
     package mutating func add(
         _ kind: StatusEvent.Kind,
         side: String? = nil,

@@ -1,15 +1,14 @@
 import EngineKit
 
-/// How often something took how long, as a status tells it.
+/// A histogram of durations in a status document.
 public struct StatusHistogram: Codable, Sendable, Equatable {
-    /// Up to how many seconds each step counts, ascending; one step more has no end.
+    /// The upper bounds of the buckets in seconds, ascending. One more bucket is unbounded.
     public var limits: [Double]
-    /// How many were counted in each step.
+    /// The count in each bucket.
     public var counts: [UInt64]
-    /// All of them together, in seconds.
+    /// The sum of all durations, in seconds.
     public var sum: Double
 
-    /// What `histogram` has counted.
     package init(_ histogram: DurationHistogram) {
         limits = DurationHistogram.limits.map { Double($0.nanoseconds) / 1e9 }
         counts = histogram.counts

@@ -8,12 +8,12 @@ import Preflight
 import Reporting
 import WireFormat
 
-/// What a bridge would meet on this host and its networks, before it starts. Says nothing to any program.
+/// Checks this host and its networks before a bridge starts. It sends nothing to any cluster program.
 public struct BridgeSurvey {
     private let settings: BridgeSettings
     private let interfaces: PerSide<NetworkInterface>
 
-    /// Listens and asks; takes two periods of HELLO, and some seconds.
+    /// Listens and probes, which takes two HELLO periods and a few seconds.
     public static func run(_ settings: BridgeSettings) -> [Finding] {
         do {
             let survey = BridgeSurvey(settings: settings, interfaces: try settings.interfaces())
@@ -23,7 +23,7 @@ public struct BridgeSurvey {
         }
     }
 
-    /// Whether the legacy members are who the files say.
+    /// Checks that the legacy members match the configuration files.
     private func members() throws -> [Finding] {
         let subject = "members"
         var sightings = Sightings(settings)
@@ -53,7 +53,7 @@ public struct BridgeSurvey {
             ? [.ok("all \(settings.nodes.count) run legacy cman with the configured ids, quorate", about: subject)] : results
     }
 
-    /// Whether proxies can have the addresses of the ring.
+    /// Checks that the ring addresses are free for the proxies.
     private func freeAddresses() throws -> [Finding] {
         let subject = "totem addresses"
         var networks = [(settings.nodes.map(\.totemAddress), interfaces.totem)]
@@ -78,7 +78,7 @@ public struct BridgeSurvey {
         return results.isEmpty ? [.ok("no host was found to use them", about: subject)] : results
     }
 
-    /// What the nodes' hosts answer at their legacy addresses.
+    /// Probes the nodes' hosts at their legacy addresses.
     private func hosts() throws -> [Finding] {
         let addresses = settings.nodes.map(\.legacyAddress)
         var findings = NetworkFindings(
@@ -86,7 +86,7 @@ public struct BridgeSurvey {
             others: settings.nodes.map { .init(id: $0.id, name: $0.name, addresses: [$0.legacyAddress], links: [], votes: $0.totemVotes) }
         )
         findings.holders = try AddressSurvey.holders(of: addresses, on: interfaces.legacy)
-        // Where both sides have one port, cman listens there.
+        // If both sides use the same port, cman is listening on it.
         if settings.corosyncConf.port != settings.clusterConf.port, let any = IPAddress(addresses.first?.family == .ipv6 ? "::" : "0.0.0.0")
         {
             findings.ports = try PortSurvey.ask(addresses.map { Endpoint($0, settings.corosyncConf.port) }, from: any)

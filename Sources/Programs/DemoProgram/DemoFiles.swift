@@ -3,33 +3,32 @@ import ClusterTransport
 import FoundationEssentials
 import WireFormat
 
-/// The folder of a demonstration: configurations as an operator would write them, logs, events and captures.
+/// The directory of a demonstration: configuration files as an operator would write them, logs, events and captures.
 struct DemoFiles {
-    /// Its path.
     let path: String
     /// The ring to which the bridge joins the legacy cluster.
     let ring: DemoRing
     private let site: LoopbackSite
 
-    /// Names of all nodes; their ids are their places from 1.
+    /// The names of all nodes. A node's id is its position, counted from 1.
     static let names = ["node1", "node2", "node3", "node4", "node5", "node6"]
     static let cluster = "demo"
 
     /// Timers of the legacy side: a tenth to a twentieth of the protocol's, so that a minute is enough.
     static let legacyTimers =
         "{ joinWait: 700, newCluster: 700, join: 5 s, joinConf: 2 s, hello: 500, deadNode: 4 s, transition: 5 s, duplicateJoin: 1 s, generationGrace: 1 s }"
-    /// The token timeout of the ring in milliseconds. Also of that of 2005, whose own 200 ms a busy host does not keep, and whose cman never
-    /// takes a node back that it has lost.
+    /// The ring's token timeout in milliseconds. It also applies to the 2005 ring: a busy host cannot meet its default
+    /// of 200 ms, and its cman never readmits a lost node.
     static let token = 1000
 
-    /// The folder cannot be used.
+    /// The directory cannot be used.
     struct Unusable: Error, CustomStringConvertible {
         var path: String
         var reason: String
         var description: String { "\(path) \(reason); name a new directory" }
     }
 
-    /// Makes the folder at `path`, or one of its own below the system's folder for temporary files.
+    /// Creates the directory `path` or, without one, a new temporary directory.
     init(path: String?, site: LoopbackSite, ring: DemoRing) throws {
         self.site = site
         self.ring = ring
@@ -42,7 +41,7 @@ struct DemoFiles {
         }
         do {
             try FileManager.default.createDirectory(atPath: self.path, withIntermediateDirectories: true)
-            // Files of an earlier demonstration have a state that would be taken up.
+            // The state files of an earlier demonstration would be reused.
             guard try FileManager.default.contentsOfDirectory(atPath: self.path).isEmpty else {
                 throw Unusable(path: self.path, reason: "is not empty")
             }
@@ -54,7 +53,7 @@ struct DemoFiles {
                 try write("corosync.conf", corosyncConf(nodes: Self.names.count, port: site.totemPort, isPlain))
             }
             try write("relay-old.conf", corosyncConf(nodes: 3, port: site.totemPort, ["crypto_cipher: none", "crypto_hash: none"]))
-            // The relay takes the port above it.
+            // The relay uses the next higher port.
             try write("relay-new.conf", corosyncConf(nodes: 3, port: site.legacyPort))
             try write("bridge.yaml", bridge)
             for id in 1...3 { try write(Self.name("yaml", of: id, .legacy), legacyNode(id)) }
@@ -64,7 +63,8 @@ struct DemoFiles {
         }
     }
 
-    /// The name of the file with `suffix` of node `id` while it is a member of `side`. Scripts know these names: `corosync` in them stays.
+    /// The name of the file with `suffix` for node `id` as a member of `side`. Scripts depend on these names, so the
+    /// Totem side stays `corosync`.
     static func name(_ suffix: String, of id: Int, _ side: DemoNode.Side) -> String {
         let name =
             switch side {
@@ -76,7 +76,7 @@ struct DemoFiles {
         return "node\(id)-\(name).\(suffix)"
     }
 
-    /// What `ringbridge node` is told of node `id` of `side`.
+    /// The arguments of `ringbridge node` for node `id` of `side`.
     func arguments(of id: Int, _ side: DemoNode.Side) -> [String] {
         switch side {
         case .legacy, .totem: ["--config", path(Self.name("yaml", of: id, side))]
@@ -97,7 +97,7 @@ struct DemoFiles {
 
     func totemAddress(_ id: Int) -> IPAddress { site.address(100 + id) }
 
-    /// What the members of a ring with cman read; plain packets, so that the recording shows them.
+    /// The cluster.conf of a ring with cman. Packets are not encrypted, so that the capture shows them.
     private var ringClusterConf: String {
         let nodes = Self.names.enumerated().map { "    <clusternode name=\"\($0.element)\" nodeid=\"\($0.offset + 1)\"/>" }
         return """

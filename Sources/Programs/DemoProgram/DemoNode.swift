@@ -3,7 +3,7 @@ import NodeProgram
 
 /// A `ringbridge node` process of the demonstration.
 final class DemoNode {
-    /// What it is, or on which side of the bridge it is a native member.
+    /// The node's corosync version, or the side of the bridge on which it is a native member.
     enum Side: String {
         case legacy
         case totem
@@ -18,7 +18,7 @@ final class DemoNode {
         var text: String
     }
 
-    /// What it says of its cluster.
+    /// The node's view of its cluster.
     struct View: Equatable {
         var members: [Int]
         var isQuorate: Bool
@@ -35,13 +35,13 @@ final class DemoNode {
     private var members: [Int] = []
     private var answers = 0
 
-    /// What it received so far, in order.
+    /// The messages received so far, in order.
     private(set) var messages: [Message] = []
-    /// Its own messages of which it heard that they are delivered (legacy) or given to the ring.
+    /// The number of its own messages that were confirmed as delivered (legacy) or passed to the ring.
     private(set) var confirmed = 0
-    /// How many nodes of its ring listen to what it listens to.
+    /// The number of ring members in its CPG group.
     private(set) var listenerCount = 0
-    /// Set when it said that it has left.
+    /// Whether the node has reported that it left.
     private(set) var hasLeft = false
 
     init(_ id: Int, _ side: Side, executable: String, files: DemoFiles) throws {
@@ -58,15 +58,15 @@ final class DemoNode {
     /// `node3 (legacy)`.
     var title: String { "node\(id) (\(side.rawValue))" }
 
-    /// What it exited with; nil while it runs.
+    /// Nil while the process runs.
     var exitStatus: Int32? { client.process.exitStatus() }
 
     func send(_ command: String) { client.send(command) }
 
-    /// Stops it without a word.
+    /// Sends SIGKILL.
     func kill() { client.process.send(signal: 9) }
 
-    /// Takes what it has said since the last call.
+    /// Processes the node's output since the last call.
     func poll() {
         client.poll()
         for line in client.lines[seen...] { take(line) }
@@ -84,21 +84,21 @@ final class DemoNode {
         )
     }
 
-    /// Asks for members and quorum anew.
+    /// Requests the members and the quorum again.
     func ask() {
         answers = 0
         send("quorum")
         send("members")
     }
 
-    /// Writes everything that it said into the folder.
+    /// Saves the node's output in the demonstration's directory.
     func saveEvents() throws {
         try files.write(DemoFiles.name("events", of: id, side), client.lines.joined(separator: "\n") + "\n")
     }
 
     private func take(_ line: String) {
         var fields: [String: String] = [:]
-        // The demonstration's own texts have no blanks.
+        // The demonstration's own texts contain no spaces.
         for word in line.split(separator: " ").dropFirst() {
             guard let separator = word.firstIndex(of: "=") else { continue }
             fields[String(word[..<separator])] = String(word[word.index(after: separator)...])

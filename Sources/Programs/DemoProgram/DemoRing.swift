@@ -1,4 +1,4 @@
-/// The rings to which the bridge joins a legacy cluster in a demonstration, as `--dialect` calls them.
+/// The rings to which the demonstration can bridge a legacy cluster, by their `--dialect` names.
 public enum DemoRing: String, CaseIterable, Sendable {
     case corosync3 = "corosync-3"
     case corosync2 = "corosync-2"

@@ -1,4 +1,5 @@
-/// What was sent in a demonstration, and whether the right nodes got it: in order, nothing lost, nothing twice.
+/// Records the messages of a demonstration, and checks that the right nodes got them in order, without loss or
+/// duplicates.
 struct DemoTraffic {
     /// Broadcasts of each sender, in order.
     private(set) var broadcasts: [Int: [String]] = [:]
@@ -17,17 +18,17 @@ struct DemoTraffic {
         unicasts.append(DemoNode.Message(source: sender.id, target: target, text: text))
     }
 
-    /// The port that everything goes to.
+    /// The port of all messages.
     static let port = 11
 
-    /// Whether `node` has as many messages as were sent to it; `fault` tells whether they are the right ones.
+    /// Whether `node` has as many messages as were sent to it. `fault` checks that they are the right ones.
     func hasReached(_ node: DemoNode) -> Bool {
         let sent = broadcasts.reduce(0) { $0 + ($1.key == node.id ? 0 : $1.value.count) } + unicasts.count { $0.target == node.id }
         return node.messages.count { $0.source != node.id } >= sent
     }
 
-    /// What is wrong with what `node` received; nil when it got everything from each sender's message number `first` on (by sender),
-    /// in order, once.
+    /// Describes an error in the messages that `node` received. Nil if it got each sender's messages from index
+    /// `first[sender]` on, in order and exactly once.
     func fault(of node: DemoNode, from first: [Int: Int] = [:]) -> String? {
         for (sender, sent) in broadcasts.sorted(by: { $0.key < $1.key }) where sender != node.id {
             let received = node.messages.filter { $0.source == sender && $0.target == 0 }.map(\.text)

@@ -10,7 +10,7 @@ import StatusAPI
 /// Two upgrades of one node while messages flow, as processes on the loopback interface: from corosync 2 to corosync 3 through a relay, and from
 /// a legacy cluster to a Totem ring across the bridge. Everything that is claimed is checked.
 public final class Demonstration {
-    /// Something that was to hold did not.
+    /// A check has failed.
     struct Failure: Error, CustomStringConvertible {
         var description: String
     }
@@ -26,11 +26,12 @@ public final class Demonstration {
     private var step = 0
     private let showsRelay: Bool
 
-    /// Longest wait for anything, in seconds.
+    /// The timeout of every wait, in seconds.
     private static let patience: Int64 = 20
 
-    /// Prepares a demonstration in the folder `path`, or in a new one. `executable` is the command itself. With a `ring` it shows the bridge to
-    /// that one only, otherwise the relay and the bridge to corosync 3.
+    /// Prepares a demonstration in the directory `path`, or in a new one. `executable` is the ringbridge command
+    /// itself. With a `ring` it shows only the bridge to that ring; otherwise it shows the relay and the bridge to
+    /// corosync 3.
     public init(path: String?, executable: String, ring: DemoRing? = nil) throws {
         self.executable = executable
         site = try LoopbackSite()
@@ -38,7 +39,7 @@ public final class Demonstration {
         showsRelay = ring == nil
     }
 
-    /// Runs it; true when everything held.
+    /// Returns whether all checks passed.
     public func run() -> Bool {
         do {
             try play()
@@ -103,7 +104,7 @@ public final class Demonstration {
         for id in 4...6 {
             let node = try DemoNode(id, .totem, executable: executable, files: files)
             nodes.append(node)
-            // The first cman takes in one node at a time.
+            // The first cman on Totem admits one node at a time.
             guard files.ring == .totem2005 else { continue }
             try wait("node\(id) is a member") {
                 if node.view?.votes == id - 3 { return true }
@@ -159,7 +160,8 @@ public final class Demonstration {
         )
     }
 
-    /// Stops node 3 and starts it anew on `side`, while the others keep sending. They see `meanwhile`, and then all see `afterwards`.
+    /// Stops node 3 and restarts it on `side`, while the other nodes keep sending. Their view must be `meanwhile`
+    /// during its absence, and every node's view must be `afterwards` at the end.
     func upgradeNode3(
         to side: DemoNode.Side,
         meanwhile: DemoNode.View,
@@ -174,7 +176,7 @@ public final class Demonstration {
         traffic.broadcast(10, from: old, label: "b")
         for node in others { traffic.broadcast(10, from: node, label: "b") }
         try wait("node3's last messages are acknowledged") { old.confirmed >= 30 }
-        // What node3 has been told is delivered must reach everyone, although it leaves at once.
+        // Messages that were confirmed to node3 must reach every node, even though it leaves immediately.
         try wait("node3 has everything that was sent so far") { traffic.hasReached(old) }
         try check(traffic.fault(of: old))
         old.send("quit")
@@ -204,7 +206,7 @@ public final class Demonstration {
                 sender == new.id || sent.last.map { last in new.messages.contains { $0.text == last } } ?? true
             }
         }
-        // It hears what was sent after it had joined; where that is in phase d depends on the moment.
+        // node3 receives the messages sent after it joined, and timing decides where in phase d that is.
         let joined = try firstHeard(by: new, since: counts)
         try check(traffic.fault(of: new, from: joined))
         for node in others { try check(traffic.fault(of: node)) }
@@ -389,11 +391,11 @@ public final class Demonstration {
         )
     }
 
-    /// Ends what still runs, by process id; the files stay.
+    /// Kills the remaining processes by process id, and keeps the files.
     private func cleanUp() {
         for node in nodes {
             node.poll()
-            // Writing fails only where the folder has gone too.
+            // Writing fails only if the directory is gone too.
             try? node.saveEvents()
             node.kill()
         }

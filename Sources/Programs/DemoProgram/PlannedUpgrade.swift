@@ -16,7 +16,7 @@ extension Demonstration {
             var options = Driver.Options()
             options.passesPointOfNoReturn = command.hasSuffix("--past-point-of-no-return")
             var outcome = try body(Driver(plan, progress: UpgradeProgress(cluster.journal), site: cluster, options: options))
-            // The model's times mean nothing.
+            // The model's times are meaningless.
             outcome.report = []
             outcome.interruptions = []
             outcome.withoutRedundancy = []

@@ -4,8 +4,8 @@ import LinuxRuntime
 
 /// The upgrade from corosync 2 to corosync 3, through a relay.
 ///
-/// On the loopback interface every node's address is this host's, so that the packets of the upgraded node reach its relay without rules of the
-/// kernel; and there is room for one upgraded node.
+/// On the loopback interface every node's address is local, so the upgraded node's packets reach its relay without
+/// routing rules. Only one node can be upgraded this way.
 extension Demonstration {
     func upgradeThroughRelay() throws {
         say(
@@ -19,7 +19,7 @@ extension Demonstration {
         let all = DemoNode.View(members: [1, 2, 3], isQuorate: true, votes: 3, needed: 2)
         try waitForViews("they form a ring") { _ in all }
         for node in nodes { node.send("listen \(DemoTraffic.port)") }
-        // Who joins the group later misses what came before.
+        // A node that joins the group later misses the earlier messages.
         try wait("all three listen") { nodes.allSatisfy { $0.listenerCount == 3 } }
         for node in nodes { traffic.broadcast(20, from: node, label: "a") }
         try waitForMessages()
@@ -40,7 +40,7 @@ extension Demonstration {
 
     private func startRelay() throws {
         let log = files.path("relay.log")
-        // Where the relay keeps its sign of life; the folder that it has otherwise is root's.
+        // The relay keeps its heartbeat file there. The default directory belongs to root.
         setenv("RUNTIME_DIRECTORY", files.path, 1)
         defer { unsetenv("RUNTIME_DIRECTORY") }
         joiner = try ChildProcess(

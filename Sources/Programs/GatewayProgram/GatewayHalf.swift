@@ -15,7 +15,7 @@ import WireFormat
 final class GatewayHalf {
     var engine: GatewayEngine
     let name: String
-    /// Why the process has to end.
+    /// Why the process must exit.
     private(set) var failure: String?
 
     private var ring: GatewaySettings.Ring

@@ -3,7 +3,7 @@ import Logging
 import Reporting
 import StatusAPI
 
-/// Writes what happens to the log, and keeps it for `status` and the monitor.
+/// Logs events, and keeps them for `status` and the monitor.
 final class GatewayJournal {
     let logger = Logger(label: "gateway", factory: LineLogHandler.init)
     private(set) var events = StatusEvents()
@@ -14,7 +14,7 @@ final class GatewayJournal {
         events.add(kind, side: side, "\(side): \(text)", at: WallClock.now())
     }
 
-    /// Adds how the members and the quorum of `current` differ from those of the last call.
+    /// Reports the changes of membership and quorum since the last call.
     func note(_ current: [GatewayStatus.Ring]) {
         for ring in current {
             let (old, side) = (rings[ring.name], ring.name.visible)

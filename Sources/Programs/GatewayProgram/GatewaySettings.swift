@@ -57,7 +57,7 @@ public struct GatewaySettings {
         usesRealTimePriority = try root.flag("realTime") ?? true
     }
 
-    /// What `--check` prints.
+    /// The output of `--check`.
     public var summary: String {
         var lines = rings.map {
             "ring \($0.gateway.ring): joins as node \($0.node.id) at \($0.node.local.address), one of \($0.totem.peers.count) nodes"
@@ -110,7 +110,7 @@ public struct GatewaySettings {
         do {
             return try NodeConfiguration(contentsOf: path, name: try ring.text("node"), dialect: dialect)
         } catch var error {
-            // The reader names the option of `ringbridge node`.
+            // The reader's remedy names an option of `ringbridge node`.
             error.remedy = error.remedy.replacing("pass --name with", with: "add the gateway to the nodelist, and set rings[].node to")
             throw error
         }

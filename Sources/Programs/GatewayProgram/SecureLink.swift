@@ -4,7 +4,8 @@ import LinuxRuntime
 import Synchronization
 import WireFormat
 
-/// The connection to the other site. A thread of its own connects, encrypts and waits, so that none of that delays a token.
+/// The connection to the other site. A separate thread connects, encrypts and waits, so that none of this delays the
+/// token.
 final class SecureLink: Sendable {
     enum Event: Sendable, Equatable {
         /// An authenticated connection replaces any other. `send` and `close` name it by `number`.
@@ -24,7 +25,7 @@ final class SecureLink: Sendable {
         var isStopped = false
     }
 
-    /// Roughly the most bytes that wait between the threads, in each direction.
+    /// The approximate limit of bytes queued between the threads, in each direction.
     static let bufferSize = 256 << 10
 
     /// Readable when there are events, or there is room to send again.
@@ -43,7 +44,7 @@ final class SecureLink: Sendable {
         (self.news, self.orders, self.peer, self.timeout) = (news, orders, peer, timeout)
     }
 
-    /// Connects or accepts from now on, again after every failure.
+    /// Starts to connect or accept, and retries after every failure.
     func start() throws(SystemCallError) {
         if peer.listens { try StreamSocket.listen(listener, at: peer.endpoint) }
         try BackgroundThread.start { LinkWorker(self).run() }
@@ -78,7 +79,7 @@ final class SecureLink: Sendable {
 private final class LinkWorker {
     private let link: SecureLink
     private var context: TLSContext?
-    /// The oldest first. They never disturb `session`.
+    /// Oldest first. An unfinished handshake never disturbs `session`.
     private var handshakes: [TLSSession] = []
     private var session: TLSSession?
     private var number: UInt64 = 0
@@ -161,7 +162,7 @@ private final class LinkWorker {
 
     private func read(_ session: TLSSession) throws(TLSFailure) {
         var received: [UInt8] = []
-        // What arrived before an error still counts.
+        // Data that arrived before an error is still delivered.
         defer { if !received.isEmpty { post(.received(received)) } }
         while received.count < SecureLink.bufferSize, mayRead, case let count = try session.read(into: &buffer), count > 0 {
             received += buffer[..<count]

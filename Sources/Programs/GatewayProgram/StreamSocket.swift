@@ -4,7 +4,7 @@ import WireFormat
 
 /// Non-blocking TCP sockets.
 enum StreamSocket {
-    /// Linux doubles it. Its own limit for sending, 4 MiB, allows only about 30 MB/s at a round trip of 100 ms.
+    /// Linux doubles this value. Its default send limit of 4 MiB allows only about 30 MB/s at a round trip of 100 ms.
     private static let bufferSize: Int32 = 16 << 20
 
     /// Connections are refused until `listen`.

@@ -3,16 +3,17 @@ import LinuxRuntime
 import Logging
 import StatusAPI
 
-/// Shows browsers and monitoring systems what a bridge or relay says of itself. It is a process of its own: whatever happens to it, the cluster
-/// does not notice.
+/// Serves the status of a bridge or relay to browsers and monitoring systems. It is a separate process, so that its
+/// failure cannot affect the cluster.
 public enum MonitorProcess {
-    /// Where it answers when it is not told. The name differs from those of the sockets that are asked, of which there may be only one.
+    /// The default socket. Its suffix differs from that of status sockets, because the status client expects to find
+    /// only one of those.
     public static let defaultPath = "/run/ringbridge/monitor.http"
 
-    /// Answers at `address` what `client` learns, until a signal; returns the exit code.
+    /// Serves the status from `client` at `address` until a signal arrives. Returns the exit code.
     public static func run(asking client: StatusClient, at address: ListenAddress) throws -> Int32 {
         let logger = Logger(label: "monitor", factory: LineLogHandler.init)
-        // Threads have the mask of the one that starts them.
+        // Threads inherit the signal mask, so set it first.
         var signals = sigset_t()
         sigemptyset(&signals)
         for signal in [SIGINT, SIGTERM] { sigaddset(&signals, signal) }

@@ -2,25 +2,24 @@ import LinuxRuntime
 import Reporting
 import StatusAPI
 
-/// What a terminal shows of a bridge or relay that somebody watches: its status, with what has changed since the last look in reverse video, and
-/// the last events. It is drawn over what was there.
+/// The live terminal view of a bridge or relay: its status, with the changes since the previous frame in reverse video,
+/// and the recent events. Each frame overwrites the previous one.
 public struct StatusScreen {
-    /// A line, and which of its characters are news.
+    /// A line, with its changed characters marked.
     private typealias Line = [(character: Character, isNew: Bool)]
 
-    /// The lines of the status at the last look.
+    /// The status lines of the previous frame.
     private var previous: [String]?
 
-    /// A screen that shows nothing yet.
     public init() {}
 
-    /// What to write to a terminal of `width` columns and `height` lines, so that it shows `status`.
+    /// The output that shows `status` on a terminal of `width` columns and `height` lines.
     public mutating func frame(of status: ProgramStatus, width: Int, height: Int) -> String {
         let text = status.text(width: Self.room(width))
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast().map(String.init)
         var rows = lines.flatMap { Self.wrapped(marked($0, among: lines), width) }
         previous = lines
-        // The title, a free line above it, and one below everything.
+        // Reserve the title, a blank line above it, and one at the bottom.
         var room = height - rows.count - 3
         var events: [Line] = []
         for event in status.summary.events.reversed() {
@@ -34,7 +33,7 @@ public struct StatusScreen {
         return Self.draw(rows, height)
     }
 
-    /// The same while the program does not answer, for `reason`: what was known last stays.
+    /// The frame while the program does not answer: `reason`, followed by the last known status.
     public func frame(without reason: String, width: Int, height: Int) -> String {
         let notice: Line = "\(reason.visible). Retrying. Last known status:".map { ($0, true) }
         let rows = Self.wrapped(notice, width) + [Self.plain("")] + (previous ?? []).flatMap { Self.wrapped(Self.plain($0), width) }
@@ -43,10 +42,10 @@ public struct StatusScreen {
 
     // MARK: Changes
 
-    /// `line` with the words that the same line did not have at the last look; `lines` are all of this look.
+    /// Marks the words of `line` that have changed since the previous frame. `lines` is the whole current frame.
     private func marked(_ line: String, among lines: [String]) -> Line {
         guard let previous, !previous.contains(line) else { return Self.plain(line) }
-        // Lines begin with what they are about.
+        // The first word of a line identifies its subject.
         let subject = line.split(separator: " ").first
         let earlier = previous.first { $0.split(separator: " ").first == subject && !lines.contains($0) }
         let news = Self.news(in: line.split(separator: " "), since: earlier?.split(separator: " ") ?? [])
@@ -59,7 +58,7 @@ public struct StatusScreen {
         return result
     }
 
-    /// The places of the words that `earlier` did not have, or not there.
+    /// The indices of the words that are new or have moved since `earlier`.
     private static func news(in words: [Substring], since earlier: [Substring]) -> Set<Int> {
         if words.count == earlier.count { return Set(words.indices.filter { words[$0] != earlier[$0] }) }
         return Set(
@@ -75,15 +74,15 @@ public struct StatusScreen {
 
     // MARK: Rows
 
-    /// In the last column a terminal may wait with the end of the line.
+    /// Avoid the last column, where terminals may defer the line wrap.
     private static func room(_ width: Int) -> Int { max(20, width - 1) }
 
-    /// `line` in as many rows as it takes, broken between words; those after the first are indented.
+    /// Wraps `line` between words, and indents the continuation rows.
     private static func wrapped(_ line: Line, _ width: Int) -> [Line] {
         var (rows, rest, indentation) = ([Line](), line[...], Line())
         while indentation.count + rest.count > room(width) {
             let end = rest.startIndex + room(width) - indentation.count
-            // What has no space is cut.
+            // Text without a space is cut.
             let space = rest[...end].lastIndex { $0.character == " " }.flatMap { $0 > rest.startIndex + 8 ? $0 : nil }
             rows.append(indentation + rest[..<(space ?? end)])
             rest = rest[(space.map { $0 + 1 } ?? end)...]
@@ -92,7 +91,7 @@ public struct StatusScreen {
         return rows + [indentation + rest]
     }
 
-    /// Begins in the upper left corner, and clears what is left of each line and below the last one.
+    /// Starts in the upper left corner, and clears the rest of each line and of the screen.
     private static func draw(_ rows: [Line], _ height: Int) -> String {
         var text = "\u{1B}[H"
         for row in rows.prefix(max(1, height - 1)) {

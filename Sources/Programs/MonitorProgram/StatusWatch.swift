@@ -7,20 +7,20 @@ import StatusAPI
 import Synchronization
 import UpgradeModel
 
-/// Asks a bridge or relay again and again, and keeps what it answered last. However many clients there are, the program is asked once a second,
-/// and the daemons every few seconds.
+/// Polls a bridge or relay, and keeps its latest answer. Whatever the number of clients, the program is queried once a
+/// second and the daemons every few seconds.
 final class StatusWatch: Sendable {
-    /// What is known at a moment.
     struct Picture: Sendable {
-        /// The last answer; nil when the last question had none.
+        /// Nil if the latest query got no answer.
         var status: ProgramStatus?
         /// Why there is no answer.
         var failure = "no status has been requested yet"
-        /// Counts the questions.
+        /// Counts the queries.
         var number: UInt64 = 0
     }
 
-    /// For how long an observation is used before the daemons are asked again. Their tools cost far more than the relay's answer.
+    /// How long an observation is reused before the daemons are queried again. Their tools cost far more than the
+    /// relay's answer.
     private static let renewal = Interval.seconds(5)
 
     private let client: StatusClient
@@ -37,10 +37,9 @@ final class StatusWatch: Sendable {
         (self.client, self.observe) = (client, observe)
     }
 
-    /// What is known now.
     var picture: Picture { latest.withLock { $0 } }
 
-    /// Asks from now on, on a thread of its own, until nobody holds the watch any more.
+    /// Starts polling on a separate thread, until the watch is deallocated.
     func begin(logger: Logger) throws(SystemCallError) {
         try BackgroundThread.start { [weak self] in
             var isTold: Bool?
@@ -55,7 +54,8 @@ final class StatusWatch: Sendable {
                     logger.warning("\(picture.failure)")
                 }
                 isTold = picture.status != nil
-                // After the picture has been renewed, so that a tool that hangs does not make the relay look hung.
+                // Query the daemons after the snapshot is updated, so that a tool that hangs does not make the relay
+                // look hung.
                 let isDue = observation.withLock { $0.map { MonotonicClock.now() - $0.time > Self.renewal } ?? false }
                 if isDue, picture.status != nil { renewObservation() } else { usleep(1_000_000) }
             }
@@ -69,7 +69,7 @@ final class StatusWatch: Sendable {
         return value
     }
 
-    /// Asks once.
+    /// Queries the program once.
     @discardableResult
     func look() -> Picture {
         let answer = Result {

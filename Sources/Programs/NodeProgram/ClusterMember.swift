@@ -1,27 +1,27 @@
 import EngineKit
 import LinuxRuntime
 
-/// One member with its sockets: what `NodeProcess` runs, whatever the protocol.
+/// A cluster member of any protocol with its sockets, as run by `NodeProcess`.
 protocol ClusterMember: AnyObject {
     /// When `advance` must be called next.
     var nextDeadline: Instant? { get }
 
-    /// Whether it has left, or was put out of its cluster.
+    /// Whether it has left its cluster or was expelled.
     var hasLeft: Bool { get }
 
-    /// Begins to take part.
+    /// Starts to join the cluster.
     func start(at now: Instant)
 
-    /// The socket that is watched under `token` can be read.
+    /// The socket registered as `token` is readable.
     func ready(_ token: EventLoop.Token, at now: Instant)
 
-    /// Everything that could be read has been: do what could wait for it.
+    /// Called after all readable sockets have been read, for deferred work.
     func finishTurn(at now: Instant)
 
-    /// Lets every timer that is due expire.
+    /// Runs the timers that are due.
     func advance(to now: Instant)
 
-    /// Carries out a command; `quit` is not handed in.
+    /// Executes a command. The caller handles `quit` itself.
     func perform(_ command: NodeCommand, at now: Instant)
 }
 
@@ -33,18 +33,18 @@ struct WaitingMessages {
         var node: UInt32
         var payload: [UInt8]
         var count: Int
-        /// Length of every message of a load, in bytes; nil for messages that are as they were given.
+        /// The length of each message of a `load`, in bytes; nil if the payload is not padded.
         var size: Int?
         var next = 1
 
-        /// The payload of the next one: `payload` itself, or with its number, or that filled up to the wanted size.
+        /// The next payload: `payload` itself, or with its number appended, and padded to `size` if that is set.
         var nextPayload: [UInt8] {
             if let size { return MessagePayload.filled(tag: payload, number: next, size: size) }
             return count == 1 ? payload : payload + Array("-\(next)".utf8)
         }
     }
 
-    /// What became of an attempt to send.
+    /// The result of an attempt to send.
     enum Outcome {
         case sent
         case failed
@@ -59,20 +59,20 @@ struct WaitingMessages {
         messages.append(message)
     }
 
-    /// Forgets everything.
     mutating func removeAll() {
         messages.removeAll()
         first = 0
         isInterrupted = false
     }
 
-    /// Messages that one call of `drain` hands over at most: the member has a token to pass on or acknowledgements to give.
+    /// The maximum number of messages per call of `drain`, because the member must also forward the token and send
+    /// acknowledgements.
     private static let turn = 16
 
-    /// Whether the last call of `drain` stopped although there is more and there is room.
+    /// Whether the last `drain` stopped at that limit with messages left.
     private(set) var isInterrupted = false
 
-    /// Hands messages to `send` until there are none, it has no room, or it is somebody else's turn.
+    /// Passes messages to `send` until none are left, `send` is full, or the limit per call is reached.
     mutating func drain(_ send: (Message) -> Outcome) {
         isInterrupted = false
         var handedOver = 0

@@ -18,7 +18,7 @@ final class LegacyMember: ClusterMember {
 
     private var engine: CmanNode
     private var refusals = RefusalLog()
-    /// Other clusters that were heard; each is told once.
+    /// Other clusters that were heard. Each is logged once.
     private var foreignClusters: Set<UInt16> = []
     private var effects = CmanEffects()
     private var tracking: MembershipTracking
@@ -242,7 +242,7 @@ final class LegacyMember: ClusterMember {
     }
 
     private func report(_ refusal: CmanRefusal) {
-        // Clusters share subnet and port: that is no fault, and goes on for ever.
+        // Clusters may share a subnet and port. That is not a fault and never stops, so log it once.
         if case .foreignCluster(let number, _) = refusal, !foreignClusters.insert(number).inserted { return }
         guard let others = refusals.admit(at: MonotonicClock.now()) else { return }
         logger.warning("refused \(refusal)\(others > 0 ? " (\(others) more suppressed)" : "")")

@@ -1,18 +1,17 @@
 import EngineKit
 
-/// How fast messages of this member go round the ring and come back to it (docs/internals/interop.md#measuring).
+/// Measures how fast this member's messages go round the ring and return to it (docs/internals/interop.md#measuring).
 struct Measurement {
-    /// What is measured.
     enum Kind: Equatable {
-        /// Messages are sent as fast as they are taken.
+        /// Messages are sent as fast as the engine accepts them.
         case throughput
-        /// A message is sent when the one before has come back.
+        /// Each message is sent when the previous one has returned.
         case roundTrip
     }
 
     /// The CPG group whose messages are counted.
     let group: String
-    /// What every message carries.
+    /// The payload of every message.
     let payload: [UInt8]
 
     private let kind: Kind
@@ -23,12 +22,13 @@ struct Measurement {
     private var lastSent: Instant
     private var times: [Int64] = []
 
-    /// `count` messages of `size` bytes; the clock runs from `now` on. `number` tells their messages from those of earlier measurements.
+    /// Measures `count` messages of `size` bytes, starting at `now`. `number` distinguishes them from those of earlier
+    /// measurements.
     init(_ kind: Kind, number: UInt64, group: String, count: Int, size: Int, at now: Instant) {
         self.kind = kind
         self.group = group
         self.count = count
-        // Texts, and what `load` sends, do not begin with 0.
+        // Texts and `load` messages never begin with 0.
         let mark = [0] + withUnsafeBytes(of: number.littleEndian, Array.init)
         payload = Array((mark + [UInt8](repeating: 0, count: size)).prefix(size))
         began = now
@@ -36,29 +36,29 @@ struct Measurement {
         if kind == .roundTrip { times.reserveCapacity(count) }
     }
 
-    /// Messages that are sent in one go at most: more than a visit of the token takes along.
+    /// The maximum number of messages per turn, which is more than one token visit sends.
     static let turn = 256
 
     /// Whether a message is to be sent now.
     var wantsToSend: Bool { sentCount < count && (kind == .throughput || sentCount == returnedCount) }
 
-    /// Whether `payload` is that of one of its messages.
+    /// Whether `payload` belongs to this measurement.
     func isPart(_ payload: UnsafeRawBufferPointer) -> Bool {
         payload.count == self.payload.count && payload.prefix(9).elementsEqual(self.payload.prefix(9))
     }
 
-    /// A message is about to be given to the ring.
+    /// Call before passing a message to the ring.
     mutating func sent(at now: Instant) {
         sentCount += 1
         lastSent = now
     }
 
-    /// The ring had no room for it.
+    /// Undoes `sent` if the ring's queue was full.
     mutating func wasNotSent() {
         sentCount -= 1
     }
 
-    /// A message has come back; gives the result after the last one.
+    /// Records a returned message. Returns the result after the last one.
     mutating func returned(at now: Instant) -> NodeReport? {
         returnedCount += 1
         if kind == .roundTrip { times.append((now - lastSent).nanoseconds) }

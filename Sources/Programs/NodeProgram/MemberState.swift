@@ -2,7 +2,7 @@ import Configuration
 import LinuxRuntime
 
 extension StateFile {
-    /// The file of the member that `configuration` describes; nil when it keeps nothing.
+    /// The state file of the member that `configuration` describes; nil if it keeps no state.
     static func ofMember(_ configuration: NodeConfiguration) throws(SystemCallError) -> StateFile? {
         guard let folder = configuration.stateFolder ?? RuntimeFolder.ofService else { return nil }
         let path = "\(folder)/\(configuration.name).state"

@@ -1,6 +1,6 @@
 import ClusterServices
 
-/// Tells a member's client who is in the cluster, in the terms of saClm, from `track` to `track off`.
+/// Reports the membership to a member's client in the terms of saClm, between `track` and `track off`.
 struct MembershipTracking {
     private let output: ReportOutput
     private var view = ClusterView()
@@ -8,7 +8,7 @@ struct MembershipTracking {
 
     init(output: ReportOutput) { self.output = output }
 
-    /// Begins with all members, or ends.
+    /// Starts tracking with a report of all members, or stops it.
     mutating func track(_ isWanted: Bool) {
         self.isWanted = isWanted
         report(view.current)
@@ -17,7 +17,7 @@ struct MembershipTracking {
     /// The members of view `number` are `nodes`.
     mutating func update(to nodes: [ClusterView.Node], number: UInt64) { report(view.update(to: nodes, number: number)) }
 
-    /// This node has left, and knows of nobody.
+    /// This node has left, so its view is empty.
     mutating func leave() { update(to: [], number: view.viewNumber) }
 
     private func report(_ notifications: [ClusterView.Notification]) {

@@ -1,5 +1,5 @@
 extension NodeReport {
-    /// The same report with length, hash and, when it is short and printable, the text of a message.
+    /// A copy with a message's length, hash and, if it is short and printable, text.
     func with(payload: UnsafeRawBufferPointer) -> NodeReport {
         let report = with("length", UInt64(payload.count)).with("fnv1a32", MessagePayload.hash(payload))
         return MessagePayload.text(payload).map { report.with("text", $0) } ?? report
@@ -27,13 +27,13 @@ enum MessagePayload {
         return Array(argument.utf8)
     }
 
-    /// `size` bytes: `<tag>-<number>;` as far as it fits, then bytes of which each is its place in the message.
+    /// `size` bytes: as much of `<tag>-<number>;` as fits, then padding in which each byte equals its offset.
     static func filled(tag: [UInt8], number: Int, size: Int) -> [UInt8] {
         let text = tag + Array("-\(number);".utf8)
         return (0..<size).map { $0 < text.count ? text[$0] : UInt8(truncatingIfNeeded: $0) }
     }
 
-    /// The FNV-1a hash of 32 bits, in eight hexadecimal digits.
+    /// The 32-bit FNV-1a hash, in eight hexadecimal digits.
     static func hash(_ bytes: UnsafeRawBufferPointer) -> String {
         var hash: UInt32 = 0x811C_9DC5
         for byte in bytes { hash = (hash ^ UInt32(byte)) &* 0x0100_0193 }

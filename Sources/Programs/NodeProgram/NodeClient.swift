@@ -1,15 +1,14 @@
 import Glibc
 import LinuxRuntime
 
-/// A `ringbridge node` process as its starter sees it: commands in, lines out. For the demonstration and for tests.
+/// Runs a `ringbridge node` process, sends it commands and collects its output. For the demonstration and for tests.
 package final class NodeClient {
-    /// The process.
     package let process: ChildProcess
     /// Every line that it wrote so far.
     package private(set) var lines: [String] = []
     private var input = LineInput()
 
-    /// Starts `ringbridge node` with `arguments`; what it logs goes to the end of the file `log`.
+    /// Starts `ringbridge node` with `arguments`, and appends its log to the file `log`.
     package init(executable: String, arguments: [String], log: String) throws(SystemCallError) {
         process = try ChildProcess(executable, arguments, input: .pipe, output: .pipe, error: .file(log))
     }
@@ -30,7 +29,7 @@ package final class NodeClient {
         return true
     }
 
-    /// Reads what has come without waiting.
+    /// Reads the available output without blocking.
     package func poll() {
         guard let number = process.output?.descriptor.number else { return }
         var entry = pollfd(fd: number, events: Int16(POLLIN), revents: 0)

@@ -10,44 +10,44 @@ enum NodeCommand: Equatable {
     case send(Channel, node: UInt32, payload: [UInt8], count: Int)
     /// Send `count` messages of `size` bytes that begin with a tag and their number.
     case load(Channel, count: Int, size: Int, tag: [UInt8])
-    /// Find out how fast messages go round (docs/internals/interop.md#measuring).
+    /// Measure throughput or round-trip time (docs/internals/interop.md#measuring).
     case measure(Measurement.Kind, Channel, count: Int, size: Int)
-    /// Take what comes for a port or group.
+    /// Receive the messages of a port or group.
     case listen(Channel)
-    /// Stop taking it.
+    /// Stop receiving them.
     case close(Channel)
     /// Ask a node whether a program listens on a port.
     case probe(node: UInt32, port: UInt8)
     case members
-    /// Tell who is in the cluster and, from then on, who comes and goes; or stop that.
+    /// Report the members and every later change, or stop reporting.
     case track(Bool)
     case quorum
     case status
     /// Ask a node to leave at once.
     case kill(UInt32)
-    /// Wait at a barrier until `nodes` nodes do, 0 for all members.
+    /// Wait at a barrier for `nodes` nodes; 0 means all members.
     case barrier(String, nodes: Int)
     /// Change the votes that the cluster expects.
     case expect(UInt32)
     /// Change this node's votes.
     case votes(UInt32)
-    /// Leave in order; `removed` says that the node does not come back.
+    /// Leave cleanly. `removed` means that the node will not come back.
     case leave(removed: Bool)
     /// Join again after a leave.
     case start
-    /// Use faulty networks again.
+    /// Re-enable faulty networks.
     case reenable
-    /// Read the configuration file again, and let everybody do so.
+    /// Reload the configuration file, and make all other members do the same.
     case reread
-    /// Leave in order, and end.
+    /// Leave cleanly and exit.
     case quit
 
-    /// Why a line is no command.
+    /// Why a line is not a valid command.
     struct Fault: Error, Equatable {
         var text: String
     }
 
-    /// Reads a line; nil for an empty one and a comment.
+    /// Parses a line. Returns nil for an empty line or a comment.
     static func parse(_ line: Substring) throws(Fault) -> NodeCommand? {
         var words = line.split(separator: " ", maxSplits: 3, omittingEmptySubsequences: true)[...]
         guard let verb = words.popFirst(), !verb.hasPrefix("#") else { return nil }
@@ -109,7 +109,7 @@ enum NodeCommand: Equatable {
 
     private static func channel(_ word: Substring) -> Channel { UInt8(word).map(Channel.port) ?? .group(String(word)) }
 
-    /// A number of messages and their size in bytes, both within reason.
+    /// Parses a message count and a size in bytes; nil if either is out of range.
     private static func numbers(_ count: Substring, _ size: Substring) -> (count: Int, size: Int)? {
         guard let count = Int(count), (1...10_000_000).contains(count), let size = Int(size), (0...1 << 20).contains(size) else {
             return nil

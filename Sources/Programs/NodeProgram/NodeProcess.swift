@@ -7,18 +7,16 @@ import LinuxRuntime
 import Logging
 import TotemWire
 
-/// Runs one member with its line interface, until it is told to end.
+/// Runs one member with its line interface, until it is asked to exit.
 public struct NodeProcess: LoopParticipant {
-    /// What `run` is told besides the configuration.
     public struct Options: Sendable {
         /// Reports as JSON lines.
         public var asJSON = false
-        /// Go on when the input ends, instead of leaving.
+        /// Keep running when the input ends, instead of leaving.
         public var stays = false
         /// Report a ring's messages only in memberships that are quorate by this rule; nil reports all.
         public var filter: QuorumFilter.Rule?
 
-        /// Text lines; ends with its input.
         public init() {}
     }
 
@@ -30,7 +28,7 @@ public struct NodeProcess: LoopParticipant {
     private var ending: Instant?
     private var isInterrupted = false
 
-    /// How long an orderly leave may take before the process ends without it.
+    /// The timeout for a clean leave, after which the process exits anyway.
     private static let leaveLimit = Interval.seconds(10)
 
     /// Runs the member that `configuration` describes; returns the exit code.
@@ -91,7 +89,7 @@ public struct NodeProcess: LoopParticipant {
         let now = MonotonicClock.now()
         member.start(at: now)
         let isWatched = registry.watchStandardInput(as: MemberToken.input)
-        // A file is always ready, and epoll does not take it.
+        // A regular file is always ready, and epoll does not support it.
         while !isWatched, !input.isAtEnd { take(input.read(from: STDIN_FILENO), at: now) }
         if !isWatched { inputEnded(at: now) }
         output.flush()

@@ -1,6 +1,6 @@
 import Reporting
 
-/// Something that a member reports on its output: a name, and fields in a fixed order (docs/reference/configuration.md#line-interface).
+/// One line of a member's output: a name, and fields in a fixed order (docs/reference/configuration.md#line-interface).
 struct NodeReport {
     /// The value of a field.
     enum Value {
@@ -18,24 +18,20 @@ struct NodeReport {
         self.name = name
     }
 
-    /// Quorum as it stands, whoever counts it.
+    /// The current quorum, from any provider.
     static func quorum(_ isQuorate: Bool, needed: UInt32, votes: UInt32, expected: UInt32) -> NodeReport {
         NodeReport("quorum").with("quorate", isQuorate).with("needed", needed).with("votes", votes).with("expected", expected)
     }
 
-    /// The same report with one more field.
+    /// Returns a copy with one more field.
     func with(_ key: StaticString, _ value: some UnsignedInteger) -> NodeReport { adding(key, .number(UInt64(value))) }
 
-    /// The same report with one more field.
     func with(_ key: StaticString, _ value: String) -> NodeReport { adding(key, .text(value)) }
 
-    /// The same report with one more field.
     func with(_ key: StaticString, _ value: Bool) -> NodeReport { adding(key, .flag(value)) }
 
-    /// The same report with one more field.
     func with(_ key: StaticString, _ value: [UInt32]) -> NodeReport { adding(key, .numbers(value)) }
 
-    /// The same report with one more field.
     func with(_ key: StaticString, _ value: [NodeReport]) -> NodeReport { adding(key, .reports(value)) }
 
     private func adding(_ key: StaticString, _ value: Value) -> NodeReport {

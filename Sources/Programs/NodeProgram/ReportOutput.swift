@@ -1,15 +1,15 @@
 import EngineKit
 import LinuxRuntime
 
-/// Writes reports to a descriptor, many lines at once. The member does not wait for their reader unless very many are unread.
+/// Writes reports to a descriptor in batches. The member blocks on the reader only if the backlog is very large.
 final class ReportOutput {
     private let output: BackgroundOutput
     private let asJSON: Bool
     private var pending: [UInt8] = []
 
-    /// Unread bytes from which on the member waits: none of them may be lost.
+    /// The backlog in bytes at which the member blocks, because no report may be lost.
     private static let limit = 64 << 20
-    /// How long the end of the process waits for a reader.
+    /// How long the process waits for the reader when it exits.
     private static let patience = Interval.seconds(60)
 
     /// Writes to `descriptor`, as JSON lines or as text.
@@ -24,14 +24,14 @@ final class ReportOutput {
         pending.append(UInt8(ascii: "\n"))
     }
 
-    /// Writes what was added. A reader that has gone is no error: the member still has to leave in order.
+    /// Writes the added lines. A reader that has gone is not an error: the member must still leave cleanly.
     func flush() {
         guard !pending.isEmpty else { return }
         output.write(pending)
         pending.removeAll(keepingCapacity: true)
     }
 
-    /// Writes everything before the process ends.
+    /// Flushes the output before the process exits.
     func finish() {
         flush()
         output.finish(within: Self.patience)

@@ -10,9 +10,9 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// A member of a ring of openais or corosync with its sockets and one process that takes part in groups.
+/// A member of an openais or corosync ring, with its sockets and one CPG client process.
 final class TotemMember: ClusterMember {
-    /// As the files had it last; what cannot change while the member runs is as it was at the start.
+    /// The configuration as last loaded. Settings that cannot change at run time keep their values from startup.
     var configuration: NodeConfiguration
     var totem: NodeConfiguration.Totem
     let output: ReportOutput
@@ -23,7 +23,7 @@ final class TotemMember: ClusterMember {
 
     var engine: ClusterProcessor
     var effects = ProcessorEffects()
-    /// Listeners that cman's members were asked for.
+    /// The listener queries to cman members that are still unanswered.
     var askedListeners: [(node: UInt32, port: UInt8)] = []
     private var filter: QuorumFilter?
     private var tracking: MembershipTracking
@@ -31,18 +31,18 @@ final class TotemMember: ClusterMember {
     private var measurement: Measurement?
     private var measurements: UInt64 = 0
     private var refusals = RefusalLog()
-    /// Whether the last turn of the measurement ended although there is more and there is room.
+    /// Whether the measurement's last turn stopped at its limit with messages left.
     private var isMeasurementInterrupted = false
     private var joined: Set<String> = []
     private var wasLeft = false
-    /// When cman's configuration file is to be read again; nil while it is as new as everybody's.
+    /// When to reread cman's configuration file; nil while no member has a newer version.
     var nextReading: Instant?
-    /// Why the ring is to be left as soon as the effects at hand are carried out.
+    /// The reason to leave the ring once the current effects are executed.
     var expulsion: String?
     private var leaveReason = "leave"
-    /// Whether a member has told all to use faulty networks again.
+    /// Whether a member has ordered all nodes to re-enable faulty networks.
     private var mustReenable = false
-    /// Whether a member has told all to read their configuration again.
+    /// Whether a member has ordered all nodes to reload their configuration.
     private var mustReread = false
     private var knownMembers: [UInt32] = []
 
@@ -166,7 +166,7 @@ final class TotemMember: ClusterMember {
             }
         case .barrier: fail("barriers require cman")
         case .reread:
-            // Before corosync 2 there is no order that tells the others.
+            // Before corosync 2 there is no reload request for the other members.
             if !engine.orderReload(at: now, into: &effects) { takeChangedConfiguration(at: now) }
         case .expect(let votes):
             if !engine.reconfigure(expectedVotes: votes, at: now, into: &effects) { fail("cannot set expected votes to \(votes)") }
@@ -175,7 +175,7 @@ final class TotemMember: ClusterMember {
         case .leave(let removed): engine.leave(reason: removed ? 3 : 0, at: now, into: &effects)
         case .start:
             guard wasLeft else { return fail("cannot start: the node has not left the cluster") }
-            // As a daemon that starts.
+            // Read the configuration, as a starting daemon does.
             guard takeChangedConfiguration(at: now) else { return }
             engine = Self.engine(configuration, totem, state, lastRing: engine.ring.sequence)
             joined.removeAll()
@@ -238,7 +238,7 @@ final class TotemMember: ClusterMember {
         }
     }
 
-    /// Sends what a measurement wants to send now, as far as there is room and nobody else waits too long.
+    /// Sends the measurement's due messages, until the queue is full or the limit per turn is reached.
     private func sendMeasured(at now: Instant) {
         isMeasurementInterrupted = false
         for _ in 0..<Measurement.turn {
@@ -261,11 +261,11 @@ final class TotemMember: ClusterMember {
         isMeasurementInterrupted = true
     }
 
-    /// Whether a message belongs to what is being measured; it is then not reported.
+    /// Whether a message belongs to the measurement, in which case it is not reported.
     private func countMeasured(_ payload: UnsafeRawBufferPointer, _ group: String, _ process: CPGProcess) -> Bool {
         guard let running = measurement, running.group == group else { return false }
         guard process.node == configuration.id, process.pid == pid else { return true }
-        // What was sent earlier, and comes back only now, is reported like any other message.
+        // A late message from before the measurement is reported like any other.
         guard running.isPart(payload) else { return false }
         if let report = measurement?.returned(at: MonotonicClock.now()) {
             output.report(report)
@@ -274,7 +274,7 @@ final class TotemMember: ClusterMember {
         return true
     }
 
-    /// Calls `body` with the payload, on a port behind the header of cman.
+    /// Calls `body` with the payload, preceded by the cman header if it is for a port.
     private func withFramed(
         _ payload: [UInt8],
         _ message: WaitingMessages.Message,
@@ -308,7 +308,7 @@ final class TotemMember: ClusterMember {
     private func carryOut(at now: Instant) {
         guard !effects.isEmpty else { return }
         let members = ask(&engine) { $0.settledMembers }
-        // The token must not wait until this node's client has been told of what came before it.
+        // Transmit first, so that the token does not wait for the reports to this node's client.
         transport.transmit(effects, of: configuration.id, members: members, state: state, at: now)
         handleEvents()
         effects.removeAll()
@@ -322,7 +322,7 @@ final class TotemMember: ClusterMember {
             carryOut(at: now)
         }
         guard let reason = expulsion else { return }
-        // A daemon exits without a word; to say so spares the others the wait for the token.
+        // A daemon would exit silently. A clean leave spares the other members the token timeout.
         expulsion = nil
         leaveReason = reason
         engine.leave(at: now, into: &effects)
@@ -400,7 +400,7 @@ final class TotemMember: ClusterMember {
 
     private func reportChanges(_ membership: TotemMembership) {
         guard !membership.isTransitional else { return }
-        // With cman a member is who cman says.
+        // With cman, the members are reported from cman's events instead.
         let known = totem.cman == nil ? knownMembers : membership.members
         for id in known where !membership.members.contains(id) {
             output.report(NodeReport("member-down").with("id", id).with("name", peerName(id)).with("reason", "left the ring"))
@@ -417,7 +417,7 @@ final class TotemMember: ClusterMember {
             let address = totem.peers.first { $0.id == id }?.addresses.first?.description
             return ClusterView.Node(id: id, name: peerName(id), address: address ?? "", bootTimestamp: engine.bootTime(of: id))
         }
-        // As openais numbers its views. Rings of corosync 3 may be only one apart.
+        // Views are numbered as in openais. The ring sequence numbers of corosync 3 may differ by only one.
         tracking.update(to: members, number: totem.generation < .corosync3 ? ring.sequence / 4 : ring.sequence)
     }
 

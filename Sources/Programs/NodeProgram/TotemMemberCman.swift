@@ -8,9 +8,9 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// cman above the ring of openais or corosync: ports, votes and members are cman's, groups stay those of CPG.
+/// cman on an openais or corosync ring: ports, votes and members come from cman, and groups still from CPG.
 extension TotemMember {
-    /// Carries out what cman does instead of corosync's services; false for everything else.
+    /// Executes the commands that cman handles in place of corosync's services. Returns false for all others.
     func performOnCman(_ command: NodeCommand, at now: Instant) -> Bool {
         switch command {
         case .listen(.port(let port)):
@@ -93,7 +93,8 @@ extension TotemMember {
         }
     }
 
-    /// Reads cluster.conf again, and once more in a second while others have a newer one; false when it has no newer version.
+    /// Rereads cluster.conf, and schedules a retry in a second while other members have a newer one. Returns false if
+    /// the file has no newer version.
     @discardableResult
     func reread(announcing: Bool = false, at now: Instant) -> Bool {
         guard let file = totem.cman?.file else { return false }

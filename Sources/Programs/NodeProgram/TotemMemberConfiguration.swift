@@ -8,9 +8,9 @@ import WireFormat
 
 /// A configuration that changes while the member runs.
 extension TotemMember {
-    /// Reads the configuration again and takes what corosync takes then (docs/protocol/totem-services.md#reload): the nodes with their
-    /// addresses and votes, expected votes, `two_node`, timers and the version. Who is new there can join from now on. Without a valid file
-    /// everything stays, and the answer is false.
+    /// Reloads the configuration and applies the settings that corosync does (docs/protocol/totem-services.md#reload):
+    /// the nodes with their addresses and votes, expected votes, `two_node`, timers and the version. New nodes can then
+    /// join. If the file is invalid, nothing changes and the result is false.
     @discardableResult
     func takeChangedConfiguration(at now: Instant) -> Bool {
         let new: NodeConfiguration

@@ -48,7 +48,7 @@ struct IncidentRecorder {
         if isFull || current.end <= now { incident = nil }
     }
 
-    /// Writes the rest of the current incident before the process ends, unless the file system stands still.
+    /// Writes the rest of the current incident before the process exits, unless the file system has stalled.
     mutating func finish() {
         guard waitForWriter(), let current = incident.take() else { return }
         if current.hasFile { flight.extend(closing: true) } else { flight.record("ring", at: MonotonicClock.now()) }

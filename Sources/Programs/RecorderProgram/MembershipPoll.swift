@@ -3,9 +3,9 @@ import Glibc
 import LinuxRuntime
 import Synchronization
 
-/// Asks corosync for its membership on a thread of its own, so that a daemon that hangs costs no packets.
+/// Polls corosync's membership on a separate thread, so that a hung daemon causes no packet loss.
 final class MembershipPoll: Sendable {
-    /// Raised when `take` has something.
+    /// Raised when `take` has a new state.
     let news: WakeUp
 
     private let states = Mutex<[MembershipState]>([])

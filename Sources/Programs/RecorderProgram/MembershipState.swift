@@ -1,8 +1,8 @@
 import EngineKit
 import LinuxRuntime
 
-/// The membership as the local corosync reports it. The packets could not tell: they may be encrypted, and a node that is left alone sends
-/// no Totem packets over knet.
+/// The membership as the local corosync reports it. It cannot be derived from the packets: they may be encrypted, and
+/// an isolated node sends no Totem packets over knet.
 enum MembershipState: Equatable, Sendable, CustomStringConvertible {
     /// The ring id is as the tool prints it, which differs between versions. corosync without votequorum has no votes.
     case running(ring: String, isQuorate: Bool, votes: Int?)
@@ -15,7 +15,7 @@ enum MembershipState: Equatable, Sendable, CustomStringConvertible {
     /// Asks corosync, which may take some seconds.
     static func ask() -> MembershipState {
         do {
-            // Its exit status tells of quorum, not of success.
+            // The tool's exit status reports quorum, not success.
             return MembershipState(
                 try ClusterTool.run(tool, ["-s", "-i"], limit: 1 << 20, until: MonotonicClock.now() + .seconds(5)).output
             )

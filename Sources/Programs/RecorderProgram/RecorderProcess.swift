@@ -67,7 +67,7 @@ public struct RecorderProcess {
         (self.capture, self.poll, self.logger, self.incidents) = (capture, poll, logger, incidents)
     }
 
-    /// The short host name, which tells the files of several nodes apart.
+    /// The short host name, which distinguishes the files of different nodes.
     private static var hostName: String {
         var name = [CChar](repeating: 0, count: 256)
         gethostname(&name, name.count - 1)

@@ -5,7 +5,7 @@ import Glibc
 import LinuxRuntime
 import TotemWire
 
-/// What `ringbridge record` captures, and how much of it it keeps.
+/// The capture and retention settings of `ringbridge record`.
 public struct RecorderSettings: Sendable {
     /// The corosync.conf that is read when none is named.
     public static let standardConfiguration = "/etc/corosync/corosync.conf"
@@ -28,8 +28,8 @@ public struct RecorderSettings: Sendable {
 
     public init() {}
 
-    /// The capture filter. If the standard corosync.conf is unusable it has the default ports, and a warning says so: the recorder is most
-    /// needed when something is wrong.
+    /// The capture filter. If the standard corosync.conf is unusable, it falls back to the default ports with a
+    /// warning, because the recorder is most needed when something is wrong.
     func captureFilter() throws(ConfigurationError) -> (filter: CaptureFilter, warning: String?) {
         if let filter { return (CaptureFilter(filter), nil) }
         let path = configuration ?? Self.standardConfiguration
@@ -42,7 +42,7 @@ public struct RecorderSettings: Sendable {
     }
 
     static func filter(for text: String, file: String) throws(ConfigurationError) -> CaptureFilter {
-        // With known ids, even none, no resolver is asked.
+        // Passing `knownIDs`, even empty, avoids DNS lookups.
         let conf =
             if let conf = try? CorosyncConf(tolerating: text, file: file, generation: .corosync3, knownIDs: [:]) { conf } else {
                 try CorosyncConf(tolerating: text, file: file, generation: .corosync2, knownIDs: [:])

@@ -2,14 +2,15 @@ import ClusterTransport
 import EngineKit
 import WireFormat
 
-/// How a relay talks to the corosync beside it: in the name of every other node, from that node's address.
+/// The relay's connection to the local corosync, to which it speaks for every other node from that node's address.
 ///
-/// Packets go both ways as corosync 3 has them in its ring, whatever the transport puts around them.
+/// In both directions the packets are corosync 3 Totem packets, without the transport's framing.
 protocol DaemonWire: AnyObject {
-    /// A packet of the daemon, and the node that it is for, by its place among the others.
+    /// Receives a packet of the daemon, and the index of its target among the other nodes.
     typealias Receiver = (UnsafeRawBufferPointer, Int) -> Void
 
-    /// The sockets, bound to the addresses of the other nodes, one node's behind each other; the daemon's packets come in there.
+    /// The sockets that receive the daemon's packets. They are bound to the other nodes' addresses, and grouped by
+    /// node.
     var sockets: [DatagramSocket] { get }
 
     /// When `advance` must be called next; nil while nothing is due.
@@ -18,36 +19,35 @@ protocol DaemonWire: AnyObject {
     /// Datagrams that the kernel refused.
     var failed: UInt64 { get }
 
-    /// Reads what the daemon sent to socket number `number`.
+    /// Reads the daemon's packets from socket `number`.
     func receive(_ number: Int, at now: Instant, _ receiver: Receiver)
 
-    /// Gives the daemon a packet of node number `index`; it leaves with `flush` at the latest.
+    /// Queues a packet for the daemon from the node at `index`. It is sent no later than `flush`.
     func deliver(_ packet: UnsafeRawBufferPointer, inNameOf index: Int, at now: Instant)
 
-    /// Lets every timer that is due expire.
+    /// Runs the timers that are due.
     func advance(to now: Instant)
 
-    /// Sends the pings now that are due by `limit`.
+    /// Sends the pings that are due by `limit` ahead of time.
     func pingAhead(until limit: Instant, at now: Instant)
 
-    /// From now on the nodes speak for themselves, or the relay speaks for them again.
+    /// Stops or resumes speaking for the other nodes.
     func setSilent(_ isSilent: Bool, at now: Instant)
 
-    /// The relay is back after a time in which nobody answered the daemon.
+    /// Call after a period in which the relay did not answer the daemon.
     func resume(at now: Instant)
 
-    /// Sends what was gathered.
+    /// Sends the queued packets.
     func flush()
 }
 
-/// Datagrams of udpu: packets as they are.
+/// The udpu wire, which carries the packets without framing.
 final class UDPUDaemonWire: DaemonWire {
     let sockets: [DatagramSocket]
     private let daemon: Endpoint
     private var incoming = ReceiveBatch()
     private var outgoing = SendBatch(joinsEqual: true)
 
-    /// Talks to `daemon` through `sockets`.
     init(to daemon: Endpoint, through sockets: [DatagramSocket]) {
         self.daemon = daemon
         self.sockets = sockets
@@ -64,7 +64,8 @@ final class UDPUDaemonWire: DaemonWire {
     }
 
     func deliver(_ packet: UnsafeRawBufferPointer, inNameOf index: Int, at now: Instant) {
-        // Which node a packet is from it says itself; from one socket messages and the token behind them leave at once.
+        // A packet names its own sender, so one socket suffices. Messages and the following token then leave in one
+        // batch.
         outgoing.add(packet, to: daemon, through: sockets[0])
     }
 

@@ -6,7 +6,7 @@ import RingRelay
 import TotemSecurity
 import WireFormat
 
-/// knet: the relay is every other host, each with all its links to the daemon beside it.
+/// The knet wire: the relay emulates every other host, each with all its links to the local daemon.
 final class KnetDaemonWire: DaemonWire {
     let sockets: [DatagramSocket]
     private var peers: [EmulatedKnetPeer]
@@ -14,18 +14,19 @@ final class KnetDaemonWire: DaemonWire {
     private var effects = KnetNode.Output()
     private var incoming = ReceiveBatch()
     private var outgoing = SendBatch()
-    /// Through whose socket `outgoing` leaves.
+    /// The index of the socket through which `outgoing` is sent.
     private var current = 0
     private let ends: [Endpoint]
     private let ports: [PortWatch]
-    /// Whether the daemon has its ports, as was found out at that time.
+    /// Whether the daemon has its ports open, and when that was checked.
     private var presence = (isThere: false, time: Instant.zero)
-    /// For how long a daemon that has spoken is taken to be there: about as long as that of an idle ring is silent.
+    /// How long the daemon counts as present after its last packet: about the gap between packets on an idle ring.
     private static let presenceLasts = Interval.milliseconds(300)
     /// Assumed for a link whose address is missing.
     private static let ethernetMTU = 1500
 
-    /// Speaks for `nodes`, whose sockets are `sockets`, to the daemon of node `id`, which has its end of each link at one of `ends`.
+    /// Speaks for `nodes`, through `sockets`, to the daemon of node `id`. `ends` are the daemon's endpoints, one per
+    /// link.
     init(
         to ends: [Endpoint],
         of id: UInt32,
@@ -40,7 +41,8 @@ final class KnetDaemonWire: DaemonWire {
         self.ends = ends
         ports = ends.map { PortWatch($0) }
         for socket in sockets { try socket.keepPacketsWhole() }
-        // Over the loopback interface larger packets would come through, and fail when the daemons talk to each other.
+        // Use the real interfaces' MTUs. Larger packets would pass over loopback, but fail once the daemons talk to
+        // each other.
         let interfaces = ends.map { (try? NetworkInterface.holding($0.address).interface.mtu) ?? Self.ethernetMTU }
         peers = try nodes.map { node in
             try EmulatedKnetPeer(
@@ -117,8 +119,9 @@ final class KnetDaemonWire: DaemonWire {
         }
     }
 
-    /// Where nobody listens the kernel would tell the sender so: the real host, whose knet then takes its links to this host down at once
-    /// (kronosnet v1.25, libknet/transport_udp.c, 368-404).
+    /// Send nothing while corosync's port is closed. We use the peer's source address, so the ICMP port unreachable
+    /// would go to the real peer, whose knet would take its links to this host down at once (kronosnet v1.25,
+    /// libknet/transport_udp.c, 368-404).
     private func isDaemonThere(at now: Instant) -> Bool {
         if presence.isThere ? now > presence.time + Self.presenceLasts : now != presence.time {
             presence = (ports.allSatisfy(\.isTaken), now)

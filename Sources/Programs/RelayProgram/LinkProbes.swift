@@ -3,8 +3,8 @@ import Configuration
 import LinuxRuntime
 import WireFormat
 
-/// The sockets through which relays test the daemons' own port on each link. They cost the kernel a look at every UDP datagram, so they are
-/// open only from the first probe until the bypass.
+/// The sockets through which relays probe the daemons' own port on each link. They make the kernel inspect every UDP
+/// datagram, so they are open only from the first probe until the bypass.
 final class LinkProbes {
     private let ends: [Endpoint]
     private let others: [RelaySettings.Node]
@@ -16,13 +16,13 @@ final class LinkProbes {
     /// Why the last socket could not be opened.
     private(set) var failure: SystemCallError?
 
-    /// The daemon has its links at `ends`. The socket of link n is watched under `firstToken` + n.
+    /// `ends` are the daemon's endpoints, one per link. The socket of link n is registered as `firstToken` + n.
     init(ends: [Endpoint], others: [RelaySettings.Node], relayPort: UInt16, registry: EventLoop.Registry, firstToken: UInt64) {
         (self.ends, self.others, self.relayPort, self.registry, self.firstToken) = (ends, others, relayPort, registry, firstToken)
         taps = ends.map { _ in nil }
     }
 
-    /// Sends `datagram` to node number `index`. One that is lost shows as a blocked path.
+    /// Sends `datagram` to the node at `index`. A lost probe shows up as a blocked path.
     func send(_ datagram: UnsafeRawBufferPointer, to index: Int, link: Int) {
         if taps[link] == nil {
             do throws(SystemCallError) {
@@ -36,7 +36,7 @@ final class LinkProbes {
         _ = taps[link]?.send(datagram, to: others[index].links[link])
     }
 
-    /// Hands out the datagrams that have come from other nodes on `link`.
+    /// Calls `body` with the datagrams that other nodes sent on `link`.
     func receive(link: Int, _ body: (UnsafeRawBufferPointer, _ node: UInt32) -> Void) {
         taps[link]?.receive { datagram, source in
             if let node = others.first(where: { $0.links[link] == source }) { body(datagram, node.id) }

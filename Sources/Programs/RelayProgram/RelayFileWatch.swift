@@ -6,10 +6,10 @@ import StatusAPI
 import Synchronization
 import TotemNode
 
-/// Does for a relay what may block on a disk or on the resolver, on a thread of its own: it keeps the completion record, and notices
-/// edits of the configuration.
+/// Runs the relay's work that may block on a disk or the resolver on a separate thread: it writes the completion
+/// record, and detects edits of the configuration.
 final class RelayFileWatch: Sendable {
-    /// What the files say that the relay does not run with.
+    /// A difference between the files and the running configuration.
     enum Edit: Equatable {
         case usable(RelayInputs, RelaySettings)
         /// `timeouts` are those of the new file, if that file alone is valid.
@@ -18,13 +18,13 @@ final class RelayFileWatch: Sendable {
 
     struct Result: Equatable {
         var edit: Edit?
-        /// The latest completion of the relay and of the record.
+        /// The later of the relay's completion and the recorded one.
         var completion: RelayCompletion
         var isRecorded = false
         var recordFailure: String?
     }
 
-    /// Can be read when `result` has changed.
+    /// Readable when `result` has changed.
     let wakeUp: WakeUp
     private let upgrade: CompletionRecord.Upgrade
     private let wanted: Mutex<(inputs: RelayInputs, completion: RelayCompletion)>
@@ -41,7 +41,7 @@ final class RelayFileWatch: Sendable {
 
     var result: Result { latest.withLock { $0 } }
 
-    /// Has the files compared with what the relay runs with now, soon.
+    /// Asks the thread to compare the files with the running configuration.
     func look(_ inputs: RelayInputs, _ completion: RelayCompletion) {
         wanted.withLock { $0 = (inputs, completion) }
         request.raise()
@@ -54,7 +54,7 @@ final class RelayFileWatch: Sendable {
             var next = record(completion)
             next.edit = result.edit
             publish(next)
-            // After the commit the files are the administrator's again.
+            // After the commit, edits of the files no longer concern the relay.
             next.edit = next.completion.phase == .committed || inputs.isCurrent ? nil : examine(inputs, after: next.edit)
             publish(next)
         }

@@ -3,19 +3,20 @@ import Configuration
 import LinuxRuntime
 import WireFormat
 
-/// One of the networks of a ring, over which a relay speaks with old nodes and with other relays.
+/// One of the ring's networks, over which the relay talks to old nodes and other relays.
 ///
-/// One socket is bound to the node's own address and old port: there old nodes and relays reach it. One is the relay's own, from which
-/// everything to other hosts leaves, because the port tells old nodes from relays. With multicast there is a third one, which only receives.
+/// One socket is bound to the node's address and the old port, where old nodes and relays reach it. A second, on the
+/// relay port, sends all packets to other hosts, because the source port distinguishes relays from old nodes. With
+/// multicast, a third socket only receives.
 final class RelayNetwork {
     /// Receives what is sent to the old port; nil after the commit.
     private(set) var old: DatagramSocket?
-    /// Receives what old nodes send to all; nil with udpu, and while no interface has the node's address.
+    /// Receives the old nodes' multicasts; nil with udpu, and while no interface has the node's address.
     private(set) var group: (socket: DatagramSocket, interface: Int32)?
     /// Sends everything, and receives what is sent to the relays' port.
     let relay: DatagramSocket
     let network: TotemNetwork
-    /// Addresses of the other nodes, by their place among them.
+    /// The other nodes' addresses, by index.
     private let others: [IPAddress]
     private let recorder: PacketRecorder
     private var outgoing = SendBatch(joinsEqual: true)
@@ -37,7 +38,7 @@ final class RelayNetwork {
 
     func closeOldPort() { (old, group) = (nil, nil) }
 
-    /// Whether it should be in a group, and is not.
+    /// Whether the multicast group is needed but not joined.
     var lacksGroup: Bool { old != nil && network.group != nil && group == nil }
 
     /// Joins the group on the interface that has the node's address now: a recreated interface is in no group. Returns the socket if it
@@ -55,19 +56,19 @@ final class RelayNetwork {
     /// Datagrams that the kernel refused.
     var failed: UInt64 { outgoing.failed }
 
-    /// Sends `datagram` to the old node number `index`; it leaves with `flush` at the latest.
+    /// Queues `datagram` for the old node at `index`. It is sent no later than `flush`.
     func send(_ datagram: UnsafeRawBufferPointer, toOld index: Int) {
         let target = Endpoint(others[index], network.port)
         recorder.sent(datagram, from: relay.local, to: target)
         outgoing.add(datagram, to: target, through: relay)
     }
 
-    /// Sends `datagram` to the relay of node number `index`; it leaves with `flush` at the latest.
+    /// Queues `datagram` for the relay of the node at `index`. It is sent no later than `flush`.
     func send(_ datagram: UnsafeRawBufferPointer, toRelay index: Int, atOldPort: Bool) {
         outgoing.add(datagram, to: Endpoint(others[index], atOldPort ? network.port : relay.local.port), through: relay)
     }
 
-    /// Sends what was gathered.
+    /// Sends the queued datagrams.
     func flush() {
         if !outgoing.isEmpty { outgoing.flush(through: relay) }
     }

@@ -21,17 +21,18 @@ struct RelayProcess: LoopParticipant {
     private let heartbeat: Heartbeat
     private let daemon: PortWatch
     private let status: RelayStatusBoard
-    /// What was last made of the routing.
+    /// The latest routing report.
     private var routed = RoutingKeeper.Report()
     private var engine: RelayEngine
     private var effects = RelayEffects()
     private var latency = AddedLatency()
     private var beatPeriod: Interval
-    /// Whether it has told systemd that corosync can start.
+    /// Whether systemd has been notified that corosync can start.
     private var isReady = false
-    /// Whether the daemon's packets come here.
+    /// Whether the daemon's packets are redirected to the relay.
     private var intercepts = false
-    /// Whether a running daemon does not reach this relay. It then stops beating, and the guard fails the node.
+    /// Whether a running daemon's packets do not reach this relay. The relay then stops its heartbeat, and the guard
+    /// fails the node.
     private var isCutOff = false
     private var isStopping = false
     private var saveFailure: String?
@@ -42,12 +43,12 @@ struct RelayProcess: LoopParticipant {
 
     private(set) var isFinished = false
 
-    /// How often the files are looked at, and the status is renewed.
+    /// The interval for checking the files and updating the status.
     private static let checkPeriod = Interval.seconds(1)
-    /// How often at most an unknown node has the files looked at.
+    /// The minimum interval between file checks that are triggered by an unknown node.
     private static let reactionPeriod = Interval.milliseconds(50)
-    /// What is due within this time is sent when a packet has woken the relay: to wake up costs more than to send. Even an idle ring has a
-    /// packet so often, by corosync's `merge`.
+    /// When a packet wakes the relay, everything due within this time is sent early, because a wakeup costs more than a
+    /// send. Even an idle ring has a packet this often, through corosync's `merge` timer.
     private static let lookAhead = Interval.milliseconds(200)
     private static let routingToken = EventLoop.Token(rawValue: RelaySockets.firstFreeToken)
     private static let filesToken = EventLoop.Token(rawValue: RelaySockets.firstFreeToken + 1)
@@ -65,7 +66,8 @@ struct RelayProcess: LoopParticipant {
         (self.setup, upgrade, self.isStandIn, self.heartbeat, self.logger) = (setup, record.upgrade, isStandIn, heartbeat, logger)
         daemon = PortWatch(Endpoint(node.address, settings.newPort))
         let recorder = try RelayRecorder(logger: logger)
-        // Beside a daemon that has been on its own since the bypass, the relay must not say a word in the other nodes' names.
+        // If the daemon has been talking to its peers directly since the bypass, the relay must not send anything in
+        // their names.
         let isSilent = heartbeat.timeouts == nil && (record.completion.isBypassed || daemon.isTaken)
         sockets = try RelaySockets(settings, beside: node, isSilent: isSilent, registry: registry, recorder: recorder)
         try sockets.setOldPort(isOpen: record.completion.phase != .committed)
@@ -168,7 +170,7 @@ struct RelayProcess: LoopParticipant {
     }
 
     private mutating func doWhatIsRegular(at now: Instant) {
-        // The loop wakes when a beat is due at the latest, unless this process has stood still.
+        // The loop wakes no later than the next beat, so a longer gap means that this process has stalled.
         if intercepts, now > lastBeat + beatPeriod * 3 / 2 { sockets.resume(at: now) }
         beat(at: now)
         if nextCheck <= now, !isFinished {
@@ -191,8 +193,8 @@ struct RelayProcess: LoopParticipant {
         heartbeat.claim(Heartbeat.Details(limit: limit, started: started, isStandIn: isStandIn, daemon: daemon.endpoint))
     }
 
-    /// Rules, files and status socket belong to the successor, so nothing is cleaned up. Without `mutating`, each call would copy
-    /// the whole process.
+    /// The rules, files and status socket now belong to the successor, so nothing is cleaned up. Without `mutating`,
+    /// each call would copy the whole struct.
     private mutating func exitIfReplaced() {
         guard !heartbeat.isOwn else { return }
         logger.notice("process \(heartbeat.process) has taken over from this relay")
@@ -217,7 +219,7 @@ struct RelayProcess: LoopParticipant {
     private mutating func stop(at now: Instant) {
         isFinished = true
         defer { logger.info("stopped") }
-        // A daemon that is left alone is the guard's affair.
+        // The guard deals with a daemon that is left without a relay.
         guard !intercepts || !daemon.isTaken else { return }
         if !daemon.isTaken { engine.leave(at: now, into: &effects) }
         carryOut(at: now)
@@ -275,7 +277,7 @@ struct RelayProcess: LoopParticipant {
         ServiceReadiness.announce()
     }
 
-    /// Has the daemon's packets come here.
+    /// Redirects the daemon's packets to the relay.
     private mutating func intercept(at now: Instant) {
         if !mayIntercept, !isReady, daemon.isTaken {
             logger.error(
@@ -293,11 +295,11 @@ struct RelayProcess: LoopParticipant {
         heartbeat.expect(within: setup.saved.timeouts.forGuard.patience)
     }
 
-    /// Lets the daemon's packets go to the other hosts.
+    /// Lets the daemon's packets go directly to the other hosts.
     private mutating func release(at now: Instant) {
         (intercepts, isCutOff, saveFailure) = (false, false, nil)
         sockets.setAside(true, at: now)
-        // Removing the rules can take any time.
+        // Disarm the watchdog first, because removing the rules can block indefinitely.
         heartbeat.expect(within: nil)
         routing.remove()
         routed = routing.report
@@ -315,7 +317,7 @@ struct RelayProcess: LoopParticipant {
         announceReadiness()
     }
 
-    /// `status` names a port that cannot be opened again, and each check retries.
+    /// `status` reports a port that cannot be reopened, and each check retries.
     private func setOldPort(for completion: RelayCompletion) { try? sockets.setOldPort(isOpen: completion.phase != .committed) }
 
     private mutating func save() {
@@ -367,7 +369,7 @@ struct RelayProcess: LoopParticipant {
             if intercepts { heartbeat.expect(within: setup.saved.timeouts.forGuard.patience) }
         }
         guard reload.restarts else { return }
-        // The successor would find the old settings, and the next check tries again.
+        // A successor would find the old settings, so leave the restart to the next check.
         guard saveFailure == nil else { return setup = before }
         logger.notice("the configuration has changed: restarting with it")
         routing.remove(except: setup.settings.nodes.first { $0.id == setup.node.id }.map(setup.settings.interceptions) ?? [])

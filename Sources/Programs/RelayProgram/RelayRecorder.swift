@@ -4,18 +4,20 @@ import EngineKit
 import LinuxRuntime
 import Logging
 
-/// The last packets of a relay, in a file for each wire: in one file every packet of the ring would count twice.
+/// The relay's flight recorder. It writes one file per wire, because a single file would contain every packet of the
+/// ring twice.
 struct RelayRecorder {
-    /// Takes datagrams to and from old nodes, as they travel.
+    /// Records the datagrams to and from old nodes, as they appear on the network.
     let old: PacketRecorder
-    /// Takes packets of the ring to and from the daemon, without knet, whose pings the relay answers for dead nodes too.
+    /// Records the Totem packets to and from the daemon. It omits the knet layer, whose pings the relay answers even
+    /// for dead nodes.
     let daemon: PacketRecorder
     private let wires: [FlightRecorder]
 
-    /// Files go, as a service, into a folder that a fenced host still has.
+    /// A service writes the files to a directory that survives fencing.
     init(logger: Logger) throws {
         var limits = FlightRecorder.Limits()
-        // It is locked memory, on a host that has services to run.
+        // The memory is locked, and the host has services to run.
         limits.memory = 2 << 20
         let folder = "\(RuntimeFolder.ofService ?? RuntimeFolder.ofThisBoot)/recordings"
         wires = ["relay-old", "relay-daemon"].map { FlightRecorder(folder: folder, name: $0, limits: limits, logger: logger) }
@@ -23,13 +25,12 @@ struct RelayRecorder {
         daemon = try PacketRecorder(path: nil, direction: .all, flight: wires[1], logger: logger)
     }
 
-    /// The files that were written last.
     var latestFiles: [String] { wires.compactMap(\.latestFile) }
 
-    /// There are to be files of `event`, soon.
+    /// Schedules files for `event`.
     func note(_ event: String, at now: Instant) { for wire in wires { wire.note(event, at: now) } }
 
-    /// Writes files of `event` at once.
+    /// Writes files for `event` immediately.
     func record(_ event: String, at now: Instant) { for wire in wires { wire.record(event, at: now) } }
 
     /// Writes the files that are due.

@@ -2,14 +2,14 @@ import Configuration
 import Reporting
 import RingRelay
 
-/// What a running relay does about an edit of its files (docs/upgrade/relay.md#configuration-changes).
+/// A running relay's reaction to an edit of its files (docs/upgrade/relay.md#configuration-changes).
 struct RelayReload: Equatable {
-    /// What the relay runs with from now on.
+    /// The settings that apply from now on.
     private(set) var saved: SavedRelay
     private(set) var settings: RelaySettings
-    /// Whether it has to restart itself for that.
+    /// Whether the relay must restart to apply them.
     private(set) var restarts = false
-    /// What is wrong with the files.
+    /// Why the edit cannot be applied.
     private(set) var problem: String?
 
     /// `ring` is nil if no corosync runs beside the relay.
@@ -17,7 +17,7 @@ struct RelayReload: Equatable {
         (saved, settings) = (setup.saved, setup.settings)
         switch edit {
         case nil:
-            // The next daemon starts with what the files say.
+            // The next daemon starts with the values in the files.
             if ring == nil { saved = SavedRelay(saved.inputs, settings, node: saved.node) }
             problem = settings.difference.map { Self.refusal("\($0)") }
         case .unusable(let reason, let timeouts):

@@ -4,7 +4,8 @@ import LinuxRuntime
 import Logging
 import WireFormat
 
-/// The routing rules that bring the daemon's packets to the relay, and whether the kernel really follows them.
+/// Manages the routing rules that redirect the daemon's packets to the relay, and verifies that the kernel follows
+/// them.
 struct RelayRouting {
     private var interceptions: [PortInterception]
     private let addresses: [IPAddress]
@@ -13,7 +14,7 @@ struct RelayRouting {
 
     /// Whether the daemon's packets for some node escape the relay on every link.
     private(set) var isCutOff = false
-    /// What an administrator has to fix.
+    /// Problems that the administrator must fix.
     private(set) var problems: [String] = []
 
     init(_ setup: RelaySetup, logger: Logger) {
@@ -28,7 +29,8 @@ struct RelayRouting {
     /// Whether `establish` should be tried again although nothing has changed.
     var hasFailed: Bool { failure != nil }
 
-    /// Adds what is missing, and moves the rules ahead of any that wins over them. True if packets may have escaped.
+    /// Adds missing rules, and moves them ahead of any rule that takes precedence. Returns true if packets may have
+    /// escaped.
     mutating func establish(isRepair: Bool) -> Bool {
         var (hadEscaped, current) = (false, String?.none)
         for link in interceptions.indices {

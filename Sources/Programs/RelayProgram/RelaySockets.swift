@@ -10,27 +10,27 @@ import WireFormat
 
 /// The sockets of a relay, and the security envelopes around its packets: those of every network, and those of the `DaemonWire`.
 final class RelaySockets {
-    /// Where a datagram came in.
+    /// The origin of a datagram.
     enum Way {
         case old
         /// From another relay.
         case relay(isAtOldPort: Bool)
         /// From the relay of a node, at the daemon's port of a link.
         case probe(from: UInt32, link: UInt8)
-        /// From the daemon beside the relay, for a node.
+        /// From the local daemon, for a node.
         case daemon(to: UInt32)
     }
 
-    /// Why datagrams were not taken.
+    /// Counts the datagrams that failed authentication.
     struct Refusals: Sendable {
-        /// The key of the old nodes does not confirm them.
+        /// With the old nodes' key.
         var old: UInt64 = 0
-        /// The key of the upgraded nodes does not confirm them.
+        /// With the upgraded nodes' key.
         var relay: UInt64 = 0
     }
 
     private let networks: [RelayNetwork]
-    /// The other nodes, by id.
+    /// The other nodes, sorted by id.
     private let others: [RelaySettings.Node]
     private let daemon: any DaemonWire
     private let probes: LinkProbes
@@ -38,7 +38,7 @@ final class RelaySockets {
     private let relayPort: UInt16
     private let mayHaveCorosync3: Bool
     private let recorder: RelayRecorder
-    /// Where the daemon is, on its first link.
+    /// The daemon's endpoint on its first link.
     private let daemonEnd: Endpoint
     private let sealer: EnvelopeSealer
     private let opener: EnvelopeOpener
@@ -52,7 +52,7 @@ final class RelaySockets {
 
     private(set) var refusals = Refusals()
 
-    /// When the latest datagram that was read came to this host, in nanoseconds since 1970; nil before one has.
+    /// The arrival time of the datagram read last, in nanoseconds since 1970; nil before the first one.
     var arrival: Int64? { latest?.latestArrival }
     /// The socket that was read last.
     private var latest: DatagramSocket?
@@ -60,8 +60,8 @@ final class RelaySockets {
     /// Datagrams that the kernel refused.
     var failed: UInt64 { networks.reduce(daemon.failed) { $0 + $1.failed } }
 
-    // Of each network one, and behind them one of each node's socket of the `DaemonWire`. The lowest comes first: what relays pass on stands
-    // before an old node's token, and so do multicasts.
+    // One token of each kind per network, followed by one per socket of the `DaemonWire`. The lowest token is read
+    // first, so packets from relays and multicasts come before an old node's Totem token.
     private static let firstRelayToken: UInt64 = 0
     private static let firstGroupToken: UInt64 = 4
     private static let firstOldToken: UInt64 = 8
@@ -70,8 +70,8 @@ final class RelaySockets {
     /// Tokens from this one on are not those of sockets.
     static let firstFreeToken: UInt64 = 1 << 32
 
-    /// Opens the sockets beside node `node`, but for those of the old port, and has them watched. With `isSilent` the other nodes speak to
-    /// the daemon themselves.
+    /// Opens and registers the sockets for `node`, except those of the old port. With `isSilent` the other nodes talk
+    /// to the daemon directly.
     init(
         _ settings: RelaySettings,
         beside node: RelaySettings.Node,
@@ -100,7 +100,7 @@ final class RelaySockets {
         opened = [UInt8](repeating: 0, count: envelope == nil ? 0 : 65_536)
         let sockets: [DatagramSocket]
         do {
-            // Those of one node behind each other.
+            // Grouped by node.
             sockets = try others.flatMap { other in
                 try zip(other.links, settings.newPorts).map {
                     try DatagramSocket(takingOver: Endpoint($0, $1), role: settings.isTrial ? .node : .otherHost)
@@ -150,14 +150,14 @@ final class RelaySockets {
 
     /// Joins the old nodes' groups again on interfaces that have been recreated.
     func renewGroups() {
-        // Nothing must keep a replaced socket open.
+        // No reference may keep a replaced socket open.
         latest = nil
         for (number, network) in networks.enumerated() { try? watch(network.renewGroup(), Self.firstGroupToken, number) }
     }
 
     var lacksGroup: Bool { networks.contains(where: \.lacksGroup) }
 
-    /// What keeps a socket from being open.
+    /// Why a socket is not open.
     var problem: String? {
         if let oldPortFailure { return "the old port is closed: \(oldPortFailure)" }
         if let failure = probes.failure { return "the direct path cannot be tested: \(failure)" }
@@ -170,24 +170,24 @@ final class RelaySockets {
     /// When `advance` must be called next.
     var nextDeadline: Instant? { daemon.nextDeadline }
 
-    /// Lets every timer that is due expire.
+    /// Runs the timers that are due.
     func advance(to now: Instant) { daemon.advance(to: now) }
 
-    /// Sends the pings now that are due by `limit`; they leave with `flush`.
+    /// Queues the pings that are due by `limit` for the next `flush`.
     func pingAhead(until limit: Instant, at now: Instant) { daemon.pingAhead(until: limit, at: now) }
 
-    /// From now on the other nodes speak to the daemon themselves, or the relay does it for them again.
+    /// While the relay is bypassed, the other nodes talk to the daemon directly.
     func setAside(_ isAside: Bool, at now: Instant) {
         daemon.setSilent(isAside, at: now)
         if isAside { probes.close() }
     }
 
-    /// The relay is back after a time in which nobody answered the daemon.
+    /// Call after a period in which the relay did not answer the daemon.
     func resume(at now: Instant) { daemon.resume(at: now) }
 
     // MARK: Receiving
 
-    /// Reads what waits at the socket that is watched under `token`, and hands out the packets of the ring, and greetings, in it.
+    /// Reads the socket registered as `token`, and calls `body` with each Totem packet or relay keepalive.
     func receive(_ token: EventLoop.Token, at now: Instant, _ body: (UnsafeRawBufferPointer, Endpoint, Way) -> Void) {
         switch token.rawValue {
         case Self.firstRelayToken..<Self.firstGroupToken:
@@ -227,7 +227,7 @@ final class RelaySockets {
         read(socket)
         for index in 0..<incoming.count {
             let (datagram, source) = (incoming.bytes(index), incoming.source(index))
-            // A relay that takes this node for an old one uses the old format.
+            // A relay that considers this node old uses the old format.
             if source.port == relayPort, envelope != nil || RelayEngine.isBetweenRelays(datagram),
                 open(datagram, { body($0, source, .relay(isAtOldPort: true)) })
             {
@@ -244,7 +244,7 @@ final class RelaySockets {
         }
     }
 
-    /// Takes a datagram of another relay out of the upgraded nodes' envelope. False if their key does not confirm it.
+    /// Opens another relay's datagram with the upgraded nodes' key. Returns false if it fails authentication.
     private func open(_ datagram: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) -> Void) -> Bool {
         guard let envelope else {
             body(datagram)
@@ -259,7 +259,7 @@ final class RelaySockets {
 
     // MARK: Sending
 
-    /// Sends a datagram of the engine; it leaves with `flush` at the latest.
+    /// Queues a datagram of the engine. It is sent no later than `flush`.
     func send(_ datagram: UnsafeRawBufferPointer, to destination: RelayDestination, at now: Instant) throws {
         switch destination {
         case .old(let id):
@@ -286,7 +286,7 @@ final class RelaySockets {
         }
     }
 
-    /// Puts a datagram into the old nodes' envelope, if it belongs into one.
+    /// Wraps a datagram in the old nodes' envelope, unless it is a corosync 3 packet.
     private func sendOld(_ datagram: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) -> Void) throws {
         guard Corosync3.byteOrder(of: datagram) == nil else { return body(datagram) }
         sealed.removeAll(keepingCapacity: true)
@@ -294,7 +294,7 @@ final class RelaySockets {
         sealed.withUnsafeBytes(body)
     }
 
-    /// Puts a datagram into the upgraded nodes' envelope, if they have one.
+    /// Wraps a datagram in the upgraded nodes' envelope, if they use one.
     private func sendRelay(_ datagram: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) -> Void) throws {
         guard let envelope else { return body(datagram) }
         sealed.removeAll(keepingCapacity: true)
@@ -311,7 +311,7 @@ final class RelaySockets {
         return low < others.count && others[low].id == id ? low : nil
     }
 
-    /// Sends what `send` has gathered.
+    /// Sends the queued datagrams.
     func flush() {
         daemon.flush()
         for network in networks { network.flush() }

@@ -6,25 +6,25 @@ import LinuxRuntime
 import Logging
 import Synchronization
 
-/// Keeps the relay's routing rules in place, on a thread of its own. Requests to the kernel's routing wait for a lock that a resetting
-/// network driver can hold for seconds, and a relay that waited with them would count as hung.
+/// Keeps the relay's routing rules in place, on a separate thread. Routing requests wait for a kernel lock that a
+/// resetting network driver can hold for seconds, and a relay that blocked on it would count as hung.
 final class RoutingKeeper: Sendable {
     struct Report: Equatable {
-        /// Whether the rules have been looked at since they were asked for.
+        /// Whether the rules have been checked since they were requested.
         var isEstablished = false
         /// Whether the daemon's packets for some node escape the relay on every link.
         var isCutOff = false
         var problems: [String] = []
-        /// Grows whenever packets may have escaped.
+        /// Incremented whenever packets may have escaped.
         var repairs = 0
         /// The index of the interface that has each of the node's addresses.
         var interfaces: [Int32?] = []
     }
 
-    /// How often at most routing changes are acted upon.
+    /// The minimum interval between reactions to routing changes.
     private static let reactionPeriod = Interval.milliseconds(50)
 
-    /// Can be read when `report` has changed.
+    /// Readable when `report` has changed.
     let wakeUp: WakeUp
     private let request: WakeUp
     private let changes: RoutingWatch
@@ -37,7 +37,7 @@ final class RoutingKeeper: Sendable {
         routing = Mutex(RelayRouting(setup, logger: logger))
         let isUrgent = setup.settings.usesRealTimePriority
         try BackgroundThread.start {
-            // The loop warns if this is not possible.
+            // The event loop logs the warning if this fails.
             if isUrgent { _ = RealTimePriority.take() }
             self.serve()
         }
@@ -45,7 +45,7 @@ final class RoutingKeeper: Sendable {
 
     var report: Report { latest.withLock { $0 } }
 
-    /// Has the rules added, and kept from now on. It waits for that only as long as it ordinarily takes.
+    /// Asks the thread to add and maintain the rules. It waits only for the time that this normally takes.
     func establish() {
         isWanted.store(true, ordering: .sequentiallyConsistent)
         request.raise()
@@ -72,7 +72,7 @@ final class RoutingKeeper: Sendable {
         }
     }
 
-    /// True if it should be tried again although nothing changes.
+    /// Returns true if a retry is needed even without a routing change.
     private func review(_ routing: inout RelayRouting) -> Bool {
         var next = report
         next.interfaces = routing.interfaces

@@ -2,7 +2,7 @@ import Configuration
 import Glibc
 import Reporting
 
-/// Writes a file whole or not at all.
+/// Writes a file atomically.
 public enum NewFile {
     /// Writes `text` to `path`, over an existing file only with `replaces`. A file that is made from the one at `source` is readable by
     /// others only if that one is.
@@ -27,7 +27,7 @@ public enum NewFile {
         }
     }
 
-    /// Refuses what `write` would not replace.
+    /// Throws if `write` would refuse to replace `path`.
     package static func check(_ path: String, replaces: Bool) throws(ConfigurationError) {
         let place = ConfigurationPlace(file: path)
         var status = stat()
@@ -69,7 +69,7 @@ public enum NewFile {
         }
     }
 
-    /// A system call failed; errno tells why.
+    /// A system call failed, and errno has the reason.
     private struct Failure: Error {}
 
     /// The new file may belong to another group than `source`, so permission for the group alone is not passed on.

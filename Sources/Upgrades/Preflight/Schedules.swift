@@ -38,7 +38,7 @@ extension UpgradeSchedule {
             twoNode: cman.twoNode,
             diskVotes: cman.quorumDiskVotes
         )
-        // The bridge refuses the options that would make the ring count otherwise.
+        // The bridge refuses the options that would make the ring count differently.
         let totem = QuorumRules(
             votes: Dictionary(uniqueKeysWithValues: settings.nodes.map { ($0.id, UInt32($0.totemVotes)) }),
             expected: corosync.expectedVotes,

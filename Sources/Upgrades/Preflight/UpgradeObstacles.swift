@@ -3,7 +3,7 @@ import PacemakerPreflight
 import Reporting
 import TotemWire
 
-/// What `convert` and `check` refuse in one corosync.conf, including what a running relay can live with.
+/// The objections of `convert` and `check` to one corosync.conf, including those that a running relay tolerates.
 extension CorosyncConf {
     /// Why a rolling upgrade cannot start from, or lead to, this file.
     var obstacles: [ConfigurationError] {
@@ -20,7 +20,7 @@ extension CorosyncConf {
         return keys(in: root).map { refusal(ofInlineKey: $0) }
     }
 
-    /// Lines that do not mean to corosync what they seem to say.
+    /// Lines that corosync interprets differently from how they read.
     private var misplacedKeys: [ConfigurationError] {
         var errors = root.entries.filter { $0.key.contains(".") && $0.key.lowercased() != "totem.key" }.map {
             ConfigurationError(

@@ -7,30 +7,29 @@ import Simulation
 import Synchronization
 import UpgradeModel
 
-/// An upgrade in the simulator, with the operator's own files: the plan, the whole way without faults, then with those of an operator's night
-/// at every step, and the way back.
+/// Simulates an upgrade with the operator's own files: the whole plan without faults, then with faults at every step,
+/// and the rollback.
 public struct UpgradeRehearsal: Sendable {
-    /// Makes the cluster of a run: which nodes have moved already, and the seed.
+    /// Creates the cluster of a run from the already upgraded nodes and the seed.
     typealias Cluster = @Sendable (Set<Int>, UInt64) -> any RehearsedCluster
 
-    /// The plan.
     public let plan: UpgradeSchedule
-    /// What is wrong with the files before anything runs.
+    /// The problems of the files that are known without a run.
     let premises: [RehearsalFinding]
     let timing: RingTiming
-    /// What is done on each node, by its index.
+    /// The steps to perform on each node, by its index.
     let instructions: [[String]]
-    /// nil where the files do not go together, so that nothing can run.
+    /// Nil if the files are incompatible, so that nothing can be simulated.
     let cluster: Cluster?
 
-    /// Runs without faults have this one.
+    /// The seed of the runs without faults.
     private static let quietSeed: UInt64 = 0
 
-    /// Runs it all.
+    /// Runs the rehearsal.
     /// - Parameters:
-    ///   - seeds: one run up and one back for each, with other faults.
-    ///   - command: what repeats the rehearsal, for the report.
-    ///   - progress: is told, on any thread, how many of how many runs are done.
+    ///   - seeds: each gives one upgrade and one rollback, with different faults.
+    ///   - command: the command that repeats the rehearsal, for the report.
+    ///   - progress: called on any thread with the number of finished runs and the total.
     public func run(seeds: [UInt64], command: String, progress: @escaping @Sendable (Int, Int) -> Void) -> RehearsalReport {
         var report = RehearsalReport(
             plan: plan,

@@ -1,16 +1,16 @@
 import CCrypto
 import FoundationEssentials
 
-/// What every page for browsers begins with. Pages load nothing from anywhere, and run no script but their own.
+/// The head and style shared by all HTML pages. Pages load no external resources and run only their own script.
 package enum Page {
     /// Colours, text, tables and findings, which look alike on all pages.
     private static let houseStyle = String(decoding: PackageResources.house_css, as: UTF8.self)
 
-    /// The style of a page that has `own` rules besides those that all have.
+    /// The shared style followed by the page's `own` rules.
     package static func style(_ own: String) -> String { houseStyle + own }
 
-    /// The beginning of a page up to its first visible element. `title` is any text, `style` what `style(_:)` gives, and `policy` the page's
-    /// Content-Security-Policy, if whoever sends it does not say it.
+    /// The markup before the first visible element. `title` is escaped here, and `style` comes from `style(_:)`. Pass
+    /// `policy` if no HTTP header carries the page's Content-Security-Policy.
     package static func head(title: String, style: String, policy: String? = nil) -> String {
         let meta = policy.map { "<meta http-equiv=\"Content-Security-Policy\" content=\"\($0)\">\n" } ?? ""
         return """
@@ -28,7 +28,7 @@ package enum Page {
             """
     }
 
-    /// How a Content-Security-Policy names a script or style.
+    /// The hash source that allows an inline script or style in a Content-Security-Policy.
     package static func source(of text: String) -> String {
         var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
         let bytes = Array(text.utf8)

@@ -1,6 +1,6 @@
-/// Text from packets and files in a page: it stays text.
+/// Escapes text from packets and files, so that a browser never interprets it as markup.
 package enum PageText {
-    /// `text` between tags or in an attribute.
+    /// Escapes `text` for element content or an attribute value.
     package static func html(_ text: String) -> String {
         var result = ""
         for scalar in text.unicodeScalars {
@@ -16,15 +16,15 @@ package enum PageText {
         return result
     }
 
-    /// `text` as a string of JSON that may stand in a page's script element.
+    /// `text` as a JSON string that is safe inside a script element.
     package static func json(_ text: String) -> String {
         var shown = ""
         for scalar in text.unicodeScalars { append(scalar, to: &shown) }
-        // Otherwise `</script>` would end the element, and `<!--` change how it is read.
+        // Otherwise `</script>` would close the element, and `<!--` would change how it is parsed.
         return JSON.quoted(shown).unicodeScalars.reduce(into: "") { $0 += $1 == "<" ? "\\u003c" : String($1) }
     }
 
-    /// Characters that are not seen, or that turn round what stands beside them, are shown by their numbers.
+    /// Invisible characters, including those that reverse the text direction, are shown as code points.
     private static func append(_ scalar: Unicode.Scalar, to text: inout String) {
         switch scalar.properties.generalCategory {
         case .control, .format, .lineSeparator, .paragraphSeparator, .privateUse, .unassigned:

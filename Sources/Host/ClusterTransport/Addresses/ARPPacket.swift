@@ -15,7 +15,7 @@ struct ARPPacket: WireStructure {
     var targetHardware = InlineArray<6, UInt8>(repeating: 0)
     var target: UInt32 = 0
 
-    /// Whether it is about IPv4 on Ethernet at all.
+    /// Whether the packet maps IPv4 to Ethernet addresses.
     var isForEthernet: Bool { hardwareType == 1 && protocolType == 0x0800 && hardwareSize == 6 && protocolSize == 4 }
 
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {

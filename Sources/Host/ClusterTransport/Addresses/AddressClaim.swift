@@ -1,18 +1,15 @@
 import EngineKit
 
-/// Takes one address: probes, then announces. A value without I/O; whoever runs it drops it when somebody else claims the address.
+/// The state machine that claims one address: it probes, then announces. It does no I/O; the caller drops it if another
+/// host claims the address.
 struct AddressClaim {
-    /// What is to be done.
     enum Action: Equatable {
-        /// Send a probe.
         case probe
-        /// Nobody answered: add the address to the interface.
+        /// No host answered: add the address to the interface.
         case take
-        /// Send an announcement.
         case announce
     }
 
-    /// Where it is.
     enum State: Equatable {
         /// Probes sent so far.
         case probing(Int)
@@ -20,31 +17,30 @@ struct AddressClaim {
         case held(Int)
     }
 
-    /// RFC 5227 waits for seconds because a whole network may boot at once; here one bridge takes a handful of addresses, and a
-    /// proxy that comes late costs the cluster more. Three probes still bridge the loss of two.
+    /// RFC 5227 waits for seconds because a whole network may boot at once. Here one bridge claims a few addresses, and
+    /// a late proxy costs the cluster more. Three probes still tolerate the loss of two.
     static let probes = 3
     static let probeInterval = Interval.milliseconds(200)
-    /// The longest additional wait before a probe, drawn anew for each: of two hosts that begin at once, one comes first.
+    /// The maximum random delay before each probe. It breaks the tie between two hosts that start together.
     static let spread = Interval.milliseconds(100)
-    /// The first announcement goes out with the address; two more for whoever missed it.
+    /// The first announcement is sent when the address is added; two more follow in case it is lost.
     static let announcements = 3
     static let announceInterval = Interval.seconds(1)
 
-    /// Where it is.
     private(set) var state = State.probing(0)
     /// When `advance` must be called next; nil when there is nothing left to do.
     private(set) var nextDeadline: Instant?
 
     private var random: RandomSource?
 
-    /// Begins at `now`. `random` spaces the probes (RFC 5227 section 2.1.1); without it they are regular.
+    /// `random` adds jitter to the probes (RFC 5227 section 2.1.1); without it they are evenly spaced.
     init(at now: Instant, random: RandomSource? = nil) {
         self.random = random
         nextDeadline = now
         nextDeadline = now + wait()
     }
 
-    /// Only announces an address that is held, beginning at `now`.
+    /// Skips probing and only announces an address that is already held.
     init(announcingAt now: Instant) {
         state = .held(0)
         nextDeadline = now
@@ -54,10 +50,9 @@ struct AddressClaim {
         random.map { _ in Interval(nanoseconds: Int64((random?.next() ?? 0) % UInt64(Self.spread.nanoseconds))) } ?? .zero
     }
 
-    /// Whether the address is not held yet.
     var isProbing: Bool { if case .probing = state { true } else { false } }
 
-    /// What is due at `now`.
+    /// Returns the actions that are due at `now`.
     mutating func advance(to now: Instant) -> [Action] {
         guard let deadline = nextDeadline, deadline <= now else { return [] }
         switch state {

@@ -1,14 +1,14 @@
 import Captures
 import WireFormat
 
-/// Makes and understands the Ethernet frames by which an address is probed and announced.
+/// Builds and parses the Ethernet frames that probe for and announce an address.
 struct AddressFrames {
-    /// The address.
     let address: IPAddress
-    /// The Ethernet address of the interface that is to hold it.
+    /// The Ethernet address of the interface that will hold `address`.
     let hardware: HardwareAddress
 
-    /// Asks whether anyone has the address, without claiming it (RFC 5227 section 2.1.1; RFC 4862 section 5.4.2).
+    /// A probe, which asks whether any host has the address without claiming it (RFC 5227 section 2.1.1; RFC 4862
+    /// section 5.4.2).
     func probe() throws(WireError) -> [UInt8] {
         if let number = address.ipv4Number {
             var packet = ARPPacket()
@@ -23,7 +23,7 @@ struct AddressFrames {
         return try neighbour(&message, from: IPAddress(ipv6High: 0, low: 0), to: solicitedNodeGroup)
     }
 
-    /// Tells everyone that the address is here now (RFC 5227 section 2.3; RFC 4861 section 7.2.6).
+    /// An announcement that this host now has the address (RFC 5227 section 2.3; RFC 4861 section 7.2.6).
     func announcement() throws(WireError) -> [UInt8] {
         if let number = address.ipv4Number {
             var packet = ARPPacket()
@@ -42,7 +42,7 @@ struct AddressFrames {
         return try neighbour(&message, from: address, to: IPAddress(ipv6High: 0xFF02 << 48, low: 1))
     }
 
-    /// Who else claims the address in `frame`; nil when it is about something else, comes from here, or cannot be read.
+    /// The other host that claims the address in `frame`; nil if the frame is unrelated, malformed or our own.
     func claimant(in frame: UnsafeRawBufferPointer) -> HardwareAddress? {
         do throws(WireError) {
             var reader = WireReader(frame, byteOrder: .big)
@@ -72,8 +72,8 @@ struct AddressFrames {
         }
     }
 
-    /// Who else probes for the address in `frame`, as this host does: for both that is a conflict (RFC 5227 section 2.1.1; RFC 4862 section
-    /// 5.4.3). Nil for everything else.
+    /// The other host that probes for the address in `frame`, if any. Simultaneous probes are a conflict for both hosts
+    /// (RFC 5227 section 2.1.1; RFC 4862 section 5.4.3).
     func prober(in frame: UnsafeRawBufferPointer) -> HardwareAddress? {
         do throws(WireError) {
             var reader = WireReader(frame, byteOrder: .big)
@@ -103,7 +103,7 @@ struct AddressFrames {
         }
     }
 
-    /// Where solicitations for the address go (RFC 4291 section 2.7.1).
+    /// The destination of solicitations for the address (RFC 4291 section 2.7.1).
     private var solicitedNodeGroup: IPAddress {
         IPAddress(ipv6High: 0xFF02 << 48, low: 0x0000_0001_FF00_0000 | (address.ipv6Numbers?.low ?? 0) & 0xFF_FFFF)
     }
@@ -142,7 +142,7 @@ struct AddressFrames {
         }
     }
 
-    /// What `body` writes.
+    /// The bytes that `body` writes.
     private func bytes(_ body: (inout WireWriter) throws(WireError) -> Void) throws(WireError) -> [UInt8] {
         var buffer = [UInt8](repeating: 0, count: 128)
         var failure: WireError?

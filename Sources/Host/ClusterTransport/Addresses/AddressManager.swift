@@ -5,31 +5,32 @@ import Glibc
 import LinuxRuntime
 import WireFormat
 
-/// Takes and gives back the addresses of proxies: by itself, through the operator's hook, or by looking whether they are there.
+/// Acquires and releases the proxies' addresses: over netlink, through the operator's hook, or by checking that they
+/// are already configured.
 package final class AddressManager {
-    /// Who adds and removes addresses.
+    /// How addresses are added and removed.
     package enum Policy {
-        /// The manager, over netlink. Needs CAP_NET_ADMIN and CAP_NET_RAW.
+        /// By the manager, over netlink. Needs CAP_NET_ADMIN and CAP_NET_RAW.
         case managed
-        /// A program, called with `acquire|release ADDRESS INTERFACE`; exit status 0 means done.
+        /// By a program, called with `acquire|release ADDRESS INTERFACE`; exit status 0 means success.
         case hook(String)
-        /// Nobody: the operator has put them there.
+        /// Not at all: the operator has configured them.
         case present
     }
 
-    /// What became of an address.
+    /// A change in the state of an address.
     package enum Outcome: Equatable {
-        /// It can be used.
+        /// The address can be used.
         case held
-        /// It cannot be taken; says who has it or what went wrong.
+        /// The address cannot be acquired. The text names its holder or the error.
         case refused(String)
-        /// Somebody else claims it while it is held.
+        /// Another host claims the address while this host holds it.
         case lost(String)
-        /// It was to be given back, and that failed: the host may still hold it.
+        /// The release failed, so this host may still hold the address.
         case stuck(String)
-        /// It was held, and is not on this host any more; says what is done about it.
+        /// A held address has disappeared from this host. The text gives the remedy.
         case missing(String)
-        /// One that was missing is there again.
+        /// A missing address is back.
         case restored
     }
 
@@ -37,9 +38,9 @@ package final class AddressManager {
         var interface: NetworkInterface
         var stage: Stage
         let token: EventLoop.Token
-        /// Its user was told that it is held.
+        /// `held` has been reported to the caller.
         var isGiven = false
-        /// It was given, and is not there at the moment.
+        /// The address was reported as held, but is currently not configured.
         var isMissing = false
 
         init(interface: NetworkInterface, stage: Stage, token: EventLoop.Token) {
@@ -64,26 +65,26 @@ package final class AddressManager {
     private var outcomes: [(IPAddress, Outcome)] = []
     private var polls: Instant?
     private var nextInspection: Instant?
-    /// The Ethernet address under which it asked last.
+    /// The Ethernet address used for the latest probe.
     private var latestHardware: HardwareAddress?
     private var random = RandomSource(seed: UInt64.random(in: 0 ... .max))
-    /// What other hosts have claimed, by Ethernet address.
+    /// The addresses that other hosts have claimed, by Ethernet address.
     private var sightings: [HardwareAddress: Sighting] = [:]
 
     private static let sightingLimit = 256
 
     private struct Sighting {
         var addresses: Set<IPAddress> = []
-        /// It answers for one of them; otherwise it only asks, as this host does.
+        /// The host answers for one of the addresses, rather than only probing for them.
         var holdsAny = false
     }
 
-    /// How often a running hook is looked after.
+    /// The interval at which a running hook is polled.
     private static let hookPoll = Interval.milliseconds(50)
-    /// How often it is looked whether held addresses are still there: a restart of the network takes them away.
+    /// The interval for checking that held addresses are still configured: a network restart removes them.
     private static let inspection = Interval.seconds(1)
 
-    /// A manager whose sockets are watched under tokens from `firstToken` up.
+    /// The manager registers its sockets with tokens from `firstToken` up.
     package init(policy: Policy, registry: EventLoop.Registry, firstToken: UInt64) {
         self.policy = policy
         self.registry = registry
@@ -101,30 +102,31 @@ package final class AddressManager {
         return earliest
     }
 
-    /// Whether any address was given to its user.
+    /// Whether any address has been reported as held.
     package var holdsAny: Bool { entries.values.contains { $0.isGiven } }
 
-    /// A host that has several of the addresses that this manager wants, and has none of, or that asks for them and goes first: it does the same
-    /// work, and this manager has to leave it alone. A node's own host has the addresses of one node, and this manager wants one of those.
+    /// Another bridge that this one must yield to: while this manager holds no address, a host that holds several of
+    /// the wanted addresses, or probes for them and wins the tie. A node's own host does not match, because this
+    /// manager wants only one address of each node.
     package var rival: (hardware: HardwareAddress, addresses: [IPAddress])? {
         guard !holdsAny else { return nil }
         let found = sightings.first { other, sighting in
-            // Of two that begin at once the one with the lower Ethernet address stays.
+            // If two bridges start together, the one with the lower Ethernet address wins.
             sighting.addresses.count > 1 && (sighting.holdsAny || other.number < (latestHardware?.number ?? .max))
         }
         return found.map { ($0.key, $0.value.addresses.sorted()) }
     }
 
-    /// Whether an outcome waits to be taken.
     package var hasOutcomes: Bool { !outcomes.isEmpty }
 
-    /// What became of addresses since the last call.
+    /// Returns and clears the outcomes since the last call.
     package func takeOutcomes() -> [(IPAddress, Outcome)] {
         defer { outcomes.removeAll(keepingCapacity: true) }
         return outcomes
     }
 
-    /// Begins to take `address` on `interface` (nil: wherever it is already). The outcome comes through `takeOutcomes`.
+    /// Starts to acquire `address` on `interface` (nil: the interface that already has it). `takeOutcomes` reports the
+    /// result.
     package func acquire(_ address: IPAddress, on interface: NetworkInterface?, at now: Instant) {
         guard entries[address] == nil else { return outcomes.append((address, .held)) }
         do throws(SystemCallError) {
@@ -149,7 +151,7 @@ package final class AddressManager {
         }
     }
 
-    /// Tells the user of `address` that it is held, for the first time or again.
+    /// Reports `address` as held, or as restored.
     private func give(_ address: IPAddress, at now: Instant) {
         guard let entry = entries[address] else { return }
         if !entry.isGiven { outcomes.append((address, .held)) } else if entry.isMissing { outcomes.append((address, .restored)) }
@@ -159,7 +161,7 @@ package final class AddressManager {
         for other in sightings.keys { sightings[other]?.addresses.remove(address) }
     }
 
-    /// What went wrong, and what the operator can do about it.
+    /// The error text with a remedy for the operator.
     private func advice(_ error: any Error) -> String {
         switch (error as? SystemCallError)?.code {
         case EPERM: "\(error); run the bridge with CAP_NET_ADMIN and CAP_NET_RAW, or set addressHook"
@@ -178,8 +180,8 @@ package final class AddressManager {
         entries[address] = entry
     }
 
-    /// What a claim on `interface` needs; nil where there is no Ethernet. The interface is asked for its Ethernet address each time: that of a bond
-    /// changes with its active port, and a card can be replaced.
+    /// Prepares a claim on `interface`; nil if it has no Ethernet address. That address is queried each time, because a
+    /// bond's changes with its active port and a card can be replaced.
     private func claiming(
         _ claim: AddressClaim,
         _ address: IPAddress,
@@ -192,7 +194,7 @@ package final class AddressManager {
         return (present, .claiming(claim, AddressFrames(address: address, hardware: hardware), socket), socket)
     }
 
-    /// Claims an address anew that was given already, or only announces it.
+    /// Claims or announces again an address that was already reported as held.
     private func renew(_ entry: Entry, _ claim: AddressClaim, _ address: IPAddress) {
         do throws(SystemCallError) {
             guard let renewed = try claiming(claim, address, on: entry.interface) else { return }
@@ -200,11 +202,11 @@ package final class AddressManager {
             entry.interface = renewed.interface
             entry.stage = renewed.stage
         } catch {
-            // The interface is not there either: the next inspection tries again.
+            // The interface is gone too: the next inspection retries.
         }
     }
 
-    /// Looks whether addresses that are held are still there, and takes them anew when they are not.
+    /// Checks that the held addresses are still configured, and reacquires the missing ones.
     private func inspect(at now: Instant) {
         nextInspection = holdsAny ? now + Self.inspection : nil
         guard holdsAny, let present = try? NetworkInterface.localAddresses() else { return }
@@ -249,7 +251,7 @@ package final class AddressManager {
         return EventLoop.Token(rawValue: firstToken + nextToken)
     }
 
-    /// Gives `address` back, whether it is held or still being taken.
+    /// Releases `address`, whether it is held or still being acquired.
     package func release(_ address: IPAddress, at now: Instant) {
         guard let entry = entries.removeValue(forKey: address), !address.isLoopback else { return }
         switch (policy, entry.stage) {
@@ -268,7 +270,7 @@ package final class AddressManager {
         }
     }
 
-    /// Whether hooks still run that give addresses back.
+    /// Whether release hooks are still running.
     package var isReleasing: Bool { !releases.isEmpty }
 
     private func remove(_ address: IPAddress, from interface: NetworkInterface) {
@@ -279,17 +281,17 @@ package final class AddressManager {
         }
     }
 
-    /// Removes `address` when an earlier process, which was killed, has left it on `interface`; whether it was there. Its node may have
-    /// moved since, and two hosts would answer for it. Only a host address is removed, as this manager adds them, never one with a
-    /// network that an operator has configured.
+    /// Removes `address` if a killed process left it on `interface`, and returns whether it was there. Its node may
+    /// have been upgraded since, and two hosts would then answer for it. Only host addresses, which this manager adds,
+    /// are removed, never one that an operator configured with a network prefix.
     package func removeLeftover(_ address: IPAddress, from interface: NetworkInterface) -> Bool {
         guard case .managed = policy, !address.isLoopback, entries[address] == nil else { return false }
         var system = linuxnet_address(address)
         return linuxnet_address_change(0, interface.index, &system) == 0
     }
 
-    /// Goes on with `address` where an earlier process, which was killed, has left it on `interface`, and announces it: `acquire` then gives it at
-    /// once. For when somebody waits for an answer from there. False when it is not there.
+    /// Adopts and announces `address` if a killed process left it on `interface`, so that `acquire` succeeds at once.
+    /// Use it when a peer is waiting for a reply from that address. Returns false if the address is not there.
     package func keepLeftover(_ address: IPAddress, on interface: NetworkInterface, at now: Instant) -> Bool {
         guard case .managed = policy, !address.isLoopback, entries[address] == nil,
             (try? NetworkInterface.localAddresses(withoutNetwork: true))?.contains(address) == true
@@ -302,7 +304,7 @@ package final class AddressManager {
         return true
     }
 
-    /// Gives back, in an end without order, what is still held; returns what only a hook could give back.
+    /// Releases all addresses in an unclean shutdown. Returns those that only a hook could release.
     package func releaseAll(at now: Instant) -> [IPAddress] {
         let held = entries.keys.filter { !$0.isLoopback }
         guard case .hook = policy else {
@@ -312,7 +314,7 @@ package final class AddressManager {
         return held + releases.map(\.address)
     }
 
-    /// Reads the frames that wait under `token`.
+    /// Reads the pending frames of the socket registered as `token`.
     package func ready(_ token: EventLoop.Token) {
         guard let (address, entry) = entries.first(where: { $0.value.token == token }),
             case .claiming(let claim, let frames, let socket) = entry.stage
@@ -324,7 +326,7 @@ package final class AddressManager {
             if claim.isProbing { prober = prober ?? frames.prober(in: frame) }
         }
         guard let other = holder ?? prober else { return }
-        // Anybody can make up Ethernet addresses.
+        // Ethernet addresses can be spoofed, so the table must be bounded.
         if sightings.count >= Self.sightingLimit { sightings.removeAll() }
         sightings[other, default: Sighting()].addresses.insert(address)
         if holder != nil { sightings[other]?.holdsAny = true }
@@ -339,7 +341,7 @@ package final class AddressManager {
         }
     }
 
-    /// Lets everything that is due at `now` happen.
+    /// Runs the timers that are due at `now`.
     package func advance(to now: Instant) {
         for (address, entry) in entries {
             guard case .claiming(var claim, let frames, let socket) = entry.stage else { continue }
@@ -351,7 +353,7 @@ package final class AddressManager {
             } catch {
                 registry.forget(socket.descriptor)
                 guard !entry.isGiven else {
-                    // The next inspection tries again.
+                    // The next inspection retries.
                     entry.stage = .there
                     continue
                 }
@@ -377,9 +379,9 @@ package final class AddressManager {
         case .take:
             var system = linuxnet_address(address)
             let result = linuxnet_address_change(1, interface.index, &system)
-            // An earlier process of this bridge may have left it there; nobody else answers for it.
+            // An earlier process of this bridge may have left the address behind; no other host answers for it.
             guard result == 0 || -result == EEXIST else { throw SystemCallError("add \(address) to \(interface.name)", code: -result) }
-            // On an IPv6 packet socket all traffic would come by: only the probe needed it.
+            // An IPv6 packet socket receives all IPv6 traffic, and only probing needs it.
             if address.family == .ipv6 { registry.forget(socket.descriptor) }
             give(address, at: now)
         }
@@ -398,7 +400,7 @@ package final class AddressManager {
                 entry.stage = .there
                 give(address, at: now)
             } else if entry.isGiven {
-                // The next inspection asks again.
+                // The next inspection runs the hook again.
                 entry.stage = .there
             } else {
                 entries[address] = nil

@@ -2,30 +2,27 @@ import WireFormat
 
 /// An Ethernet address.
 public struct HardwareAddress: Sendable, Hashable, CustomStringConvertible {
-    /// Its six bytes as a number, most significant first.
+    /// The six bytes as a number, most significant first.
     let number: UInt64
 
-    /// The address with these six bytes.
     init(_ bytes: InlineArray<6, UInt8>) {
         var number: UInt64 = 0
         for index in bytes.indices { number = number << 8 | UInt64(bytes[index]) }
         self.number = number
     }
 
-    /// The address whose bytes are those of `number`, most significant first.
+    /// Uses the low 48 bits of `number`.
     package init(number: UInt64) { self.number = number & 0xFFFF_FFFF_FFFF }
 
-    /// Its six bytes.
     var bytes: InlineArray<6, UInt8> {
         var bytes = InlineArray<6, UInt8>(repeating: 0)
         for index in bytes.indices { bytes[index] = UInt8(truncatingIfNeeded: number >> (40 - 8 * UInt64(index))) }
         return bytes
     }
 
-    /// Everyone on the network.
     static var broadcast: HardwareAddress { HardwareAddress(InlineArray(repeating: 0xFF)) }
 
-    /// Where IPv6 multicasts to `group` go (RFC 2464 section 7).
+    /// The Ethernet destination of IPv6 multicasts to `group` (RFC 2464 section 7).
     static func multicast(_ group: IPAddress) -> HardwareAddress {
         let tail = UInt32(truncatingIfNeeded: group.ipv6Numbers?.low ?? 0)
         return HardwareAddress([

@@ -4,9 +4,9 @@ import WireFormat
 struct NeighbourMessage: WireStructure {
     static let solicitation: UInt8 = 135
     static let advertisement: UInt8 = 136
-    /// "Replace what you have cached."
+    /// Makes receivers replace their cached link-layer address.
     static let overrideFlag: UInt32 = 0x2000_0000
-    /// Type of the option.
+    /// The option type.
     static let targetLinkAddress: UInt8 = 2
 
     var type: UInt8 = 0
@@ -15,12 +15,11 @@ struct NeighbourMessage: WireStructure {
     var flags: UInt32 = 0
     var targetHigh: UInt64 = 0
     var targetLow: UInt64 = 0
-    /// 0 where there is no option.
+    /// The option type; 0 if there is no option.
     var option: UInt8 = 0
     var optionLength: UInt8 = 1
     var linkAddress = InlineArray<6, UInt8>(repeating: 0)
 
-    /// The address that it is about.
     var target: IPAddress {
         get { IPAddress(ipv6High: targetHigh, low: targetLow) }
         set {

@@ -20,7 +20,7 @@ final class PacketSocket {
         )
     }
 
-    /// Calls `body` with each frame that waits, at most `limit` of them; the loop comes back for the rest.
+    /// Calls `body` with up to `limit` pending frames; the event loop reports the socket again for the rest.
     func receive(limit: Int = 64, _ body: (UnsafeRawBufferPointer) -> Void) {
         for _ in 0..<limit {
             let count = Int(linuxnet_packet_receive(descriptor.number, &buffer, buffer.count))

@@ -3,26 +3,25 @@ import Glibc
 import LinuxRuntime
 import WireFormat
 
-/// Has this host's own datagrams to one UDP port of other hosts come to sockets of this host, by rules and routes of the kernel. Whatever
-/// else goes to those hosts is left alone, and the hosts notice nothing.
+/// Redirects this host's datagrams for one UDP port of other hosts to local sockets, with policy routing rules and
+/// routes. Other traffic to those hosts is unaffected, and they notice nothing.
 ///
-/// The kernel also drops IPv4 datagrams that come from one of the hosts and use that port: to its eyes they have an address of this host.
-/// Needs CAP_NET_ADMIN and Linux 4.18.
+/// The kernel also drops IPv4 datagrams from those hosts that use the port, because it considers their source address
+/// local. Needs CAP_NET_ADMIN and Linux 4.18.
 public struct PortInterception: Sendable {
     /// Before the main table's rule, which has 32766.
     public static let standardPriority: Int32 = 5400
 
-    /// Their addresses.
+    /// The hosts whose port is intercepted.
     public let hosts: [IPAddress]
-    /// The port.
     public let port: UInt16
     /// The priority of the rules.
     public private(set) var priority = standardPriority
     private let source: IPAddress
     private let exempt: UInt16
 
-    /// Datagrams from `source` to `port` of `hosts`, unless they come from port `exempt`. The routes stand in a table that has the port's
-    /// number.
+    /// Intercepts datagrams from `source` to `port` of `hosts`, except those from port `exempt`. The routing table has
+    /// the port's number.
     public init(from source: IPAddress, to hosts: [IPAddress], port: UInt16, exempt: UInt16) {
         self.source = source
         self.hosts = hosts
@@ -30,7 +29,7 @@ public struct PortInterception: Sendable {
         self.exempt = exempt
     }
 
-    /// Adds the rules and routes that are missing. Returns the hosts that lacked some.
+    /// Adds the missing rules and routes. Returns the hosts that lacked any.
     @discardableResult
     public func begin() throws(SystemCallError) -> [IPAddress] {
         _ = try changeExemption(adds: true, priority: max(0, priority - 1))
@@ -44,16 +43,17 @@ public struct PortInterception: Sendable {
         return missing
     }
 
-    /// The hosts to which the kernel says that it would send such a datagram in spite of the rules.
+    /// The hosts to which the kernel would still route such a datagram despite the rules.
     public var escaping: [IPAddress] { hosts.filter { route(to: $0) == 0 } }
 
-    /// 1 to this host, 0 to another, or the error that the sender would get.
+    /// 1 if the route is local, 0 if it leads to another host, or the error that the sender would get.
     private func route(to host: IPAddress) -> Int32 {
         var (source, target) = (linuxnet_address(source), linuxnet_address(host))
         return linuxnet_route_is_local(&source, &target, port)
     }
 
-    /// Whether another rule routes or rejects such a datagram first. Without the source address, every one is rejected.
+    /// Whether another rule routes or rejects such a datagram first. Rejections do not count while the source address
+    /// is missing, because the kernel then rejects every datagram.
     private var isOvertaken: Bool {
         let routes = hosts.map(route)
         return routes.contains(0)
@@ -71,7 +71,8 @@ public struct PortInterception: Sendable {
         }
     }
 
-    /// Removes every rule and route of these hosts and this port, also those that an earlier process has left, except those of `kept`.
+    /// Removes the rules and routes for these hosts and this port, including those left by an earlier process. Those of
+    /// `kept` remain.
     public func end(except kept: [IPAddress] = []) throws(SystemCallError) {
         for host in hosts where !kept.contains(host) {
             while try changeRule(adds: false, host, priority: -1) {}

@@ -10,33 +10,33 @@ import WireFormat
 
 /// A knet host with its sockets, below one Totem processor (docs/protocol/knet.md#totem-inside-knet).
 package final class KnetHost {
-    /// Takes an event, and the bytes of a message that was received.
+    /// Receives an event and, for a received message, its bytes.
     ///
-    /// No message comes compressed: those of peers that do it with zlib or zstd are inflated, and others refused.
+    /// Messages are never passed on compressed: zlib and zstd are inflated, and other methods are refused.
     package typealias Handler = (KnetEvent, UnsafeRawBufferPointer) -> Void
 
     private var node: KnetNode
-    /// One for each link, at this host's end: peers look at address and port.
+    /// One per link, bound to this host's end, because peers check the source address and port.
     private let sockets: [DatagramSocket]
     private var reception = JointReception()
     private let settings: KnetSettings
     private let room: KnetPacketRoom
     private let recorder: PacketRecorder?
-    /// What comes of received datagrams and of time.
+    /// The effects of received datagrams and of timers.
     private var effects = KnetNode.Output()
-    /// What is being carried out while the processor may send.
+    /// The effects being executed, during which the processor may send.
     private var current = KnetNode.Output()
-    /// What comes of sending.
+    /// The effects of sending.
     private var sending = KnetNode.Output()
-    /// Only of use where peers compress.
+    /// Needed only if peers compress.
     private lazy var inflater = MessageInflater(limit: 65_536)
-    /// A packet with its target.
+    /// A copy of a packet with the target node id filled in.
     private var addressed: [UInt8] = []
-    /// When the interfaces were last asked for their MTUs, and how many datagrams had been too large for them by then.
+    /// When the interface MTUs were last queried, and how many datagrams had been too large by then.
     private var latestLook: Instant?
     private var knownTooLarge: UInt64 = 0
 
-    /// How long an interface's word on its MTU counts while it refuses packets.
+    /// The interval between MTU queries while an interface refuses packets as too large.
     private static let lookInterval = Interval.milliseconds(100)
 
     /// Opens the sockets of host `id` at `ends`, one for each link. `peers` are the other hosts.
@@ -70,7 +70,7 @@ package final class KnetHost {
         self.recorder = recorder
     }
 
-    /// Has the event loop watch every link as the token that `token` gives for its number.
+    /// Registers each link's socket with the event loop, under the token that `token` returns for the link number.
     package func watch(with registry: EventLoop.Registry, as token: (Int) -> EventLoop.Token) throws(SystemCallError) {
         for (link, socket) in sockets.enumerated() { try registry.watch(socket.descriptor, as: token(link)) }
     }
@@ -78,15 +78,15 @@ package final class KnetHost {
     /// When `advance` must be called next.
     package var nextDeadline: Instant? { node.nextDeadline }
 
-    /// Every link as it stands.
+    /// The current state of every link.
     package var status: [KnetLinkStatus] { node.status }
 
-    /// From now on `peers` are the other hosts. When it throws, nothing has changed.
+    /// Replaces the other hosts. If it throws, nothing has changed.
     package func setPeers(_ peers: [KnetConfiguration.Peer]) throws(KnetConfiguration.Failure) { try node.setPeers(peers) }
 
     // MARK: Receiving
 
-    /// Reads what waits at this host's end of `link`.
+    /// Reads the pending datagrams of `link`.
     package func receive(_ link: Int, at now: Instant, _ handler: Handler) {
         guard sockets.indices.contains(link) else { return }
         if let isWanted = reception.change() { for socket in sockets { socket.receiveTogether(isWanted) } }
@@ -98,7 +98,7 @@ package final class KnetHost {
         carryOut(handler)
     }
 
-    /// Lets every timer that is due expire.
+    /// Runs the timers that are due.
     package func advance(to now: Instant, _ handler: Handler) {
         let isPacketRefused = room.tooLarge != knownTooLarge
         if latestLook.map({ $0 + (isPacketRefused ? Self.lookInterval : settings.timers.pathMTUInterval) <= now }) ?? true {
@@ -108,12 +108,12 @@ package final class KnetHost {
         carryOut(handler)
     }
 
-    /// The MTU of an interface can change while it is used.
+    /// The MTU of an interface can change at run time.
     private func lookAtInterfaces(at now: Instant) {
         latestLook = now
         knownTooLarge = room.tooLarge
         for (link, socket) in sockets.enumerated() {
-            // An interface that is gone comes back with an MTU of its own.
+            // A missing interface is skipped: it will come back with its own MTU.
             guard let interface = try? NetworkInterface.holding(socket.local.address).interface else { continue }
             try? node.setInterfaceMTU(settings.packetLimit(interface: interface.mtu), ofLink: link, at: now, into: &effects)
         }
@@ -146,7 +146,7 @@ package final class KnetHost {
 
     // MARK: Sending
 
-    /// Sends a packet of the processor with the next `flush` of the room, or earlier.
+    /// Queues a packet of the processor. It is sent no later than the next `flush` of the shared buffers.
     package func send(_ packet: UnsafeRawBufferPointer, to destination: TotemDestination, at now: Instant) {
         switch destination {
         case .everyone, .members: node.send(packet, to: .all, at: now, into: &sending)
@@ -158,7 +158,8 @@ package final class KnetHost {
         sending.removeAll()
     }
 
-    /// Tells every peer to forget what it knows of this host's packets: somebody else will speak for it.
+    /// Makes every peer reset its packet state for this host, because another process is about to take over its
+    /// identity.
     package func handOver(at now: Instant) {
         node.beginAnew(at: now, into: &sending)
         transmit(sending)
@@ -166,7 +167,7 @@ package final class KnetHost {
         room.flush()
     }
 
-    /// Copies a packet with `id` in its header: with it a daemon tells that the packet is for itself.
+    /// Copies a packet and puts `id` in its header, by which the daemon recognises a packet for itself.
     private func address(_ packet: UnsafeRawBufferPointer, to id: UInt32) {
         addressed.removeAll(keepingCapacity: true)
         addressed.append(contentsOf: packet)

@@ -1,27 +1,28 @@
 import KnetNode
 import WireFormat
 
-/// Where packets of the knet hosts of this process come and go. They take turns, so that one room of 2 MB does for any number.
+/// The receive and send buffers shared by all knet hosts of this process. The hosts take turns, so 2 MB suffice for any
+/// number of them.
 package final class KnetPacketRoom {
     private var incoming = ReceiveBatch()
     private var outgoing = SendBatch()
-    /// Whose datagrams `outgoing` holds.
+    /// The socket whose datagrams are in `outgoing`.
     private var sender: DatagramSocket?
-    /// What `outgoing` holds of the message at hand, by its place in the effects.
+    /// The parts of the current message that `outgoing` already holds, by their range in the effects.
     private var stored: [(place: ByteRange, copy: SendBatch.Stored)] = []
 
     package init() {}
 
-    /// Datagrams that came.
+    /// Datagrams received.
     package private(set) var received: UInt64 = 0
-    /// Datagrams that the kernel took.
+    /// Datagrams that the kernel accepted.
     package var sent: UInt64 { outgoing.sent }
     /// Datagrams that the kernel refused.
     package var failed: UInt64 { outgoing.failed }
-    /// Those of them that were too large for the interface.
+    /// Refused datagrams that were too large for the interface.
     var tooLarge: UInt64 { outgoing.tooLarge }
 
-    /// Reads a batch of what waits at `socket`, and hands in every datagram.
+    /// Reads a batch from `socket` and calls `body` with each datagram.
     func receive(from socket: DatagramSocket, _ body: (UnsafeRawBufferPointer, Endpoint) -> Void) {
         incoming.receive(from: socket)
         for index in 0..<incoming.count {
@@ -33,10 +34,11 @@ package final class KnetPacketRoom {
         }
     }
 
-    /// What `send` gets from now on are other messages.
+    /// Starts a new set of effects, in which the stored ranges are no longer valid.
     func beginMessages() { stored.removeAll(keepingCapacity: true) }
 
-    /// Sends the packets of `run`, whose bytes are `bytes`, through `socket` with the next `flush`, or when there is no room for more.
+    /// Queues the packets of `run`, whose bytes are `bytes`. They are sent through `socket` at the next `flush` or when
+    /// the batch is full.
     func send(_ run: KnetPacketRun, _ bytes: UnsafeRawBufferPointer, through socket: DatagramSocket) {
         if sender !== socket {
             flush()
@@ -49,7 +51,7 @@ package final class KnetPacketRoom {
         }
     }
 
-    /// Sends what was gathered, and lets go of the socket: one that its host has given up must not stay open.
+    /// Sends the queued packets and releases the socket, so that a socket dropped by its host does not stay open.
     package func flush() {
         guard let last = sender else { return }
         outgoing.flush(through: last)
@@ -58,10 +60,10 @@ package final class KnetPacketRoom {
     }
 }
 
-/// Packets of one length for one destination that lie behind each other, as the fragments of a message do: the kernel takes them as one
-/// datagram, and each costs it a fraction of what it would cost alone.
+/// Contiguous packets of equal length for one destination, such as the fragments of a message. The kernel accepts them
+/// as one segmented datagram, which costs a fraction of sending each separately.
 struct KnetPacketRun {
-    /// Where they lie in the effects.
+    /// The range of the packets in the effects.
     private(set) var place: ByteRange
     let destination: KnetDestination
     private let packetSize: Int
@@ -74,10 +76,10 @@ struct KnetPacketRun {
         self.destination = destination
     }
 
-    /// Length of each but the last; 0 for a single one.
+    /// The length of each packet but the last; 0 for a single packet.
     var segment: Int { count > 1 ? packetSize : 0 }
 
-    /// Adds a packet, if it is one of these.
+    /// Appends `packet` if it continues the run, and returns whether it did.
     mutating func takes(_ packet: ByteRange, to destination: KnetDestination) -> Bool {
         guard !isComplete, packet.start == place.end, packet.count <= packetSize, count < SendBatch.segmentLimit.count,
             place.count + packet.count <= SendBatch.segmentLimit.bytes, destination == self.destination

@@ -6,7 +6,7 @@ import Logging
 import TotemNode
 import WireFormat
 
-/// The way of one Totem processor to the wire over knet.
+/// The knet transport of one Totem processor.
 final class KnetTransport: TotemTransport {
     private let host: KnetHost
     private let room = KnetPacketRoom()
@@ -14,13 +14,13 @@ final class KnetTransport: TotemTransport {
     private var totem: NodeConfiguration.Totem
     private let logger: Logger
     private let report: (NetworkChange) -> Void
-    /// Where the other hosts are, by their first links: the processor tells them by it.
+    /// The first link of each other host, by which the processor identifies it.
     private var endpoints: [UInt16: Endpoint] = [:]
     private var refusals = RefusalLog()
 
     private(set) var unconfirmed: UInt64 = 0
 
-    /// Opens the sockets of processor `id` and has them watched.
+    /// Opens the sockets of processor `id` and registers them with the event loop.
     init(
         _ id: UInt32,
         _ totem: NodeConfiguration.Totem,

@@ -12,7 +12,7 @@ import TotemWire
 import WireFormat
 
 extension ProcessorConfiguration {
-    /// What the engine is told of `configuration`.
+    /// Derives the engine's settings from `configuration`.
     package init(_ configuration: NodeConfiguration, _ totem: NodeConfiguration.Totem) {
         self.init(nodeID: configuration.id, nodes: totem.peers.map(\.id).sorted())
         self.totem.timers = totem.timers
@@ -39,7 +39,7 @@ extension ProcessorConfiguration {
         }
     }
 
-    /// The same for a processor that starts now, with what `state` has kept of its last run.
+    /// The settings of a processor that starts now, with the values that `state` kept from its last run.
     package init(starting configuration: NodeConfiguration, _ totem: NodeConfiguration.Totem, state: StateFile?, lastRing: UInt64 = 0) {
         self.init(configuration, totem)
         bootTime = UInt64(max(0, WallClock.now()))
@@ -47,7 +47,7 @@ extension ProcessorConfiguration {
         quorum?.storedExpectedVotes = UInt32(clamping: state?.all(.expectedVotes)[configuration.id] ?? 0)
     }
 
-    /// Puts cman above the ring, as far as `totem` has it. Each start is another life: it has a join time of its own.
+    /// Adds the cman layer if `totem` configures one. Each start is a new incarnation with its own join time.
     private mutating func addCman(_ configuration: NodeConfiguration, _ totem: NodeConfiguration.Totem) {
         guard let cman = totem.cman else { return }
         guard totem.generation > .totem2005 else {
@@ -79,8 +79,8 @@ extension ProcessorConfiguration {
 }
 
 extension NodeConfiguration.Totem {
-    /// What running processor `id` can take of a configuration that was read again: its ports, groups and security stay as they are. Nil if
-    /// `new` has another dialect, number of networks or address for it.
+    /// The part of a reloaded configuration that the running processor `id` can apply: its ports, groups and security
+    /// stay unchanged. Nil if `new` changes the dialect, the number of networks or the processor's address.
     package func reloaded(from new: NodeConfiguration, of id: UInt32, logger: Logger) -> Self? {
         guard case .totem(var ring) = new.side, ring.generation == generation, ring.networks.count == networks.count,
             let own = peers.first(where: { $0.id == id }), ring.peers.contains(where: { $0.id == id && $0.addresses == own.addresses })

@@ -7,8 +7,8 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// Everything between one Totem processor and the wire: the sockets of its networks, the redundant ring protocol that chooses between
-/// them, and the envelopes around its packets.
+/// The udp or udpu transport of one Totem processor: the sockets of its networks, the redundant ring protocol that
+/// chooses between them, and the security envelopes of its packets.
 final class RingTransport: TotemTransport {
     private let networks: [TotemSockets]
     private let ports: [UInt16]
@@ -20,22 +20,22 @@ final class RingTransport: TotemTransport {
 
     private var ring: RedundantRing
     private var effects = RedundantRing.Output()
-    /// What is being carried out while `effects` takes what comes of it.
+    /// The effects being executed, while `effects` collects the new ones.
     private var current = RedundantRing.Output()
-    /// What was read in this turn.
+    /// The packets read in this turn of the event loop.
     private var receptions: [RingReception] = []
     private var salts = SaltSource()
     private var sealed: [UInt8] = []
     private var refusals = RefusalLog()
-    /// Whether something waits for `flush`.
+    /// Whether packets are queued for `flush`.
     private var hasGathered = false
-    /// The network over which a token went last.
+    /// The network that carried the latest token.
     private var tokenNetwork = 0
 
-    /// Datagrams that the key does not confirm.
+    /// Datagrams that failed authentication.
     private(set) var unconfirmed: UInt64 = 0
 
-    /// Opens the sockets of processor `id` and has them watched.
+    /// Opens the sockets of processor `id` and registers them with the event loop.
     init(
         _ id: UInt32,
         _ totem: NodeConfiguration.Totem,
@@ -77,7 +77,7 @@ final class RingTransport: TotemTransport {
         ports = totem.networks.map(\.port)
     }
 
-    /// From now on `peers` are the processors of the ring.
+    /// Replaces the processors of the ring.
     func setPeers(_ peers: [NodeConfiguration.Peer]) {
         for (number, sockets) in networks.enumerated() { sockets.setPeers(Self.endpoints(of: peers, on: number, ports[number])) }
     }
@@ -89,7 +89,7 @@ final class RingTransport: TotemTransport {
     /// When `advance` must be called next.
     var nextDeadline: Instant? { ring.nextDeadline }
 
-    /// Datagrams that the kernel took.
+    /// Datagrams that the kernel accepted.
     var sent: UInt64 { networks.reduce(0) { $0 + $1.sent } }
     /// Datagrams that the kernel refused.
     var failed: UInt64 { networks.reduce(0) { $0 + $1.failed } }
@@ -101,9 +101,10 @@ final class RingTransport: TotemTransport {
 
     // MARK: Receiving
 
-    /// Reads what waits at the socket that is watched under `token`, and with two networks at all the others: before anything that may be a
-    /// token, the multicasts of every network are taken, as in the daemons (docs/protocol/totem-redundant-ring.md#faulty-networks), and
-    /// what waits on both networks is counted together.
+    /// Reads the socket registered as `token`, or all sockets if there are two networks. As in the daemons, the
+    /// multicasts of every network are read before anything that may be a token
+    /// (docs/protocol/totem-redundant-ring.md#faulty-networks), and the pending packets of both networks are counted
+    /// together.
     func receive(_ token: EventLoop.Token, at now: Instant, _ receiver: Receiver) {
         guard let (number, viaGroup) = MemberToken.network(of: token), networks.indices.contains(number) else { return }
         if networks.count == 1 {
@@ -146,7 +147,7 @@ final class RingTransport: TotemTransport {
         carryOut(at: now, receiver)
     }
 
-    /// Why a datagram was not opened: a key has nothing to do with it when somebody speaks another generation's protocol.
+    /// Why a datagram could not be opened. The key is not to blame if the sender speaks another generation's protocol.
     private func reason(_ datagram: UnsafeRawBufferPointer) -> String {
         let speech = RingSpeech(datagram)
         let isOther: Bool =
@@ -160,7 +161,7 @@ final class RingTransport: TotemTransport {
             ? "that speaks \(speech), but this ring runs \(generation.name): they cannot form one ring" : "that failed authentication"
     }
 
-    /// Lets every timer that is due expire.
+    /// Runs the timers that are due.
     func advance(to now: Instant, _ receiver: Receiver) {
         ring.advance(to: now, into: &effects)
         carryOut(at: now, receiver)
@@ -199,7 +200,7 @@ final class RingTransport: TotemTransport {
 
     // MARK: Sending
 
-    /// Sends what the processor wants sent. `members` are the members of the ring, or nil while it changes.
+    /// Queues a packet of the processor. `members` is the ring's membership, or nil during a membership change.
     func send(_ datagram: UnsafeRawBufferPointer, to destination: TotemDestination, members: [UInt32]?, at now: Instant) {
         send(datagram, to: destination, over: ring.interfaces(for: destination, at: now, into: &effects), members)
     }
@@ -229,7 +230,8 @@ final class RingTransport: TotemTransport {
         }
     }
 
-    /// Sends what was gathered. The token's network comes last: with passive replication the messages before it may go over the other one.
+    /// Sends the queued packets. The token's network comes last, because with passive replication the preceding
+    /// messages may use the other network.
     func flush() {
         guard hasGathered else { return }
         hasGathered = false
@@ -237,10 +239,10 @@ final class RingTransport: TotemTransport {
         networks[tokenNetwork].flush()
     }
 
-    /// Tells who is in the ring now.
+    /// Reports the ring's new membership.
     func membersChanged(to members: [UInt32]) { ring.membersChanged(to: members) }
 
-    /// Uses every network again; in openais nothing else does it.
+    /// Re-enables every network. openais has no automatic recovery.
     func reenable(at now: Instant, _ receiver: Receiver) {
         ring.reenable(into: &effects)
         carryOut(at: now, receiver)

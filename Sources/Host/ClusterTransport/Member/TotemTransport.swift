@@ -7,42 +7,42 @@ import Logging
 import TotemNode
 import WireFormat
 
-/// Everything between one Totem processor and the wire.
+/// The layer between one Totem processor and the network.
 package protocol TotemTransport: AnyObject {
-    /// Takes a datagram for the processor: plain bytes, sender, way.
+    /// Receives a datagram for the processor: its plaintext, its sender, and how it arrived.
     typealias Receiver = (UnsafeRawBufferPointer, Endpoint, Arrival) -> Void
 
     /// When `advance` must be called next.
     var nextDeadline: Instant? { get }
 
-    /// Datagrams that the kernel took.
+    /// Datagrams that the kernel accepted.
     var sent: UInt64 { get }
     /// Datagrams that the kernel refused.
     var failed: UInt64 { get }
-    /// Datagrams that the key does not confirm.
+    /// Datagrams that failed authentication.
     var unconfirmed: UInt64 { get }
-    /// Its networks, or its links, as they stand.
+    /// The current state of its networks or links.
     var networkStates: [NetworkState] { get }
 
-    /// From now on `peers` are the processors of the ring.
+    /// Replaces the processors of the ring.
     func setPeers(_ peers: [NodeConfiguration.Peer])
 
-    /// Reads what waits at the socket that is watched under `token`.
+    /// Reads the pending datagrams of the socket registered as `token`.
     func receive(_ token: EventLoop.Token, at now: Instant, _ receiver: Receiver)
 
-    /// Lets every timer that is due expire.
+    /// Runs the timers that are due.
     func advance(to now: Instant, _ receiver: Receiver)
 
-    /// Sends what the processor wants sent. `members` are the members of the ring, or nil while it changes.
+    /// Queues a packet of the processor. `members` is the ring's membership, or nil during a membership change.
     func send(_ datagram: UnsafeRawBufferPointer, to destination: TotemDestination, members: [UInt32]?, at now: Instant)
 
-    /// Sends what was gathered.
+    /// Sends the queued packets.
     func flush()
 
-    /// Tells who is in the ring now.
+    /// Reports the ring's new membership.
     func membersChanged(to members: [UInt32])
 
-    /// Uses every network again that was given up.
+    /// Re-enables the networks that were marked faulty.
     func reenable(at now: Instant, _ receiver: Receiver)
 }
 
@@ -59,7 +59,8 @@ package enum NetworkChange {
 }
 
 extension NodeConfiguration.Totem {
-    /// Opens the sockets of processor `id`. They are watched under `tokenBase` plus a `MemberToken`; `receive` takes the latter alone.
+    /// Opens the sockets of processor `id` and registers them as `tokenBase` plus a `MemberToken`. `receive` expects
+    /// the `MemberToken` alone.
     package func openTransport(
         of id: UInt32,
         registry: EventLoop.Registry,
@@ -85,8 +86,8 @@ extension NodeConfiguration.Totem {
 }
 
 extension TotemTransport {
-    /// Sends the datagrams among `effects` of processor `id`. What concerns the sending itself keeps its place, and a new ring's number is
-    /// stored before anybody hears of it.
+    /// Sends the datagrams among the `effects` of processor `id`. Events that affect sending keep their order, and a
+    /// new ring sequence number is stored before any peer learns of it.
     package func transmit(_ effects: borrowing ProcessorEffects, of id: UInt32, members: [UInt32]?, state: StateFile?, at now: Instant) {
         for effect in effects.effects {
             switch effect {

@@ -3,10 +3,10 @@ import EngineKit
 import LinuxRuntime
 import WireFormat
 
-/// Asks a network who has an address. Needs CAP_NET_RAW.
+/// Finds the hosts that have an address. Needs CAP_NET_RAW.
 package enum AddressSurvey {
-    /// The Ethernet addresses of all other hosts that answer for each of `addresses` within `patience`. Nil on an interface that has no Ethernet
-    /// address, where nobody can be asked.
+    /// The Ethernet addresses of the other hosts that answer for each of `addresses` within `timeout`. Nil if the
+    /// interface has no Ethernet address, so that probing is impossible.
     package static func holders(
         of addresses: [IPAddress],
         on interface: NetworkInterface,

@@ -4,9 +4,10 @@ import Glibc
 import LinuxRuntime
 import WireFormat
 
-/// Asks other hosts what time it is (ICMP Timestamp, RFC 792). Needs CAP_NET_RAW.
+/// Queries the clocks of other hosts (ICMP Timestamp, RFC 792). Needs CAP_NET_RAW.
 package enum ClockSurvey {
-    /// How far the clock of each host that answers within `patience` is ahead of this one's, in milliseconds. Many hosts do not answer.
+    /// How far each host's clock is ahead of the local one, in milliseconds. Hosts that do not answer within `timeout`
+    /// are left out; many never answer.
     package static func differences(
         to hosts: [IPAddress],
         patience: Interval = .milliseconds(600)
@@ -26,7 +27,7 @@ package enum ClockSurvey {
         while differences.count < asked.count, PortSurvey.wait(for: socket.number, until: begin + patience) {
             while linuxnet_clock_answer(socket.number, identifier, &source, &milliseconds) > 0 {
                 guard let host = source.ipAddress, let question = asked[host] else { continue }
-                // The host looked at its clock half way between question and answer.
+                // Assume that the host read its clock halfway through the round trip.
                 let half = (MonotonicClock.now() - question).nanoseconds / 2_000_000
                 differences[host] = difference(Int(milliseconds), from: millisecondsOfDay() - Int(half))
             }
@@ -34,7 +35,7 @@ package enum ClockSurvey {
         return differences
     }
 
-    /// `time` less `own`, across midnight too.
+    /// `time` minus `own`, allowing for the wrap at midnight.
     package static func difference(_ time: Int, from own: Int) -> Int {
         let day = 86_400_000
         let ahead = ((time - own) % day + day) % day

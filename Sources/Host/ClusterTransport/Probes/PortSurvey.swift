@@ -4,24 +4,24 @@ import Glibc
 import LinuxRuntime
 import WireFormat
 
-/// Asks other hosts whether datagrams reach them, without speaking to any program there: a host answers a datagram for a port on which nobody
-/// listens with an ICMP message.
+/// Tests whether datagrams reach other hosts, without involving a program there: a host answers a datagram for a closed
+/// port with an ICMP message.
 package enum PortSurvey {
-    /// What became of a datagram.
+    /// The result of a probe.
     package enum Answer: Sendable, Hashable {
-        /// It came through, and nobody listens there.
+        /// The probe arrived, and the port is closed.
         case closed
-        /// A firewall refused it, and said so.
+        /// A firewall rejected the probe.
         case forbidden
-        /// No host has the address, or no way leads there.
+        /// No host has the address, or there is no route to it.
         case noHost
-        /// It is larger than what the way takes in one piece.
+        /// The probe exceeds the path MTU.
         case tooLarge
-        /// Nothing was heard: a firewall dropped it, or somebody listens there.
+        /// No reply: a firewall dropped the probe, or the port is open.
         case nothing
     }
 
-    /// Sends `size` bytes to each of `targets` from `local`, and again where nothing is heard, until all have answered or `patience` is over.
+    /// Sends `size` bytes from `local` to each of `targets`, and retries until all have answered or `timeout` expires.
     package static func ask(
         _ targets: [Endpoint],
         size: Int = 0,
@@ -40,7 +40,7 @@ package enum PortSurvey {
                 let result = linuxnet_probe_send(descriptor, &address, target.port, size)
                 if result < 0 { answers[target] = Answer(error: -result) }
             }
-            // Hosts send few such messages a second.
+            // Hosts limit the rate of ICMP errors.
             let round = min(end, MonotonicClock.now() + .milliseconds(500))
             while answers.count < targets.count, wait(for: descriptor, until: round) { takeReports(descriptor, into: &answers) }
             isOver = answers.count >= targets.count || MonotonicClock.now() >= end
@@ -55,7 +55,7 @@ package enum PortSurvey {
             let isForbidden = report.is_from_network != 0 && Self.isForbidden(report)
             answers[Endpoint(address, report.port)] = isForbidden ? .forbidden : Answer(error: report.error)
         }
-        // A datagram that came in says nothing here, but would keep the wait from waiting.
+        // Discard received datagrams: they carry no result, and would make `poll` return at once.
         var byte: UInt8 = 0
         while recv(descriptor, &byte, 1, Int32(MSG_DONTWAIT)) >= 0 {}
     }
@@ -66,7 +66,7 @@ package enum PortSurvey {
             ? report.type == 3 && [9, 10, 13].contains(report.code) : report.type == 1 && [1, 5, 6].contains(report.code)
     }
 
-    /// Whether something happened at `descriptor` before `end`.
+    /// Whether `descriptor` became ready before `end`.
     static func wait(for descriptor: Int32, until end: Instant) -> Bool {
         var watched = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
         let rest = (end - MonotonicClock.now()).nanoseconds

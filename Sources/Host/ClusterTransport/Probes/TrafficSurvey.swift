@@ -3,12 +3,12 @@ import EngineKit
 import LinuxRuntime
 import WireFormat
 
-/// Listens to what comes to this host for a while, and sends nothing.
+/// Listens passively to this host's incoming traffic for a while.
 package enum TrafficSurvey {
-    /// Takes a datagram and its source.
+    /// Receives a datagram and its source.
     package typealias Listener = (UnsafeRawBufferPointer, Endpoint) -> Void
 
-    /// Hands out what `socket` receives within `time`.
+    /// Calls `listener` with the datagrams that `socket` receives within `time`.
     package static func listen(at socket: DatagramSocket, for time: Interval, _ listener: Listener) {
         var batch = ReceiveBatch()
         let end = MonotonicClock.now() + time
@@ -18,7 +18,8 @@ package enum TrafficSurvey {
         }
     }
 
-    /// Hands out copies of what comes within `time` to a port that a daemon has, over the interface of its address. Needs CAP_NET_RAW.
+    /// Calls `listener` with copies of the datagrams that reach a daemon's port within `time`, on the interface of its
+    /// address. Needs CAP_NET_RAW.
     package static func overhear(_ daemon: Endpoint, for time: Interval, _ listener: Listener) throws(SystemCallError) {
         let type = daemon.address.family == .ipv4 ? EtherType.ipv4 : EtherType.ipv6
         let socket = try PacketSocket(on: NetworkInterface.holding(daemon.address).interface, type: type)

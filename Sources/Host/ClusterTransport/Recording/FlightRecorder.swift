@@ -6,28 +6,25 @@ import Logging
 import Synchronization
 import WireFormat
 
-/// Keeps the last packets of a process in memory, and writes them into a pcapng file when something has happened that somebody will want to look
-/// into.
+/// Keeps the recent packets of a process in memory, and writes them to a pcapng file after an incident.
 ///
-/// The thread that hands packets in never waits: another one writes the file, while packets go on being kept. A file system that stands still
-/// costs later files, and nothing else.
+/// The thread that adds packets never blocks: another thread writes the file while recording continues. A stalled file
+/// system costs only the later files.
 package final class FlightRecorder {
-    /// Its bounds.
     package struct Limits: Sendable {
         /// Bytes of packets in memory; twice as many at most while a file is written.
         package var memory = 16 << 20
-        /// Files of each kind of event. Older ones are removed.
+        /// Files kept per kind of event. Older ones are removed.
         package var files = 2
-        /// How long it goes on after an event before it writes, so that the file has what followed.
+        /// The delay between an event and the write, so that the file includes what followed.
         package var aftermath = Interval.seconds(5)
-        /// Time between two files of a kind of event.
+        /// The minimum time between two files for one kind of event.
         package var pause = Interval.seconds(60)
 
-        /// The defaults.
         package init() {}
     }
 
-    /// What the writing thread tells.
+    /// The state shared with the writer thread.
     private final class Outcome: Sendable {
         let isWriting = Atomic<Bool>(false)
         let latest = Mutex<String?>(nil)
@@ -35,7 +32,7 @@ package final class FlightRecorder {
         let open = Mutex<OpenFile?>(nil)
     }
 
-    /// A writer that only the one writing thread uses.
+    /// Sendable because only the one writer thread uses it.
     private struct OpenFile: @unchecked Sendable {
         let writer: PcapngWriter
     }
@@ -49,15 +46,16 @@ package final class FlightRecorder {
     private var batches: [PacketBatch]
     private var due: (event: String, at: Instant)?
     private var recorded: [String: Instant] = [:]
-    /// Packets that have come since the last write.
+    /// Packets added since the last write.
     private var unwritten = 0
-    /// Bytes of memory that the packets of the latest file have taken, with those that `extend` would add. The file is somewhat smaller.
+    /// The memory used by the packets of the latest file, including those that `extend` would add. The file itself is
+    /// somewhat smaller.
     package private(set) var fileSize = 0
 
-    /// In how many parts the memory is used again.
+    /// The number of batches in which the memory is recycled.
     private static let parts = 32
 
-    /// Files go into `folder`, which is made when it is needed, and begin with `name`.
+    /// File names begin with `name`. `directory` is created when first needed.
     package init(folder: String, name: String, limits: Limits = Limits(), logger: Logger) {
         self.folder = folder
         self.name = name
@@ -96,7 +94,7 @@ package final class FlightRecorder {
 
     // MARK: Files
 
-    /// Something has happened, a kind of event in a word that fits into a file's name: there is to be a file of it, soon.
+    /// Schedules a file for an incident. `event` names its kind and becomes part of the file name.
     package func note(_ event: String, at now: Instant) {
         guard due == nil, recorded[event].map({ now - $0 >= limits.pause }) ?? true else { return }
         due = (event, now + limits.aftermath)
@@ -112,16 +110,16 @@ package final class FlightRecorder {
         record(due.event, at: now)
     }
 
-    /// Whether a write is under way. Another one would be refused.
+    /// Whether a write is in progress. A second one would be refused.
     package var isWriting: Bool { outcome.isWriting.load(ordering: .acquiring) }
 
-    /// Writes what there is into a file, in the background. With `keepingOpen`, `extend` can add to it.
+    /// Writes the recorded packets to a file in the background. With `keepingOpen`, `extend` can append to it.
     package func record(_ event: String, at now: Instant, keepingOpen: Bool = false) {
         recorded[event] = now
         guard !isWriting else { return logger.warning("no recording of this \(event): the last one is still being written") }
         let (batches, recording) = (batches, Recording(folder: folder, name: name, event: event, files: limits.files))
         (unwritten, fileSize) = (0, batches.reduce(0) { $0 + $1.byteCount })
-        // The writer has the memory of the others until it is done.
+        // The writer shares the memory of the existing batches until it is done.
         beginBatch()
         write(failing: "no recording of this \(event)") { [outcome, logger] in
             let writer = try recording.write(batches)
@@ -132,7 +130,7 @@ package final class FlightRecorder {
         }
     }
 
-    /// Adds the packets that have come since the last write to the file that `record` has kept open, in the background. It does nothing
+    /// Appends the packets since the last write to the file that `record` kept open, in the background. Does nothing
     /// while `isWriting`.
     package func extend(closing: Bool) {
         guard !isWriting else { return }
@@ -154,7 +152,7 @@ package final class FlightRecorder {
         }
     }
 
-    /// Runs `work` on a thread of its own, and logs an error behind `consequence`.
+    /// Runs `work` on a separate thread, and logs an error with `consequence` as its prefix.
     private func write(failing consequence: String, _ work: @escaping @Sendable () throws -> Void) {
         outcome.isWriting.store(true, ordering: .releasing)
         do throws(SystemCallError) {
@@ -179,18 +177,18 @@ private struct Recording: Sendable {
     /// Writes the packets of `batches` into a new file, removes older files of the same kind, and returns the new one.
     func write(_ batches: [PacketBatch]) throws -> PcapngWriter {
         if mkdir(folder, 0o700) != 0, errno != EEXIST { throw SystemCallError("create the directory \(folder)", code: errno) }
-        // Names of one kind are in the order of time.
+        // The file names of one kind sort by time.
         let kind = "\(name)-\(event)-"
         let file = "\(kind)\(Self.stamp()).pcapng"
         do throws(CaptureError) {
             let writer = try PcapngWriter(path: "\(folder)/\(file)")
             for batch in batches { try batch.write(to: writer) }
-            // The host may be fenced the next moment.
+            // The host may be fenced at any moment.
             try writer.synchronise()
             removeOldest(of: kind, sparing: file)
             return writer
         } catch {
-            // It lacks the newest packets, and would later displace a whole file.
+            // The partial file lacks the newest packets, and would later displace a complete one.
             unlink("\(folder)/\(file)")
             throw error
         }

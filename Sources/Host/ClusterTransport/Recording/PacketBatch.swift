@@ -1,9 +1,8 @@
 import Captures
 import WireFormat
 
-/// Packets on their way into a capture file, in one piece of memory that is used again.
+/// Packets for a capture file, in one reusable buffer.
 struct PacketBatch: Sendable {
-    /// What the bytes of a packet are.
     enum Kind {
         /// The payload of a datagram that this process has sent or received.
         case datagram(source: Endpoint, target: Endpoint)
@@ -17,21 +16,20 @@ struct PacketBatch: Sendable {
         var count: Int
     }
 
-    /// Each packet behind its `Entry`.
+    /// Each packet follows its `Entry`.
     private var bytes: [UInt8] = []
     /// The number of packets.
     private(set) var count = 0
 
-    /// Bytes that a packet takes besides its own.
+    /// Bytes used per packet in addition to its content.
     static let overhead = MemoryLayout<Entry>.size
 
-    /// A batch that takes `capacity` bytes without growing.
+    /// A batch that holds `capacity` bytes without growing.
     init(capacity: Int = 0) { bytes.reserveCapacity(capacity) }
 
-    /// Bytes that its packets take in memory.
+    /// The memory used by the packets.
     var byteCount: Int { bytes.count }
 
-    /// Whether it holds no packet.
     var isEmpty: Bool { bytes.isEmpty }
 
     /// Adds a copy of a packet. `time` is in nanoseconds since 1970.
@@ -41,7 +39,7 @@ struct PacketBatch: Sendable {
         count += 1
     }
 
-    /// Forgets the packets and keeps the memory.
+    /// Removes the packets and keeps the capacity.
     mutating func removeAll() {
         bytes.removeAll(keepingCapacity: true)
         count = 0

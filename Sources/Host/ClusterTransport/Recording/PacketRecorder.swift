@@ -5,16 +5,16 @@ import LinuxRuntime
 import Logging
 import WireFormat
 
-/// Records the datagrams that this process sends and receives, in a capture file that `ringbridge decode` reads, or in memory for a
+/// Records the datagrams that this process sends and receives: in a capture file for `ringbridge decode`, in a
 /// `FlightRecorder`, or in both.
 ///
-/// A thread of its own writes the file: a file system may stand still, and the event loop must not.
+/// A separate thread writes the file, so that a stalled file system cannot block the event loop.
 package final class PacketRecorder {
     private let direction: CaptureDirection
     private let queue: RecordingQueue?
     private let flight: FlightRecorder?
 
-    /// Records into the file `path`, which is emptied; `direction` is for that file only.
+    /// Truncates the file `path` and records into it. `direction` applies to that file only.
     package init(path: String?, direction: CaptureDirection, flight: FlightRecorder? = nil, logger: Logger) throws(CaptureError) {
         self.direction = direction
         self.flight = flight

@@ -1,19 +1,19 @@
 import Glibc
 
-/// Whether somebody records packets on this host.
+/// Detects packet captures on this host.
 ///
-/// Datagrams that pass through the kernel together are one in such a recording, where the interface cuts them itself, as loopback and virtual
-/// ones do. So each goes by itself meanwhile.
+/// A segmented datagram appears as one packet in a capture if the interface does the segmentation, as loopback and
+/// virtual interfaces do. Datagrams are therefore sent singly while a capture runs.
 struct PacketTaps {
     private static let list = "/proc/net/packet"
     /// Sockets that get every packet, sent ones included (ETH_P_ALL).
     private static let everyProtocol = "0003"
 
-    /// The second of the last look.
+    /// The time of the latest check, in seconds.
     private var latest = -1
     private var isRecorded = false
 
-    /// Asks the kernel, once a second at most. Where it does not tell, somebody may record.
+    /// Asks the kernel at most once a second. Without an answer, assumes that a capture is running.
     mutating func exist() -> Bool {
         var time = timespec()
         clock_gettime(CLOCK_MONOTONIC_COARSE, &time)
@@ -24,7 +24,7 @@ struct PacketTaps {
         return isRecorded
     }
 
-    /// Whether the kernel's list of packet sockets has one that records.
+    /// Whether the kernel's list of packet sockets includes a capture socket.
     static func names(recorderIn list: String) -> Bool {
         // sk               RefCnt Type Proto  Iface R Rmem   User   Inode
         list.split(separator: "\n").dropFirst().contains { $0.split(separator: " ").dropFirst(3).first == everyProtocol[...] }

@@ -6,20 +6,20 @@ import Logging
 import Synchronization
 import WireFormat
 
-/// Datagrams on their way into a capture file, and the thread that writes them.
+/// Queues datagrams for a capture file, and runs the thread that writes them.
 final class RecordingQueue: Sendable {
     private struct State {
-        /// Whose the datagrams are: first the event loop's, then the thread's. They change hands together with their memory, so that none is
-        /// allocated for each.
+        /// Filled by the event loop, then swapped with the writer thread's batch, so that no datagram needs an
+        /// allocation.
         var waiting = PacketBatch()
-        /// Datagrams for which there was no room.
+        /// Datagrams dropped because the queue was full.
         var lost = 0
         var isClosing = false
-        /// The file takes no more.
+        /// Writing has failed, and the recording has stopped.
         var isOver = false
     }
 
-    /// A writer that belongs to the thread alone.
+    /// Sendable because only the writer thread uses it.
     private struct Owned: @unchecked Sendable {
         let writer: CaptureWriter
     }
@@ -29,17 +29,17 @@ final class RecordingQueue: Sendable {
     private let work: WakeUp
     private let done: WakeUp
 
-    /// How long the end of the process waits for the file system.
+    /// How long the process waits for the file system when it exits.
     private static let patience = Interval.seconds(1)
 
-    /// A queue in which datagrams of `limit` bytes can wait.
+    /// `limit` is the capacity in bytes.
     init(limit: Int = 32 << 20) throws(SystemCallError) {
         self.limit = limit
         work = try WakeUp()
         done = try WakeUp()
     }
 
-    /// Begins to write into the file of `writer`, which nobody else may use.
+    /// Starts the writer thread, which takes exclusive ownership of `writer`.
     func begin(_ writer: CaptureWriter, logger: Logger) throws(SystemCallError) {
         let owned = Owned(writer: writer)
         try BackgroundThread.start { [self] in
@@ -48,7 +48,7 @@ final class RecordingQueue: Sendable {
         }
     }
 
-    /// Adds a datagram; it is lost when the file system has stood still for too long.
+    /// Queues a datagram, or drops it if the file system has stalled for too long.
     func add(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, to target: Endpoint, time: Int64) {
         let isFirst = state.withLock { state in
             guard !state.isOver else { return false }
@@ -63,7 +63,7 @@ final class RecordingQueue: Sendable {
         if isFirst { work.raise() }
     }
 
-    /// Writes what waits, unless the file system stands still.
+    /// Writes the queued datagrams, unless the file system has stalled.
     func finish() {
         state.withLock { $0.isClosing = true }
         work.raise()
@@ -80,11 +80,11 @@ final class RecordingQueue: Sendable {
                 return (state.isClosing, state.lost)
             }
             do throws(CaptureError) {
-                // Moved away, as logrotate does it: the next file begins.
+                // The file was moved away, as by logrotate: start a new one.
                 if access(writer.path, F_OK) != 0 { writer = try CaptureWriter(path: writer.path, linkType: writer.linkType) }
                 try batch.write(to: writer)
             } catch {
-                // A full disk must not end a member of a cluster.
+                // A full disk must not terminate a cluster member.
                 logger.error("recording stopped: \(error)")
                 return state.withLock { $0 = State(isOver: true) }
             }

@@ -6,7 +6,7 @@ import WireFormat
 /// the member's own address and receives what is addressed to it. (A socket bound to the group address would send from the
 /// interface's primary address.)
 package final class CmanSockets {
-    /// Sends everything of the member and receives what is addressed to it.
+    /// Sends all of the member's packets, and receives its unicasts.
     package let node: DatagramSocket
     /// Receives broadcasts or multicasts.
     package let group: DatagramSocket
@@ -14,7 +14,7 @@ package final class CmanSockets {
     private let recorder: PacketRecorder?
     private var incoming = ReceiveBatch()
     private var outgoing = SendBatch()
-    /// Refused datagrams after which the group was joined anew.
+    /// The count of refused datagrams when the group was last rejoined.
     private var knownFailures: UInt64 = 0
 
     /// The hop limit of multicasts (docs/protocol/cman.md#group-address).
@@ -27,12 +27,12 @@ package final class CmanSockets {
         self.recorder = recorder
     }
 
-    /// Datagrams that the kernel took.
+    /// Datagrams that the kernel accepted.
     package var sent: UInt64 { outgoing.sent }
     /// Datagrams that the kernel refused.
     package var failed: UInt64 { outgoing.failed }
 
-    /// Reads a batch from one of the sockets and hands in what others sent.
+    /// Reads a batch from one of the sockets and calls `body` with the datagrams of other senders.
     package func receive(viaGroup: Bool, _ body: (UnsafeRawBufferPointer, Endpoint) -> Void) {
         let socket = viaGroup ? group : node
         incoming.receive(from: socket)
@@ -45,7 +45,7 @@ package final class CmanSockets {
         }
     }
 
-    /// Sends a datagram.
+    /// Queues a datagram.
     package func send(_ datagram: UnsafeRawBufferPointer, to destination: CmanDestination) {
         let target =
             switch destination {
@@ -56,10 +56,10 @@ package final class CmanSockets {
         outgoing.add(datagram, to: target, through: node)
     }
 
-    /// Sends what `send` has gathered.
+    /// Sends the queued datagrams.
     package func flush() {
         outgoing.flush(through: node)
-        // Something was refused: the interface may have been made anew.
+        // A send failed: the interface may have been recreated.
         if outgoing.failed != knownFailures, node.renewMulticasts(), group.renewMulticasts() { knownFailures = outgoing.failed }
     }
 }

@@ -5,22 +5,21 @@ import WireFormat
 
 /// A bound, non-blocking UDP socket, closed with its last reference.
 public final class DatagramSocket: Sendable {
-    /// What it is for; decides the options.
+    /// The socket's purpose, which determines its options.
     public enum Role: Sendable {
         /// Receives the datagrams of a group address; several sockets of this host may share one.
         case group
-        /// Sends everything of one node, broadcasts included, and receives what is addressed to it.
+        /// Sends all packets of one node, including broadcasts, and receives its unicasts.
         case node
-        /// Speaks for another host, whose address it is bound to: needs CAP_NET_ADMIN, and a route that brings datagrams here
-        /// (`PortInterception`).
+        /// Bound to another host's address, to send and receive on its behalf. Needs CAP_NET_ADMIN and a route that
+        /// redirects the datagrams to this host (`PortInterception`).
         case otherHost
     }
 
-    /// Its descriptor.
     public let descriptor: FileDescriptor
-    /// What it is bound to.
+    /// The bound address and port.
     public let local: Endpoint
-    /// How it takes part in multicasts; nil when it does not.
+    /// Nil if the socket does not use multicast.
     private let multicasting: Multicasting?
 
     private enum Multicasting: Sendable {
@@ -63,16 +62,17 @@ public final class DatagramSocket: Sendable {
         self.local = Endpoint(local.address, UInt16(truncatingIfNeeded: port))
     }
 
-    /// Has the kernel note when datagrams come. Of those before, it tells the time of the question instead.
+    /// Enables receive timestamps. For earlier datagrams, the kernel reports the time of the query instead.
     package func noteArrivals() { _ = latestArrival }
 
-    /// When the datagram that was read last came to this host, in nanoseconds since 1970, after `noteArrivals`; nil before one has.
+    /// The arrival time of the datagram read last, in nanoseconds since 1970; nil before the first one. Needs
+    /// `noteArrivals`.
     package var latestArrival: Int64? {
         let time = linuxnet_udp_arrival(descriptor.number)
         return time > 0 ? time : nil
     }
 
-    /// Has the kernel split none of its packets: a probe of the path MTU would come through in pieces.
+    /// Disables IP fragmentation, which would let an oversized path MTU probe through.
     package func keepPacketsWhole() throws(SystemCallError) {
         let isIPv4 = local.address.family == .ipv4
         var mode = isIPv4 ? IP_PMTUDISC_PROBE : IPV6_PMTUDISC_PROBE
@@ -86,12 +86,12 @@ public final class DatagramSocket: Sendable {
         guard result == 0 else { throw SystemCallError("disable fragmentation on \(local)", code: errno) }
     }
 
-    /// Lets the kernel hand over datagrams together that one sender sent one after the other: `ReceiveBatch.eachPart` takes them apart. An old
-    /// kernel goes on with single ones.
+    /// Lets the kernel coalesce consecutive datagrams of one sender; `ReceiveBatch.eachPart` splits them again. An old
+    /// kernel continues to deliver them singly.
     package func receiveTogether(_ isWanted: Bool = true) { _ = linuxnet_udp_receive_together(descriptor.number, isWanted ? 1 : 0) }
 
-    /// The socket that receives what goes to `group` on `interface`. A multicast group is joined; a broadcast address needs
-    /// nothing.
+    /// A socket that receives the datagrams for `group` on `interface`. It joins a multicast group; a broadcast address
+    /// needs no setup.
     public static func receivingGroup(_ group: Endpoint, on interface: NetworkInterface) throws(SystemCallError) -> DatagramSocket {
         let isMulticast = group.address.isMulticast
         let socket = try DatagramSocket(
@@ -104,8 +104,8 @@ public final class DatagramSocket: Sendable {
         return socket
     }
 
-    /// The socket of a node at `local`, whose multicasts leave through `interface` with a hop limit of `hops`. With `loops` they come
-    /// back to this host, because other nodes may live here.
+    /// The socket of a node at `local`, whose multicasts leave through `interface` with a hop limit of `hops`. With
+    /// `loops` they are looped back for other nodes on this host.
     public static func node(
         at local: Endpoint,
         on interface: NetworkInterface,
@@ -138,8 +138,8 @@ public final class DatagramSocket: Sendable {
         }
     }
 
-    /// Takes part in multicasts on the interface that has the name now. A device that is made anew, as a restart of the network does it with
-    /// bonds, bridges and VLANs, has another number, and the kernel has forgotten who was in its groups. False while there is none.
+    /// Sets up multicast again on the interface that now has the configured name, and returns false while there is
+    /// none. A network restart recreates bonds, bridges and VLANs with a new index and without their group memberships.
     package func renewMulticasts() -> Bool {
         let name: String
         switch multicasting {

@@ -1,10 +1,10 @@
-/// Whether the kernel is to hand over datagrams together (`DatagramSocket.receiveTogether`): not while somebody records on this host, where it
-/// would put them together before the recorder sees them.
+/// Decides whether the kernel may coalesce received datagrams (`DatagramSocket.receiveTogether`). It may not during a
+/// packet capture on this host, which would record them already coalesced.
 struct JointReception {
     private var taps = PacketTaps()
     private var isWanted = false
 
-    /// What it has changed to since the last question; nil when nothing has.
+    /// The new setting if it has changed since the last call, otherwise nil.
     mutating func change() -> Bool? {
         guard taps.exist() == isWanted else { return nil }
         isWanted.toggle()

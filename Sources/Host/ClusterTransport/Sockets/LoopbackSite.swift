@@ -2,10 +2,10 @@ import Glibc
 import LinuxRuntime
 import WireFormat
 
-/// A network of our own on the loopback interface: 254 addresses, a legacy port and a Totem port that nobody else uses.
+/// A private network on the loopback interface: 254 addresses, and exclusive use of a legacy port and a Totem port.
 ///
-/// 127.255.255.255 and multicast groups are shared by everything on the host, so what keeps two sites apart is the ports. They are
-/// reserved for as long as the site lives.
+/// The whole host shares 127.255.255.255 and the multicast groups, so only the ports separate two sites. They stay
+/// reserved for the lifetime of the site.
 package final class LoopbackSite {
     /// The first three bytes of the addresses.
     private let network: UInt32
@@ -47,7 +47,7 @@ package final class LoopbackSite {
         var reservations: [DatagramSocket] = []
         for port in ports {
             do throws(SystemCallError) {
-                // Not shared: it succeeds only while nobody receives the port's broadcasts. It is given back at once.
+                // This exclusive bind succeeds only if no socket receives the port's broadcasts. It is closed at once.
                 _ = try DatagramSocket(bindingTo: Endpoint(IPAddress(ipv4: 0x7FFF_FFFF), port), role: .node)
                 reservations.append(try DatagramSocket(bindingTo: Endpoint(IPAddress(ipv4: network | 254), port), role: .node))
             } catch {

@@ -5,15 +5,14 @@ import WireFormat
 
 /// An interface of this host.
 public struct NetworkInterface: Sendable, Hashable {
-    /// Its name, e.g. `eth1`.
+    /// The name, such as `eth1`.
     public var name: String
-    /// The kernel's number for it.
+    /// The kernel's interface index.
     public var index: Int32
-    /// Its largest packet in bytes.
+    /// In bytes.
     public var mtu: Int
-    /// Its Ethernet address; nil where it has none.
+    /// Nil if the interface has no Ethernet address.
     public var hardwareAddress: HardwareAddress?
-    /// Whether it is the loopback interface.
     public var isLoopback: Bool
 
     private init(name: String, _ found: linuxnet_interface) {
@@ -27,7 +26,6 @@ public struct NetworkInterface: Sendable, Hashable {
         }
     }
 
-    /// The interface called `name`.
     public init(named name: String) throws(SystemCallError) {
         var found = linuxnet_interface()
         try SystemCallError.check(linuxnet_interface_named(name, &found), "find interface \(name)")

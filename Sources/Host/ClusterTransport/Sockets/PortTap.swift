@@ -2,17 +2,19 @@ import CLinuxNet
 import LinuxRuntime
 import WireFormat
 
-/// Exchanges datagrams with a UDP port that another process has, to learn whether firewalls let them through. That process gets them too.
+/// Exchanges datagrams on a UDP port that another process has bound, to test whether firewalls pass them. That process
+/// receives them too.
 package final class PortTap {
     package let descriptor: FileDescriptor
     private let port: UInt16
     private let sourcePort: UInt16
     private var room = [UInt8](repeating: 0, count: 2048)
 
-    /// How many datagrams one call takes at most.
+    /// The maximum number of datagrams per call of `receive`.
     private static let batch = 32
 
-    /// Receives what comes to `local` from `sourcePort` of any host. Needs CAP_NET_RAW, and the address on an interface.
+    /// Receives the datagrams for `local` from `sourcePort` of any host. Needs CAP_NET_RAW, and the address must be on
+    /// an interface.
     package init(_ local: Endpoint, sourcePort: UInt16) throws(SystemCallError) {
         var address = linuxnet_address(local.address)
         let number = linuxnet_tap_open(&address, sourcePort, local.port)
@@ -27,7 +29,7 @@ package final class PortTap {
         return linuxnet_tap_send(descriptor.number, sourcePort, &target, port, datagram.baseAddress, UInt16(datagram.count)) == 0
     }
 
-    /// Hands out the datagrams that wait, with their senders.
+    /// Calls `body` with each pending datagram and its sender.
     package func receive(_ body: (UnsafeRawBufferPointer, IPAddress) -> Void) {
         let number = descriptor.number
         room.withUnsafeMutableBufferPointer { room in

@@ -2,20 +2,18 @@ import CLinuxNet
 import Glibc
 import WireFormat
 
-/// Tells whether some process of this host has a UDP socket at an address and port.
+/// Detects whether a process on this host has bound a UDP socket to an address and port.
 ///
-/// To try and bind one would tell it too, but keep a daemon that starts at that moment from its port.
+/// A trial bind would detect it too, but could keep a daemon that starts at that moment from binding its port.
 package final class PortWatch {
-    /// The address and port.
     package let endpoint: Endpoint
-    /// Descriptor of the kernel's table of sockets; nil where it cannot be asked for one of them.
+    /// The descriptor for querying the kernel's socket table; nil if the kernel does not support the query.
     private let table: Int32?
 
-    /// Watches `endpoint`.
     package init(_ endpoint: Endpoint) {
         self.endpoint = endpoint
         let number = linuxnet_diagnosis_open()
-        // A kernel without `udp_diag` finds none, and says no more than that.
+        // A kernel without `udp_diag` only reports that it found no socket, so test it with a known one.
         let known = try? DatagramSocket(bindingTo: Endpoint(IPAddress(ipv4: 0x7F00_0001), 0), role: .node)
         var address = linuxnet_address(IPAddress(ipv4: 0x7F00_0001))
         if number >= 0, let known, linuxnet_udp_is_taken(number, &address, known.local.port) == 1 {
@@ -30,7 +28,7 @@ package final class PortWatch {
         if let table { close(table) }
     }
 
-    /// Whether it is taken. Two system calls, and no memory.
+    /// Whether the endpoint is bound. Costs two system calls and no allocation.
     package var isTaken: Bool {
         var address = linuxnet_address(endpoint.address)
         if let table {
@@ -40,7 +38,7 @@ package final class PortWatch {
         return isListed
     }
 
-    /// The same from a file that lists all sockets.
+    /// The fallback for `isTaken`, which scans the list of all sockets in /proc.
     var isListed: Bool {
         guard let file = fopen(endpoint.address.family == .ipv4 ? "/proc/net/udp" : "/proc/net/udp6", "r") else { return false }
         defer { fclose(file) }

@@ -3,21 +3,21 @@ import Glibc
 import LinuxRuntime
 import WireFormat
 
-/// Reusable room for the datagrams of one read.
+/// A reusable buffer for the datagrams of one read.
 public struct ReceiveBatch: ~Copyable {
     private let headers: OpaquePointer
     private let datagrams: UnsafeMutableBufferPointer<linuxnet_datagram>
     private let store: UnsafeMutableBufferPointer<UInt8>
 
-    /// How many datagrams the last read brought.
+    /// The number of datagrams in the last read.
     public private(set) var count = 0
-    /// Datagrams that did not fit; they are cut, and the engines refuse them as malformed.
+    /// Datagrams that did not fit. The engines refuse them as malformed.
     public private(set) var truncated: UInt64 = 0
 
     /// Room for `capacity` datagrams (at most 64) of up to `size` bytes.
     public init(capacity: Int = 32, size: Int = 65_536) {
         precondition(capacity > 0 && capacity <= Int(LINUXNET_BATCH))
-        // At distances of a power of two all datagrams would want the same places of the processor's caches.
+        // With a stride that is a power of two, all datagrams would compete for the same CPU cache sets.
         let distance = size + 1600
         store = .allocate(capacity: capacity * distance)
         store.initialize(repeating: 0)
@@ -35,13 +35,13 @@ public struct ReceiveBatch: ~Copyable {
         store.deallocate()
     }
 
-    /// Whether the last read filled the batch, so that more may wait.
+    /// Whether the last read filled the batch, so that more datagrams may be pending.
     public var isFull: Bool { count == datagrams.count }
 
-    /// Reads what waits at `socket`, up to the batch's capacity; returns how many datagrams came.
+    /// Reads pending datagrams from `socket`, up to the batch's capacity, and returns their number.
     ///
-    /// An error of an earlier datagram (an unreachable host) is reported by the kernel in place of a datagram; it is taken as
-    /// nothing received, because the next read goes on behind it.
+    /// The kernel may instead report an error of an earlier datagram, such as an unreachable host. That counts as
+    /// nothing received, and the next read continues after it.
     @discardableResult
     public mutating func receive(from socket: DatagramSocket) -> Int {
         count = max(0, Int(linuxnet_batch_receive(headers, socket.descriptor.number, Int32(datagrams.count))))
@@ -52,7 +52,7 @@ public struct ReceiveBatch: ~Copyable {
         return count
     }
 
-    /// Where datagram `index` came from.
+    /// The sender of datagram `index`.
     public func source(_ index: Int) -> Endpoint {
         precondition(index < count)
         return Endpoint(datagrams[index].address.ipAddress ?? IPAddress(ipv4: 0), datagrams[index].port)
@@ -64,8 +64,8 @@ public struct ReceiveBatch: ~Copyable {
         return UnsafeRawBufferPointer(start: datagrams[index].bytes, count: Int(datagrams[index].count))
     }
 
-    /// Calls `body` with each of the datagrams that the kernel has put together into `index`, as a socket lets it after
-    /// `DatagramSocket.receiveTogether`.
+    /// Calls `body` with each of the datagrams that the kernel coalesced into entry `index` (see
+    /// `DatagramSocket.receiveTogether`).
     package func eachPart(of index: Int, _ body: (UnsafeRawBufferPointer) -> Void) {
         let whole = bytes(index)
         let segment = Int(datagrams[index].segment)

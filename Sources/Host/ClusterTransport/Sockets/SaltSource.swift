@@ -1,6 +1,7 @@
 import CLinuxNet
 
-/// The system's random source, read for many packets at once: a system call per packet would cost as much as sealing it.
+/// The system's random source, read in bulk: a system call per packet would cost as much as encrypting and
+/// authenticating it.
 package struct SaltSource: RandomNumberGenerator {
     private var words = [UInt64](repeating: 0, count: 128)
     private var position = 128
@@ -17,7 +18,7 @@ package struct SaltSource: RandomNumberGenerator {
         position = 0
         let result = words.withUnsafeMutableBytes { linuxnet_random($0.baseAddress, $0.count) }
         guard result != 0 else { return }
-        // A kernel without getrandom; the standard library knows another way.
+        // The kernel lacks getrandom, and the standard library has a fallback.
         var generator = SystemRandomNumberGenerator()
         for index in words.indices { words[index] = generator.next() }
     }

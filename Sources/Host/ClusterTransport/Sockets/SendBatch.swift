@@ -5,42 +5,43 @@ import WireFormat
 
 /// Datagrams that are about to leave through one socket, in order. The memory is reused.
 public struct SendBatch: ~Copyable {
-    /// A datagram, or some of one length, whose bytes the batch holds until its next `flush`.
+    /// A datagram, or several of equal length, whose bytes the batch holds until its next `flush`.
     public struct Stored {
         fileprivate let place: Range<Int>
         fileprivate let segment: Int
         fileprivate let filling: UInt64
     }
 
-    /// The most datagrams of one length that can be added together, and their most bytes: what fits into one with the headers of IPv6.
+    /// The maximum number and total size of datagrams that are added together. The size is that of the largest datagram
+    /// after the IPv6 and UDP headers.
     package static let segmentLimit = (count: Int(LINUXNET_SEGMENTS), bytes: 65_535 - 48)
 
     private let headers: OpaquePointer
     private let store: UnsafeMutableBufferPointer<UInt8>
     private var count = 0
     private var used = 0
-    /// How many datagrams the kernel makes of each that waits, and how long all but the last are.
+    /// For each queued entry, the number of segments and the length of all but the last.
     private var segments = [(count: Int, length: Int)](repeating: (1, 0), count: Int(LINUXNET_BATCH))
-    /// The longest datagrams that are joined with those before them; 0 when each goes by itself.
+    /// The maximum length of a datagram that is coalesced with its predecessors; 0 disables coalescing.
     private var joinedLength: Int
-    /// The last datagram that waits, and how long each is that was joined in it, if another one can be joined.
+    /// The last queued entry and its segment length, if another datagram can be appended to it.
     private var open: (place: Range<Int>, length: Int, target: Endpoint)?
-    /// Whether the kernel cuts datagrams into segments. Some interfaces do not let it.
+    /// Whether UDP segmentation works. Some interfaces do not support it.
     private var cutsSegments = true
     private var taps = PacketTaps()
-    /// How often the store has been filled anew.
+    /// Counts the reuses of `store`, to detect a stale `Stored`.
     private var filling: UInt64 = 0
 
-    /// Datagrams that the kernel took.
+    /// Datagrams that the kernel accepted.
     public private(set) var sent: UInt64 = 0
-    /// Datagrams that the kernel refused: lost, as on any network; the protocols repeat what matters.
+    /// Datagrams that the kernel refused. They are lost as on any network, and the protocols retransmit what matters.
     public private(set) var failed: UInt64 = 0
-    /// Those of them that were too large for the interface.
+    /// Refused datagrams that were too large for the interface.
     package private(set) var tooLarge: UInt64 = 0
-    /// For whom the last of those was, and the errno.
+    /// The target and errno of the latest refused datagram.
     private var lastRefusal: (target: Endpoint, code: Int32)?
 
-    /// Why the kernel refused a datagram last, and for whom it was; nil when it never did.
+    /// The latest send error, with its target; nil if there has been none.
     public var lastError: SystemCallError? {
         lastRefusal.map { SystemCallError("send to \($0.target)", code: $0.code) }
     }
@@ -48,7 +49,7 @@ public struct SendBatch: ~Copyable {
     /// Room for 64 datagrams and `capacity` bytes, at least one largest datagram.
     public init(capacity: Int = 262_144) { self.init(capacity: capacity, joinsEqual: false) }
 
-    /// The same; with `joinsEqual`, datagrams of one length that follow each other to one target pass through the kernel together.
+    /// With `joinsEqual`, consecutive datagrams of equal length for one target pass through the kernel as one.
     package init(capacity: Int = 262_144, joinsEqual: Bool) {
         joinedLength = joinsEqual ? .max : 0
         store = .allocate(capacity: max(capacity, 65_536))
@@ -61,17 +62,17 @@ public struct SendBatch: ~Copyable {
         store.deallocate()
     }
 
-    /// Whether nothing waits to be sent.
     public var isEmpty: Bool { count == 0 }
 
-    /// Adds a copy of `bytes` for `target`; what is in the way leaves through `socket` first. Nil when it is too large for any datagram.
+    /// Adds a copy of `bytes` for `target`, and first flushes through `socket` if the batch is full. Returns nil if
+    /// `bytes` is too large for any datagram.
     @discardableResult
     public mutating func add(_ bytes: UnsafeRawBufferPointer, to target: Endpoint, through socket: DatagramSocket) -> Stored? {
         add(bytes, segment: 0, to: target, through: socket)
     }
 
-    /// Adds a copy of `bytes`, which are datagrams of `segment` bytes each but for the last, which may be shorter; 0 stands for a single one.
-    /// The kernel takes them in one go. They are no more than `segmentLimit`.
+    /// Adds a copy of `bytes`, which the kernel splits into datagrams of `segment` bytes; the last one may be shorter.
+    /// A `segment` of 0 means a single datagram. The caller must respect `segmentLimit`.
     package mutating func add(
         _ bytes: UnsafeRawBufferPointer,
         segment: Int,
@@ -90,7 +91,7 @@ public struct SendBatch: ~Copyable {
         return stored
     }
 
-    /// Sends what the batch holds to one more target; what it holds no more counts as failed.
+    /// Queues a stored datagram for one more target. If the batch no longer holds it, it counts as failed.
     public mutating func add(_ stored: Stored, to target: Endpoint, through socket: DatagramSocket) {
         guard stored.filling == filling else {
             failed += 1
@@ -110,7 +111,7 @@ public struct SendBatch: ~Copyable {
         count += 1
     }
 
-    /// Joins a datagram with the one before it, if the kernel can cut them apart again.
+    /// Coalesces a datagram with the previous one, if the kernel can split them again.
     private mutating func join(_ place: Range<Int>, to target: Endpoint) -> Bool {
         guard let last = open, last.target == target, last.place.upperBound == place.lowerBound, place.count <= last.length,
             !place.isEmpty, segments[count - 1].count < Self.segmentLimit.count, passesTogether()
@@ -122,7 +123,7 @@ public struct SendBatch: ~Copyable {
         return true
     }
 
-    /// Whether the kernel may take several datagrams as one.
+    /// Whether several datagrams may be passed to the kernel as one.
     private mutating func passesTogether() -> Bool { cutsSegments && !taps.exist() }
 
     private mutating func set(_ index: Int, _ place: Range<Int>, segment: Int, to target: Endpoint) {
@@ -132,7 +133,7 @@ public struct SendBatch: ~Copyable {
         segments[index] = (segment > 0 ? (place.count + segment - 1) / segment : 1, segment)
     }
 
-    /// Whether it takes `size` more bytes without sending anything.
+    /// Whether `size` more bytes fit without a flush.
     func hasRoom(for size: Int) -> Bool { used + size <= store.count }
 
     /// Whether the batch still holds `stored`.
@@ -166,21 +167,22 @@ public struct SendBatch: ~Copyable {
         open = nil
     }
 
-    /// The kernel did not take datagram `index`. Where it cuts no segments they go one by one, from now on all of them.
+    /// Handles the kernel's refusal of entry `index`. A segmented entry is resent as single datagrams, as are all later
+    /// ones if segmentation is unsupported.
     private mutating func refused(_ index: Int, error: Int32, _ socket: DatagramSocket) {
         let segment = segments[index]
         guard segment.count > 1, error != EAGAIN, error != ENOBUFS else {
             failed += UInt64(segment.count)
             if error == EMSGSIZE { tooLarge += UInt64(segment.count) }
             let datagram = linuxnet_batch_get(headers, Int32(index))
-            // A full buffer, or a port that nobody has open, says nothing of this host's network.
+            // A full buffer or a closed port does not indicate a fault in this host's network.
             if error != EAGAIN, error != ECONNREFUSED, let address = datagram.address.ipAddress {
                 lastRefusal = (Endpoint(address, datagram.port), error)
             }
             return
         }
         cutsSegments = cutsSegments && error != EIO && error != EOPNOTSUPP
-        // It cuts none that need fragments of IP.
+        // The kernel refuses segments that would need IP fragmentation.
         if error == EINVAL || error == EMSGSIZE { joinedLength = min(joinedLength, segment.length - 1) }
         var isTooLarge: Int32 = 0
         let taken = Int(linuxnet_batch_send_segments(headers, socket.descriptor.number, Int32(index), &isTooLarge))

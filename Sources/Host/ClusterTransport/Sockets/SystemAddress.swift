@@ -2,7 +2,6 @@ import CLinuxNet
 import WireFormat
 
 extension linuxnet_address {
-    /// The system's form of `address`.
     init(_ address: IPAddress) {
         if let numbers = address.ipv6Numbers {
             self.init(high: numbers.high, low: numbers.low, family: address.family.rawValue)
@@ -11,7 +10,7 @@ extension linuxnet_address {
         }
     }
 
-    /// The address; nil when there is none.
+    /// Nil if no address is set.
     var ipAddress: IPAddress? {
         switch IPAddress.Family(rawValue: family) {
         case .ipv4: IPAddress(ipv4: UInt32(truncatingIfNeeded: low))

@@ -8,31 +8,32 @@ import WireFormat
 /// With udpu one socket sends and receives everything; peers look at the source address only. With udp there is a second one that
 /// receives multicasts, or broadcasts.
 package final class TotemSockets {
-    /// Sends everything of the processor and receives what is addressed to it.
+    /// Sends all of the processor's packets, and receives its unicasts.
     package let node: DatagramSocket
     /// Receives multicasts, with udp.
     package let group: DatagramSocket?
 
     private let generation: TotemGeneration
     private let nodeID: UInt32
-    /// Whether packets are in envelopes, so that a token cannot be told from other packets here.
+    /// Whether packets are in security envelopes, which hide from this layer whether a packet is a token.
     private let isSealed: Bool
     /// The endpoints of all processors, this one included.
     private var peers: [UInt32: Endpoint] = [:]
     private var others: [Endpoint] = []
-    /// Endpoints of `ringMembers` without this processor, from the next one on, kept because the same members are sent to again and again.
+    /// The endpoints of `ringMembers` in ring order, from the next member on and without this processor. Cached because
+    /// the membership rarely changes.
     private var ringPeers: [Endpoint] = []
     private var ringMembers: [UInt32] = []
-    /// Multicasts that have left for nobody but the next member.
+    /// Multicasts that have so far been queued only for the next member.
     private var delayed: [SendBatch.Stored] = []
-    /// Whether the last multicast is all that waits to be sent.
+    /// Whether the last multicast is the only queued datagram.
     private var isAlone = false
     private let recorder: PacketRecorder?
     private var reception = JointReception()
     private var incoming = ReceiveBatch()
     private var multicasts = ReceiveBatch()
     private var outgoing = SendBatch(joinsEqual: true)
-    /// Refused datagrams after which the group was joined anew.
+    /// The count of refused datagrams when the group was last rejoined.
     private var knownFailures: UInt64 = 0
 
     /// Opens the sockets of processor `nodeID`, which speaks as `generation`, at `local`; `peers` are the endpoints of all processors, this one included.
@@ -58,7 +59,7 @@ package final class TotemSockets {
         setPeers(peers)
     }
 
-    /// From now on the processors are at `peers`.
+    /// Replaces the endpoints of the processors.
     package func setPeers(_ peers: [UInt32: Endpoint]) {
         flush()
         self.peers = peers
@@ -67,16 +68,16 @@ package final class TotemSockets {
         ringPeers = []
     }
 
-    /// Datagrams that the kernel took.
+    /// Datagrams that the kernel accepted.
     package var sent: UInt64 { outgoing.sent }
     /// Datagrams that the kernel refused.
     package var failed: UInt64 { outgoing.failed }
 
-    /// Reads a batch from one of the sockets and hands in what others sent. On a token, multicasts that already wait come first, as
-    /// in the daemons: the token's sender sent them before it.
+    /// Reads a batch from one of the sockets and calls `body` with the datagrams of other senders. As in the daemons,
+    /// pending multicasts are delivered before a token, because its sender sent them first.
     ///
-    /// With `inOrder` the event loop has reported the socket, and the group's before it if that could be read: what is first in the queue
-    /// was there then, and nothing that was sent before it waits any more.
+    /// `inOrder` means that the event loop reported this socket, and the group socket before it if that was readable.
+    /// The first datagram in the queue had arrived by then, so no multicast sent before it is still pending.
     package func receive(viaGroup: Bool, inOrder: Bool, _ body: (UnsafeRawBufferPointer, Endpoint, Bool) -> Void) {
         if let isWanted = reception.change() {
             node.receiveTogether(isWanted)
@@ -89,7 +90,7 @@ package final class TotemSockets {
         for index in 0..<incoming.count {
             let source = incoming.source(index)
             incoming.eachPart(of: index) { datagram in
-                // In an envelope everything that is addressed to this processor alone counts as a token: hardly anything else is.
+                // With envelopes, treat every unicast as a token: almost all unicasts are.
                 let kind = isSealed ? (group == nil ? nil : .token) : generation.identify(datagram)?.kind
                 if kind != .mcast, let earlier = token {
                     hand(earlier, inOrder: inOrder, body)
@@ -106,7 +107,7 @@ package final class TotemSockets {
         if let token { hand(token, inOrder: inOrder, body) }
     }
 
-    /// A token that waits for the multicasts before it.
+    /// A token that is held back until the preceding multicasts are delivered.
     private struct Token {
         var datagram: UnsafeRawBufferPointer
         var source: Endpoint
@@ -119,10 +120,10 @@ package final class TotemSockets {
         hand(token.datagram, from: token.source, viaGroup: false, body)
     }
 
-    /// Reads and hands in the multicasts that wait.
+    /// Reads and delivers the pending multicasts.
     package func receiveMulticasts(_ body: (UnsafeRawBufferPointer, Endpoint, Bool) -> Void) {
         guard let group else { return }
-        // Bounded, because senders could keep it up for ever: a token must be passed on in time.
+        // Bounded, because senders could keep the socket busy indefinitely and the token must be forwarded in time.
         for _ in 0..<8 {
             multicasts.receive(from: group)
             for index in 0..<multicasts.count {
@@ -148,7 +149,8 @@ package final class TotemSockets {
     package func send(_ datagram: UnsafeRawBufferPointer, to destination: TotemDestination, members: [UInt32]?) {
         switch destination {
         case .node(let id):
-            // The engine refuses an id that is not configured; one that is not any more may still be in the ring, which ends with its token.
+            // The engine refuses an id that is not configured. A node that was removed from the configuration may still
+            // be in the ring; dropping the token for it ends that ring.
             guard let peer = peers[id] else { return }
             if peer != ringPeers.first || !isAlone { sendDelayed() }
             send(datagram, to: peer)
@@ -164,9 +166,12 @@ package final class TotemSockets {
         }
     }
 
-    /// Sends copies to the members of the ring. The next one gets all of them first: packets of one length for one node pass through the kernel
-    /// together. When there is only one and the token follows, that goes before the other copies: those members see it later by a hop for each
-    /// copy at least, and the ring need not wait until all have left. In a burst they could fall behind, and everything keeps its order.
+    /// Sends a copy to each member of the ring. The next member gets all its copies first, because packets of equal
+    /// length for one node pass through the kernel together.
+    ///
+    /// If a single multicast is followed by the token, the token overtakes the other copies: it reaches those members
+    /// at least one hop later per copy, so the ring need not wait for them. In a burst those members could fall behind,
+    /// so the order is kept.
     private func send(_ datagram: UnsafeRawBufferPointer, toRingOf members: [UInt32]) {
         if members != ringMembers {
             sendDelayed()
@@ -175,7 +180,7 @@ package final class TotemSockets {
             ringPeers = (members[next...] + members[..<next]).compactMap { $0 == nodeID ? nil : peers[$0] }
         }
         guard let next = ringPeers.first else { return }
-        // What the batch sends to make room is gone.
+        // A flush invalidates the stored copies, so queue them for the other members first.
         if !outgoing.hasRoom(for: datagram.count) { sendDelayed() }
         isAlone = outgoing.isEmpty
         recorder?.sent(datagram, from: node.local, to: next)
@@ -198,11 +203,11 @@ package final class TotemSockets {
         outgoing.add(datagram, to: target, through: node)
     }
 
-    /// Sends what `send` has gathered.
+    /// Sends the queued datagrams.
     package func flush() {
         sendDelayed()
         outgoing.flush(through: node)
-        // Something was refused: the interface may have been made anew.
+        // A send failed: the interface may have been recreated.
         if outgoing.failed != knownFailures, node.renewMulticasts(), group?.renewMulticasts() ?? true { knownFailures = outgoing.failed }
     }
 }

@@ -1,6 +1,6 @@
 import Glibc
 
-/// Questions about the names of files.
+/// Operations on file paths.
 package enum FilePaths {
     /// The directory of the file at `path`.
     package static func folder(of path: String) -> String {
@@ -8,7 +8,7 @@ package enum FilePaths {
         return slash == path.startIndex ? "/" : String(path[..<slash])
     }
 
-    /// `path` as seen from `folder`.
+    /// Resolves a relative `path` against `directory`.
     package static func resolve(_ path: String, from folder: String) -> String { path.hasPrefix("/") ? path : "\(folder)/\(path)" }
 
     /// Whether the file at `path` is a program that this process may run.

@@ -1,27 +1,28 @@
 import Glibc
 
-/// Folders that bridge and members keep their files in.
+/// The directories in which the bridge and the members keep their files.
 package enum RuntimeFolder {
-    /// The folder that systemd has for the state of the service that this process is (`StateDirectory=`, systemd.exec(5)); corosync keeps
-    /// its ring's number there, too (docs/protocol/totem-ring.md#ring-number). Nil for any other process.
+    /// The state directory of this process's systemd service (`StateDirectory=`, systemd.exec(5)); nil outside such a
+    /// service. corosync also keeps its ring sequence number in its state directory
+    /// (docs/protocol/totem-ring.md#ring-number).
     package static var ofService: String? {
-        // Of several, with colons between them, the first.
+        // The variable may list several directories, separated by colons.
         getenv("STATE_DIRECTORY").flatMap { String(cString: $0).split(separator: ":").first }.map(String.init)
     }
 
-    /// The folder for sockets and signs of life: that which systemd has for the service that this process is (`RuntimeDirectory=`), or
-    /// `/run/ringbridge`.
+    /// The directory for sockets and heartbeat files: the runtime directory of this process's systemd service
+    /// (`RuntimeDirectory=`), or `/run/ringbridge`.
     package static var ofThisBoot: String {
         getenv("RUNTIME_DIRECTORY").flatMap { String(cString: $0).split(separator: ":").first }.map(String.init) ?? standard
     }
 
-    /// The directory for what must survive a boot: that of the service, or `/var/lib/ringbridge`. A process that was given only a runtime
-    /// directory of its own keeps everything there.
+    /// The directory for files that must survive a reboot: the service's state directory, or `/var/lib/ringbridge`. A
+    /// process that was given only its own runtime directory keeps everything there.
     package static var persistent: String { ofService ?? (ofThisBoot == standard ? "/var/lib/ringbridge" : ofThisBoot) }
 
     private static let standard = "/run/ringbridge"
 
-    /// Makes the folder that the file `path` is to be in, with mode 0700, when it is not there; its parent must exist.
+    /// Creates the directory of the file `path` with mode 0700 if it is missing. Its parent must exist.
     package static func make(containing path: String) throws(SystemCallError) {
         let folder = FilePaths.folder(of: path)
         if mkdir(folder, 0o700) != 0, errno != EEXIST { throw SystemCallError("create the directory \(folder)", code: errno) }

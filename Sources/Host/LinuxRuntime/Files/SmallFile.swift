@@ -20,8 +20,8 @@ package enum SmallFile {
         throw SystemCallError("read \(path)", code: EFBIG)
     }
 
-    /// Replaces the file at `path` in one step by one with mode 0600, creating its directory if need be. With `isDurable` it waits until
-    /// the file would survive a reset, which can take any time.
+    /// Atomically replaces the file at `path` with one of mode 0600, and creates its directory if needed. With
+    /// `isDurable` it blocks, possibly for a long time, until the file would survive a host reset.
     package static func replace(_ path: String, with bytes: [UInt8], isDurable: Bool = false) throws(SystemCallError) {
         try RuntimeFolder.make(containing: path)
         var template = Array("\(path).XXXXXX".utf8CString)

@@ -2,12 +2,13 @@ import EngineKit
 import Glibc
 import Synchronization
 
-/// The file of a `StateFile`, the memory that its numbers lie in, and the thread that copies the one to the other.
+/// The storage of a `StateFile`: its file, its memory, and the thread that copies the memory to the file.
 ///
-/// The memory is a file too, in /dev/shm, which is never frozen and which the next process finds after a crash. Its name is made of the state
-/// file's inode and of a random number that stands behind its slots: neither a copy of the file nor a new one in its place gets the same memory.
+/// The memory is a file in /dev/shm, which is never frozen and which the next process finds after a crash. Its name
+/// combines the state file's inode with a random number stored after the slots, so that neither a copy of the file nor
+/// a replacement gets the same memory.
 final class StateCopy: Sendable {
-    /// Memory that both threads use. Its owner writes whole words, and the copy may have an old or a new one.
+    /// Memory shared by both threads. The owner writes whole words, so the copy gets either the old or the new value.
     struct Memory: @unchecked Sendable {
         let start: UnsafeMutableRawPointer
     }
@@ -19,15 +20,15 @@ final class StateCopy: Sendable {
     let used = Atomic<Int>(0)
 
     private let file: FileDescriptor
-    /// Where the memory is found again; nil when it ends with the process.
+    /// The path of the shared memory; nil if the memory is private to the process.
     private let name: String?
     private let work: WakeUp
     private let done: WakeUp
     private let isClosing = Atomic<Bool>(false)
 
-    /// How old the file can be when the host crashes.
+    /// How stale the file can be when the host crashes.
     private static let period = Interval.milliseconds(100)
-    /// How long the end of the process waits for the file system.
+    /// How long the process waits for the file system when it exits.
     private static let patience = Interval.seconds(1)
 
     init(path: String) throws(SystemCallError) {
@@ -46,7 +47,7 @@ final class StateCopy: Sendable {
                 code: EINVAL
             )
         }
-        // With room on the disk for all of it.
+        // Reserve disk space for the whole file.
         let result = posix_fallocate(number, 0, off_t(StateFile.size + MemoryLayout<UInt64>.size))
         guard result == 0 else { throw SystemCallError("resize state file \(path)", code: result) }
         work = try WakeUp()
@@ -66,7 +67,7 @@ final class StateCopy: Sendable {
         }
     }
 
-    /// Begins to copy.
+    /// Starts the copying thread.
     func begin() throws(SystemCallError) {
         try BackgroundThread.start { [self] in copyUntilClosed() }
     }
@@ -75,7 +76,7 @@ final class StateCopy: Sendable {
         munmap(memory.start, StateFile.size)
     }
 
-    /// Whether the file is empty, began to be made, or is of this format.
+    /// Whether the file is empty, was only partly created, or has this format.
     private static func isOurs(_ number: Int32, _ path: String) throws(SystemCallError) -> Bool {
         var first = StateFile.Slot(kind: 0, node: 0, value: 0)
         let count = pread(number, &first, MemoryLayout<StateFile.Slot>.size, 0)
@@ -85,7 +86,7 @@ final class StateCopy: Sendable {
             && (first.value == 0 || first.value == StateFile.magic)
     }
 
-    /// The number behind the slots, which is made when there is none.
+    /// The random number after the slots, created if it is missing.
     private static func label(of number: Int32, _ path: String) throws(SystemCallError) -> UInt64 {
         var label: UInt64 = 0
         let size = MemoryLayout<UInt64>.size
@@ -100,7 +101,7 @@ final class StateCopy: Sendable {
         return label
     }
 
-    /// Memory that outlives the process; nil where there is none, or where somebody else has a file of that name.
+    /// Memory that outlives the process; nil if it is unavailable or another user owns a file of that name.
     private static func sharedMemory(named name: String) -> (name: String, start: UnsafeMutableRawPointer)? {
         let number = open(name, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o600)
         guard number >= 0 else { return nil }
@@ -125,19 +126,19 @@ final class StateCopy: Sendable {
         while true {
             let isLast = isClosing.load(ordering: .acquiring)
             let present = changes.load(ordering: .acquiring)
-            // One that fails is tried again: a disk may be full, or away for a while.
+            // A failed write is retried: the disk may be full or temporarily unavailable.
             let size = MemoryLayout<StateFile.Slot>.stride * (used.load(ordering: .acquiring) + 1)
             if copied != present, pwrite(file.number, memory.start, size, 0) == size { copied = present }
             guard !isLast else { break }
             work.wait(atMost: Self.period)
         }
-        // What the file has, nobody needs twice.
+        // The file has the values, so the shared memory is no longer needed.
         if copied != nil, let name { unlink(name) }
         flock(file.number, LOCK_UN)
         done.raise()
     }
 
-    /// Copies the rest, unless the file system stands still: then the next process finds the numbers in memory.
+    /// Writes the final copy. If the file system has stalled, the next process finds the values in shared memory.
     func finish() {
         isClosing.store(true, ordering: .releasing)
         work.raise()

@@ -1,28 +1,28 @@
 import Glibc
 import Synchronization
 
-/// Numbers that survive a crash of the process: a store is one memory write, no system call.
+/// Numbers that survive a crash of the process. Storing one is a memory write without a system call.
 ///
-/// It backs the promise that nothing is delivered twice after a restart: the last reliable sequence taken from each legacy member,
-/// and the last ring sequence of each processor.
+/// They guarantee that no message is delivered twice after a restart: the last reliable sequence number accepted from
+/// each legacy member, and the last ring sequence number of each processor.
 ///
-/// The numbers lie in memory that outlives the process, and a thread copies them into the file. A mapping of the file itself would stop its
-/// writer for as long as the file system is frozen, which backups of virtual machines do for seconds. A crash of the host may lose the last
-/// writes; it counts as a partition.
+/// The numbers are in memory that outlives the process, and a thread copies them to the file. Mapping the file itself
+/// would block the writer while the file system is frozen, which backups of virtual machines do for seconds. A crash of
+/// the host may lose the last writes; it counts as a partition.
 public final class StateFile {
-    /// What a number is.
+    /// The meaning of a number.
     public enum Kind: UInt32, Sendable {
-        /// The last reliable sequence number taken from a legacy member.
+        /// The last reliable sequence number accepted from a legacy member.
         case reliableSequence = 1
         /// The ring sequence number that a Totem processor stored last.
         case ringSequence = 2
         /// The highest expected votes that a node has seen (`expected_votes_tracking`).
         case expectedVotes = 3
-        /// When a proxy was let into the legacy cluster last that this node was a member of, and what part the node had in it.
+        /// When a proxy last joined the legacy cluster of which this node was a member, and the node's role in that
+        /// join.
         case partInJoin = 4
     }
 
-    /// Names a number: what it is, and of which node.
     private struct Key: Hashable {
         var kind: Kind
         var node: UInt32
@@ -37,14 +37,14 @@ public final class StateFile {
 
     static let magic: UInt64 = 0x3153_5442_4749_5202
     private static let capacity = 8192
-    /// Bytes of the numbers and the slot before them.
+    /// The size of the slots, including the header slot, in bytes.
     static var size: Int { MemoryLayout<Slot>.stride * (capacity + 1) }
 
     private let slots: UnsafeMutableBufferPointer<Slot>
     private let copy: StateCopy
     private var places: [Key: Int] = [:]
 
-    /// Opens the file at `path`, or makes it with mode 0600. Only one process may have it open.
+    /// Opens the file at `path`, or creates it with mode 0600. Only one process may have it open.
     public init(path: String) throws(SystemCallError) {
         copy = try StateCopy(path: path)
         let first = copy.memory.start.bindMemory(to: Slot.self, capacity: Self.capacity + 1)

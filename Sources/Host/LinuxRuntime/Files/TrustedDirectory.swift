@@ -15,8 +15,8 @@ package final class TrustedDirectory {
         self.path = path
     }
 
-    /// The directory at `path`, from `start` or the working directory; nil if there is none. It follows only links of root or of this
-    /// process's user.
+    /// Opens `path` relative to `start` or the working directory; nil if it does not exist. Follows only symbolic links
+    /// owned by root or by this process's user.
     package static func open(_ path: String, from start: TrustedDirectory? = nil) throws(SystemCallError) -> TrustedDirectory? {
         let shown = start.map { "\($0.path)/\(path)" } ?? path
         func parts(_ path: String) -> [String] { (path.hasPrefix("/") ? ["/"] : []) + path.split(separator: "/").map { String($0) } }
@@ -79,7 +79,8 @@ package final class TrustedDirectory {
         return created
     }
 
-    /// Moves the entry `name` into `target`. Across file systems it must be a regular file, which is on disk there before it goes here.
+    /// Moves the entry `name` into `target`. Across file systems it must be a regular file, and the copy is synced
+    /// before the original is removed.
     package func move(_ name: String, to target: TrustedDirectory) throws(SystemCallError) {
         guard renameat(descriptor.number, name, target.descriptor.number, name) != 0 else { return }
         let operation = "move \(path)/\(name) to \(target.path)"

@@ -1,9 +1,9 @@
 import EngineKit
 import Glibc
 
-/// The clock that engines are driven by: it never goes back and does not stand still while the process waits.
+/// The clock that drives the engines. It never goes back, and keeps running while the process waits.
 public enum MonotonicClock {
-    /// The present time, counted from the start of the machine.
+    /// The current time since boot.
     public static func now() -> Instant { read(CLOCK_MONOTONIC) }
 
     static func read(_ clock: clockid_t) -> Instant {
@@ -15,6 +15,6 @@ public enum MonotonicClock {
 
 /// The clock of logs and captures.
 public enum WallClock {
-    /// The present time in nanoseconds since 1970.
+    /// The current time in nanoseconds since 1970.
     public static func now() -> Int64 { MonotonicClock.read(CLOCK_REALTIME).nanoseconds }
 }

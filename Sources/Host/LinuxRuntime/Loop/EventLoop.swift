@@ -2,32 +2,33 @@ import CLinuxNet
 import EngineKit
 import Glibc
 
-/// What an event loop runs: readiness and time in; the rest is its own affair.
+/// The client of an event loop, which receives readiness, timer and signal events.
 ///
-/// The loop calls everything from its one thread, so a participant needs no lock.
+/// The loop makes all calls from one thread, so a participant needs no lock.
 public protocol LoopParticipant: ~Copyable {
     /// When `advance` must be called next; nil while nothing is due.
     var nextDeadline: Instant? { get }
 
-    /// Set when the loop shall end.
+    /// True ends the loop.
     var isFinished: Bool { get }
 
-    /// The descriptor that was watched under `token` can be read. Of several that can, the one with the lowest token comes first.
+    /// The descriptor registered as `token` is readable. If several are, the lowest token is reported first.
     mutating func ready(_ token: EventLoop.Token, at now: Instant)
 
-    /// Everything that could be read has been reported, and there was something: do what could wait for it.
+    /// Called after all readable descriptors have been reported, if there were any. Do deferred work here.
     mutating func finishTurn(at now: Instant)
 
-    /// Lets everything that is due at `now` happen. Called when `nextDeadline` has come.
+    /// Runs the timers that are due at `now`. Called when `nextDeadline` is reached.
     mutating func advance(to now: Instant)
 
-    /// SIGTERM or SIGINT arrived: begin an orderly end.
+    /// SIGTERM or SIGINT arrived: begin a clean shutdown.
     mutating func stopRequested(at now: Instant)
 
-    /// SIGHUP arrived, as after a change of the configuration or a rotation of logs: read the configuration again, or do nothing.
+    /// SIGHUP arrived, for example after a configuration change or log rotation: reload the configuration, or do
+    /// nothing.
     mutating func reloadRequested(at now: Instant)
 
-    /// SIGUSR1 arrived: write down the last packets, or do nothing.
+    /// SIGUSR1 arrived: save the flight recorder's packets, or do nothing.
     mutating func recordingRequested(at now: Instant)
 }
 
@@ -37,16 +38,15 @@ extension LoopParticipant where Self: ~Copyable {
     public mutating func recordingRequested(at now: Instant) {}
 }
 
-/// One thread around epoll and a timer.
+/// A single-threaded event loop with epoll and one timer.
 ///
-/// A steady state allocates nothing: readiness comes in a reused buffer, and the timer is the timeout of the wait itself.
+/// It does not allocate in the steady state: ready tokens arrive in a reused buffer, and the timer is the timeout of
+/// the wait itself.
 public final class EventLoop {
     /// Names a watched descriptor; the participant chooses the number.
     public struct Token: RawRepresentable, Hashable, Sendable {
-        /// The participant's number.
         public let rawValue: UInt64
 
-        /// The token with the number `rawValue`.
         public init(rawValue: UInt64) {
             self.rawValue = rawValue
         }
@@ -54,7 +54,7 @@ public final class EventLoop {
         static var signals: Token { Token(rawValue: .max) }
     }
 
-    /// Where descriptors are registered; held by participants too, which come to watch sockets while the loop runs.
+    /// Registers descriptors. Participants keep it to add sockets while the loop runs.
     public struct Registry: Sendable {
         fileprivate let epoll: Int32
 
@@ -63,19 +63,20 @@ public final class EventLoop {
             try SystemCallError.check(linuxnet_epoll_add(epoll, descriptor.number, token.rawValue), "watch a descriptor")
         }
 
-        /// Reports the process's input as ready under `token`; false when it is something that epoll does not take, a file.
+        /// Reports standard input as ready under `token`. Returns false if epoll does not support it, as for a regular
+        /// file.
         package func watchStandardInput(as token: Token) -> Bool {
             linuxnet_epoll_add(epoll, STDIN_FILENO, token.rawValue) == 0
         }
 
-        /// Stops reporting the process's input.
+        /// Stops reporting standard input.
         package func forgetStandardInput() {
             _ = linuxnet_epoll_remove(epoll, STDIN_FILENO)
         }
 
         /// Stops reporting `descriptor`.
         public func forget(_ descriptor: borrowing FileDescriptor) {
-            // One that is not watched is forgotten already.
+            // Removing an unregistered descriptor is not an error.
             _ = linuxnet_epoll_remove(epoll, descriptor.number)
         }
     }
@@ -84,15 +85,14 @@ public final class EventLoop {
     private let signals: SignalWatch?
     private var tokens = [UInt64](repeating: 0, count: Int(LINUXNET_BATCH))
 
-    /// A loop that watches nothing yet. With `handlingSignals` the process's SIGTERM, SIGINT, SIGHUP and SIGUSR1 come to the
-    /// participant; they and SIGPIPE no longer have their usual effect.
+    /// With `handlingSignals`, SIGTERM, SIGINT, SIGHUP and SIGUSR1 are delivered to the participant; they and SIGPIPE
+    /// no longer have their default action.
     public init(handlingSignals: Bool) throws(SystemCallError) {
         epoll = FileDescriptor(owning: try SystemCallError.check(linuxnet_epoll_open(), "open epoll"))
         signals = handlingSignals ? try SignalWatch() : nil
         if let signals { try registry.watch(signals.descriptor, as: .signals) }
     }
 
-    /// Where descriptors are registered.
     public var registry: Registry { Registry(epoll: epoll.number) }
 
     /// Runs `participant` until it is finished.
@@ -110,10 +110,10 @@ public final class EventLoop {
 
     private static func isDue(_ deadline: Instant?) -> Bool { deadline.map { $0 <= MonotonicClock.now() } ?? false }
 
-    /// Hands over all that waits to be read when a timer is due. A process that was stopped or starved finds its timers due and what
-    /// would have kept them from expiring unread; acting upon the timers first would take living peers for dead.
+    /// Reads all pending input before a due timer runs. A process that was stopped or starved finds its timers expired
+    /// while the packets that would have reset them are unread; running the timers first would declare live peers dead.
     private func readBeforeTimers<Participant: LoopParticipant & ~Copyable>(_ participant: inout Participant) throws(SystemCallError) {
-        // Bounded, because senders could keep it up for ever.
+        // Bounded, because senders could keep the sockets busy indefinitely.
         for _ in 0..<Self.readsBeforeTimers where !participant.isFinished {
             guard Self.isDue(participant.nextDeadline) else { return }
             let count = try wait(until: .zero)
@@ -150,7 +150,7 @@ public final class EventLoop {
     }
 }
 
-/// SIGTERM, SIGINT, SIGHUP and SIGUSR1 as something to read.
+/// A descriptor from which SIGTERM, SIGINT, SIGHUP and SIGUSR1 can be read.
 private final class SignalWatch: Sendable {
     let descriptor: FileDescriptor
 

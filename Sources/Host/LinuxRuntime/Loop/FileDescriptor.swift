@@ -1,8 +1,7 @@
 import Glibc
 
-/// A descriptor that is closed when its one owner lets it go.
+/// A uniquely owned file descriptor, closed when it is destroyed.
 public struct FileDescriptor: ~Copyable, Sendable {
-    /// The kernel's number.
     package let number: Int32
 
     /// Takes ownership of `number`.
@@ -10,7 +9,7 @@ public struct FileDescriptor: ~Copyable, Sendable {
         self.number = number
     }
 
-    /// Gives the number to somebody who closes it.
+    /// Gives up ownership: the caller must close the returned descriptor.
     package consuming func release() -> Int32 {
         let number = number
         discard self

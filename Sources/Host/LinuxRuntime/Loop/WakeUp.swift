@@ -2,13 +2,13 @@ import CLinuxNet
 import EngineKit
 import Glibc
 
-/// Wakes another thread. What is raised while nobody waits is not lost, and raising never waits.
+/// Wakes another thread. `raise` never blocks, and is not lost if no thread is waiting.
 package final class WakeUp: Sendable {
-    /// Can be read after `raise`, so that an event loop can wait for it.
+    /// Readable after `raise`, so that an event loop can wait for it.
     package let reading: FileDescriptor
     private let writing: FileDescriptor
 
-    /// Takes two descriptors.
+    /// Uses two descriptors.
     package init() throws(SystemCallError) {
         var ends: (reading: Int32, writing: Int32) = (0, 0)
         try SystemCallError.check(linuxnet_pipe(&ends.reading, &ends.writing), "create a pipe")
@@ -17,17 +17,17 @@ package final class WakeUp: Sendable {
         writing = FileDescriptor(owning: ends.writing)
     }
 
-    /// Lets `wait` return, now or when it is called.
+    /// Makes the current or next `wait` return.
     package func raise() {
         var byte: UInt8 = 0
-        // A full pipe wakes as well.
+        // If the pipe is full, the reader wakes anyway.
         _ = write(writing.number, &byte, 1)
     }
 
-    /// Waits until somebody has called `raise` since the last call, or `limit` is over.
+    /// Waits until `raise` has been called since the last wait, or until `limit` expires.
     package func wait(atMost limit: Interval? = nil) { wait([reading.number], limit) }
 
-    /// The same, or until `other` can be read.
+    /// Also returns when `other` is readable.
     package func wait(atMost limit: Interval?, or other: borrowing FileDescriptor) { wait([reading.number, other.number], limit) }
 
     private func wait(_ descriptors: [Int32], _ limit: Interval?) {

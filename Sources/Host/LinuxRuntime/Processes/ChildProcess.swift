@@ -10,7 +10,7 @@ package final class PipeEnd {
     }
 }
 
-/// A process that this one started. It is addressed by its id only, and reaped.
+/// A child process. It is signalled only by its process id, and is reaped.
 public final class ChildProcess {
     /// Where a standard stream of the child leads.
     public enum Stream {
@@ -18,7 +18,7 @@ public final class ChildProcess {
         case null
         /// To the same place as this process's.
         case inherited
-        /// To the end of a file, which is made when it is not there.
+        /// Appended to a file, which is created if needed.
         case file(String)
         /// To this process, through a pipe.
         case pipe
@@ -26,14 +26,13 @@ public final class ChildProcess {
         case output
     }
 
-    /// Its process id.
     public let processID: pid_t
-    /// What the child reads, with `.pipe`.
+    /// The pipe to the child's standard input, with `.pipe`.
     package private(set) var input: PipeEnd?
-    /// What the child writes to its output, with `.pipe`; non-blocking.
+    /// The non-blocking pipe from the child's standard output, with `.pipe`.
     package let output: PipeEnd?
     private var status: Int32?
-    /// Whether it keeps running when this object goes.
+    /// Whether the child keeps running after this object is deallocated.
     package var isDetached = false
 
     /// Runs `executable` with `arguments` (without the program's own name).
@@ -50,7 +49,7 @@ public final class ChildProcess {
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)
         defer { posix_spawnattr_destroy(&attributes) }
-        // The loop of this process blocks signals; a child must not inherit that, nor get this terminal's interrupts.
+        // The event loop blocks signals. A child must not inherit that mask, nor receive this terminal's interrupts.
         var none = sigset_t()
         sigemptyset(&none)
         posix_spawnattr_setsigmask(&attributes, &none)
@@ -82,24 +81,24 @@ public final class ChildProcess {
     }
 
     deinit {
-        // Nobody can wait for it any more.
+        // No other code could reap the child after this point.
         if !isDetached, exitStatus() == nil {
             kill(processID, SIGKILL)
             waitpid(processID, nil, 0)
         }
     }
 
-    /// Sends a signal, unless the process has ended.
+    /// Sends a signal, unless the child has exited.
     public func send(signal: Int32) {
         if exitStatus() == nil { kill(processID, signal) }
     }
 
-    /// Closes what the child reads.
+    /// Closes the child's standard input.
     public func closeInput() {
         input = nil
     }
 
-    /// The exit code, or 128 and the signal that ended it; nil while it runs.
+    /// The exit code, or 128 plus the number of the fatal signal; nil while the child runs.
     public func exitStatus() -> Int32? {
         if let status { return status }
         var raw: Int32 = 0

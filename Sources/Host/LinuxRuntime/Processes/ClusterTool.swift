@@ -1,9 +1,9 @@
 import EngineKit
 import Glibc
 
-/// Runs one of the node's own tools, which match its daemons as a static executable cannot.
+/// Runs the node's own cluster tools, which match its daemons' versions as a static executable cannot.
 package enum ClusterTool {
-    /// What a tool has printed, and how it ended.
+    /// A tool's exit status and output.
     package struct Answer: Sendable {
         package var status: Int32
         package var output: String
@@ -11,7 +11,7 @@ package enum ClusterTool {
         package init(status: Int32, output: String) { (self.status, self.output) = (status, output) }
     }
 
-    /// Why there is no answer.
+    /// The tool could not be run to completion.
     package struct Failure: Error, CustomStringConvertible {
         package let description: String
         /// Whether the node has no such tool.
@@ -58,7 +58,8 @@ package enum ClusterTool {
         throw Failure("\(name) did not answer in time")
     }
 
-    /// Kills a tool with whatever it has started. One that hangs in the kernel does not die at once, and is not waited for.
+    /// Kills the tool's process group. A tool that hangs in the kernel does not die at once, so it is reaped in the
+    /// background.
     private static func end(_ child: ChildProcess) {
         guard child.exitStatus() == nil else { return }
         let id = child.processID

@@ -2,35 +2,34 @@ import EngineKit
 import Glibc
 import WireFormat
 
-/// A sign of life that one process gives and another one watches: a time in a memory-mapped file, so that a beat is one memory write and
-/// a process that hangs is as silent as one that is dead (docs/reference/formats.md#the-heartbeat-file).
+/// A heartbeat that one process writes and another watches (docs/reference/formats.md#the-heartbeat-file). It is a
+/// timestamp in a memory-mapped file, so a beat is one memory write, and a hung process is as silent as a dead one.
 public final class Heartbeat {
-    /// What a process of release 3a82cd2 does not say of itself.
+    /// The fields that a process of release 3a82cd2 does not write.
     public struct Details: Sendable, Equatable {
-        /// After how long a silence the node must be gone.
+        /// The length of silence after which the node must be down.
         public var limit: Interval
-        /// When the process started, as `HostProcesses.startTime` has it.
+        /// The start time of the process, as returned by `HostProcesses.startTime`.
         public var started: Int64?
-        /// Whether it only stands in until systemd starts a relay.
+        /// Whether the process is only a stand-in until systemd starts a relay.
         public var isStandIn: Bool
-        /// The address and port of the daemon that depends on it.
+        /// The address and port of the daemon that depends on the process.
         public var daemon: Endpoint
 
-        /// Details with all their values.
         public init(limit: Interval, started: Int64?, isStandIn: Bool, daemon: Endpoint) {
             (self.limit, self.started, self.isStandIn, self.daemon) = (limit, started, isStandIn, daemon)
         }
     }
 
-    /// What the file holds. Times are nanoseconds of CLOCK_MONOTONIC.
+    /// The file's layout. Times are nanoseconds of CLOCK_MONOTONIC.
     private struct Content {
         var magic: UInt64 = 0
         var beat: Int64 = 0
-        /// 0 when nobody need care.
+        /// 0 while the watchdog is disarmed.
         var patience: Int64 = 0
         var process: Int64 = 0
         var watch: Int64 = 0
-        /// The process that wrote the rest, which is void if that is not `process`.
+        /// The process that wrote the following fields. They are invalid unless it equals `process`.
         var detailsOf: Int64 = 0
         var limit: Int64 = 0
         var started: Int64 = 0
@@ -45,7 +44,7 @@ public final class Heartbeat {
     private let content: UnsafeMutablePointer<Content>
     private let own = Int64(getpid())
 
-    /// Opens the file at `path`, or makes it with mode 0600.
+    /// Opens the file at `path`, or creates it with mode 0600.
     public init(path: String) throws(SystemCallError) {
         let number = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard number >= 0 else { throw SystemCallError("open \(path)", code: errno) }
@@ -66,10 +65,10 @@ public final class Heartbeat {
 
     // MARK: The process that beats
 
-    /// The process is alive at `now`.
+    /// Records that the process is alive at `now`.
     public func beat(at now: Instant) { content.pointee.beat = now.nanoseconds }
 
-    /// From now on the heartbeat is this process's.
+    /// Makes this process the owner of the heartbeat.
     public func claim(_ details: Details) {
         let address = details.daemon.address
         content.pointee.limit = details.limit.nanoseconds
@@ -82,26 +81,26 @@ public final class Heartbeat {
         content.pointee.process = own
     }
 
-    /// From now on this process must not be silent for longer than `patience`; nil when its silence does no harm.
+    /// Arms the watchdog: this process must not be silent for longer than `watchdogTimeout`. Nil disarms it.
     public func expect(within patience: Interval?) { content.pointee.patience = patience?.nanoseconds ?? 0 }
 
-    /// Whether this process was the last to claim it.
+    /// Whether this process was the last to claim the heartbeat.
     public var isOwn: Bool { content.pointee.process == own }
 
-    /// Whether somebody watches, or did within a second before `now`.
+    /// Whether a watcher was active within the second before `now`.
     public func isWatched(at now: Instant) -> Bool {
         content.pointee.watch > 0 && now - Instant(nanoseconds: content.pointee.watch) < .seconds(1)
     }
 
     // MARK: Those who look
 
-    /// The process that claimed it last; 0 if none has.
+    /// The process that last claimed the heartbeat; 0 if none has.
     public var process: Int32 { Int32(truncatingIfNeeded: content.pointee.process) }
 
-    /// When that was last alive.
+    /// When that process was last alive.
     public var lastBeat: Instant { Instant(nanoseconds: content.pointee.beat) }
 
-    /// For how long it may be silent; nil while its silence does no harm.
+    /// How long the process may be silent; nil while its silence is harmless.
     public var patience: Interval? { content.pointee.patience > 0 ? Interval(nanoseconds: content.pointee.patience) : nil }
 
     /// Nil for a process of release 3a82cd2.
@@ -121,6 +120,6 @@ public final class Heartbeat {
     /// When any process last watched.
     public var lastWatch: Instant { Instant(nanoseconds: content.pointee.watch) }
 
-    /// This process watches at `now`.
+    /// Records that this process is watching at `now`.
     public func watch(at now: Instant) { content.pointee.watch = now.nanoseconds }
 }

@@ -1,16 +1,17 @@
 import Glibc
 
-/// Processes of this host by name, of this network namespace only: another one is another host to a cluster.
+/// Finds this host's processes by name. Only this network namespace counts, because a cluster sees another namespace as
+/// another host.
 public enum HostProcesses {
     /// A running process.
     public struct Found: Sendable, Hashable {
-        /// Its id.
         public var id: Int32
-        /// Its name, at most 15 bytes, as the kernel has it.
+        /// The kernel's name for the process, at most 15 bytes.
         public var name: String
     }
 
-    /// Those whose name is among `names`, in that order. Names longer than the kernel's 15 bytes are compared as far as it has them.
+    /// The processes whose name is in `names`, in that order. Only the first 15 bytes are compared, because the kernel
+    /// keeps no more.
     public static func named(_ names: [String]) -> [Found] {
         guard let folder = opendir("/proc") else { return [] }
         defer { closedir(folder) }
@@ -25,23 +26,24 @@ public enum HostProcesses {
         return found.sorted { ($0.place, $0.process.id) < ($1.place, $1.process.id) }.map(\.process)
     }
 
-    /// Whether process `id` exists, be it stopped or dying.
+    /// Whether process `id` exists, even if it is stopped or exiting.
     package static func exists(_ id: Int32) -> Bool { id > 0 && (Glibc.kill(id, 0) == 0 || errno == EPERM) }
 
-    /// When process `id` started, in clock ticks since the boot. It tells the process from a later one with the same id (proc(5)).
+    /// When process `id` started, in clock ticks since boot. This distinguishes it from a later process with the same
+    /// id (proc(5)).
     package static func startTime(of id: Int32) -> Int64? {
         guard let bytes = try? SmallFile.read("/proc/\(id)/stat"), let end = bytes.lastIndex(of: UInt8(ascii: ")")) else { return nil }
         let fields = bytes[end...].split(separator: UInt8(ascii: " "))
         return fields.count > 20 ? Int64(String(decoding: fields[20], as: UTF8.self)) : nil
     }
 
-    /// Kills process `id` if it started at `time`, or, where that is not known, if it has the name of this process.
+    /// Kills process `id` if it started at `time` or, without a `time`, if it has the same name as this process.
     package static func kill(_ id: Int32, startedAt time: Int64?) -> Bool {
         guard id > 1, id != getpid(), time.map({ $0 == startTime(of: id) }) ?? (name(of: "\(id)") == name(of: "self")) else { return false }
         return Glibc.kill(id, SIGKILL) == 0
     }
 
-    /// Ends them at once.
+    /// Sends SIGKILL to each process.
     public static func kill(_ processes: [Found]) {
         for process in processes { _ = Glibc.kill(process.id, SIGKILL) }
     }

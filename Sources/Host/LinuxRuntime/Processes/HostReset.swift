@@ -1,7 +1,7 @@
 import CLinuxNet
 
-/// The end of everything that runs on this host, as by a watchdog.
+/// An immediate reset of this host, as by a watchdog.
 package enum HostReset {
-    /// Resets the host without syncing any file system. Returns only if this process may not.
+    /// Resets the host without syncing any file system. Returns only if this process lacks the permission.
     package static func now() -> SystemCallError { SystemCallError("reset this host", code: -linuxnet_host_reset()) }
 }

@@ -1,12 +1,14 @@
 import CLinuxNet
 import Glibc
 
-/// Real-time priority and locked memory, as corosync gives itself: whoever stands between it and the others must not wait for it.
+/// Real-time priority and locked memory, as corosync uses: a process between corosync and its peers must not be starved
+/// by it.
 public enum RealTimePriority {
-    /// Takes both. Returns what could not be had, for a warning.
+    /// Acquires both, and returns a warning for each failure.
     ///
-    /// Kernels that ration real-time work by control groups (CONFIG_RT_GROUP_SCHED) give none to those of services. corosync then moves to the
-    /// root group, and so does this (corosync 3.1.7, exec/main.c, corosync_move_to_root_cgroup).
+    /// Kernels that budget real-time work by control group (CONFIG_RT_GROUP_SCHED) give no budget to services. corosync
+    /// then moves to the root group, and so does this process (corosync 3.1.7, exec/main.c,
+    /// corosync_move_to_root_cgroup).
     public static func take() -> [String] {
         var problems: [String] = []
         var refusal = schedule()
@@ -29,7 +31,7 @@ public enum RealTimePriority {
     }
 
     private static func moveToRootGroup() -> Bool {
-        // Of version 1, and of version 2.
+        // cgroup v1, then cgroup v2.
         for file in ["/sys/fs/cgroup/cpu/tasks", "/sys/fs/cgroup/cgroup.procs"] {
             let number = open(file, O_WRONLY | O_CLOEXEC)
             guard number >= 0 else { continue }

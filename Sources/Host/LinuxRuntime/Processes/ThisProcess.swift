@@ -6,7 +6,7 @@ package enum ThisProcess {
     /// Its executable, also after a package upgrade has replaced or removed the file.
     package static let executable = "/proc/self/exe"
 
-    /// A process that was started through `executable` would be called `exe`.
+    /// A process started through `executable` would otherwise be named `exe`.
     package static func restoreName() {
         if CommandLine.arguments.first == executable { linuxnet_process_name("ringbridge") }
     }

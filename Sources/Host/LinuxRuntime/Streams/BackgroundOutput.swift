@@ -2,25 +2,25 @@ import EngineKit
 import Glibc
 import Synchronization
 
-/// Writes to a descriptor from a thread of its own: whoever reads a terminal or a pipe may stand still, and the event loop must not.
+/// Writes to a descriptor from a separate thread, so that a stalled terminal or pipe cannot block the event loop.
 public final class BackgroundOutput: Sendable {
-    /// What happens when the reader stands still for so long that `limit` bytes wait.
+    /// The policy when the reader stalls and `limit` bytes are queued.
     public enum Overflow: Sendable {
-        /// Further lines are lost, and their number is told when the reader goes on.
+        /// Further lines are dropped, and their number is reported when the reader resumes.
         case loses
-        /// `write` waits for the reader: nothing may be lost.
+        /// `write` blocks until the reader resumes, so that no line is lost.
         case waits
     }
 
     private struct State {
         var waiting: [UInt8] = []
         var lost = 0
-        /// Bytes that the thread has taken and not written yet.
+        /// Bytes that the thread has dequeued but not yet written.
         var underWay = 0
         var isThreaded = true
     }
 
-    /// The log of this process. Its last lines are written when the process ends, if that takes no longer than a second.
+    /// The log of this process. At exit it is flushed for up to a second.
     package static let log: BackgroundOutput = {
         let output = BackgroundOutput(to: STDERR_FILENO, limit: 1 << 20, whenFull: .loses)
         atexit { BackgroundOutput.log.finish(within: .seconds(1)) }
@@ -31,10 +31,10 @@ public final class BackgroundOutput: Sendable {
     private let limit: Int
     private let overflow: Overflow
     private let state = Mutex(State())
-    /// Nil when there is no thread, for want of memory or descriptors: everything is then written at once.
+    /// Nil if there is no thread for lack of memory or descriptors. Writes are then synchronous.
     private let work: WakeUp?
 
-    /// An output to `descriptor`. Both live as long as the process.
+    /// The output and `descriptor` both live as long as the process.
     public init(to descriptor: Int32, limit: Int, whenFull overflow: Overflow) {
         self.descriptor = descriptor
         self.limit = limit
@@ -71,7 +71,7 @@ public final class BackgroundOutput: Sendable {
         work.raise()
     }
 
-    /// Waits until everything is written, or until `limit` is over; whether it is.
+    /// Waits up to `limit` for the queue to drain, and returns whether it did.
     @discardableResult
     public func finish(within limit: Interval) -> Bool {
         let end = MonotonicClock.now() + limit
@@ -92,8 +92,8 @@ public final class BackgroundOutput: Sendable {
         state.withLock { $0.underWay = 0 }
     }
 
-    /// Writes all of it. Several processes may have one log: there a call writes one line, so that lines do not mix. A reader that has gone is no
-    /// error.
+    /// Writes all of `bytes`. Several processes may share a log, so a log is written one line per system call to keep
+    /// lines from mixing. A reader that has gone is not an error.
     private func write(_ bytes: ArraySlice<UInt8>) {
         var rest = bytes
         while !rest.isEmpty {

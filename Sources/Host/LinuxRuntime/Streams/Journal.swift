@@ -2,18 +2,18 @@ import CLinuxNet
 import Glibc
 import Logging
 
-/// The journal of systemd, as it takes records with fields: a datagram each, at a Unix socket.
+/// The native protocol of the systemd journal: one datagram per record, sent to a Unix socket.
 struct Journal: Sendable {
-    /// The one that reads this process's standard error; nil where somebody else does.
+    /// Nil unless this process's standard error is connected to the journal.
     static let ofStandardError =
         isStream(getenv("JOURNAL_STREAM").map { String(cString: $0) }, STDERR_FILENO) ? Journal(path: "/run/systemd/journal/socket") : nil
 
     let path: String
 
-    /// Hands over a record without waiting; false when the journal does not take it now.
+    /// Sends a record without blocking. Returns false if the journal does not accept it now.
     func take(_ record: JournalRecord) -> Bool { linuxnet_unix_notify(path, record.bytes, record.bytes.count, 0) == 0 }
 
-    /// Whether `descriptor` is the stream that `name` tells by device and inode, as JOURNAL_STREAM does for the one that the journal reads
+    /// Whether `descriptor` is the stream that `name` identifies by device and inode, in the format of JOURNAL_STREAM
     /// (systemd.exec(5)).
     static func isStream(_ name: String?, _ descriptor: Int32) -> Bool {
         var found = stat()
@@ -21,11 +21,11 @@ struct Journal: Sendable {
     }
 }
 
-/// What the journal keeps of one event.
+/// One journal entry.
 struct JournalRecord {
     private(set) var bytes: [UInt8] = []
 
-    /// A record of `program`, one of those that Ringbridge consists of.
+    /// `program` is the Ringbridge program that logs the message.
     init(_ message: String, level: Logger.Level, program: String) {
         append("MESSAGE", message)
         append("PRIORITY", "\(Self.priority(level))")
@@ -36,7 +36,7 @@ struct JournalRecord {
     /// Adds the field `RINGBRIDGE_KEY`.
     mutating func add(_ key: String, _ value: String) { append("RINGBRIDGE_\(key.uppercased())", value) }
 
-    /// The length stands before the value, so that no value can contain a field.
+    /// The value is length-prefixed, so that it cannot inject a field.
     private mutating func append(_ field: String, _ value: String) {
         bytes += field.utf8
         bytes.append(UInt8(ascii: "\n"))

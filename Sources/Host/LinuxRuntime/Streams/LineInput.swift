@@ -1,15 +1,15 @@
 import Glibc
 
-/// Lines that come in on a descriptor, without blocking and without taking more than is there.
+/// Reads lines from a descriptor without blocking.
 package struct LineInput {
     private var pending: [UInt8] = []
     /// Set when the other end has closed.
     package private(set) var isAtEnd = false
 
-    /// No line is longer; a longer one is dropped, up to its end, and counted.
+    /// The maximum line length. A longer line is dropped entirely and counted.
     package static let limit = 4 << 20
     private var dropped = 0
-    /// The rest of a line is to come that was too long.
+    /// Whether the rest of an overlong line is still to come.
     private var isSkipping = false
 
     package init() {}
@@ -24,7 +24,7 @@ package struct LineInput {
             defer { pending.removeAll() }
             return pending.isEmpty ? [] : [String(decoding: pending, as: UTF8.self)]
         }
-        // What was there has no end of a line.
+        // The bytes already pending contain no newline.
         var searched = pending.count
         pending += buffer[..<count]
         var lines: [String] = []

@@ -3,10 +3,11 @@ import Glibc
 import Logging
 import Reporting
 
-/// Writes log records to the standard error as lines, and where the journal reads it, to the journal with fields. It does not wait for whoever
-/// reads them.
+/// Writes log records as lines to standard error or, if that is connected to the journal, to the journal with fields.
+/// It never blocks on the reader.
 ///
-/// Metadata (`node`, `side`, `cluster`) are for the journal, where one looks for them; a line says the same in its text.
+/// Metadata (`node`, `side`, `cluster`) goes only to the journal, where it can be searched; a line carries the same
+/// facts in its text.
 public struct LineLogHandler: LogHandler {
     public var logLevel: Logger.Level = .info
     public var metadata: Logger.Metadata = [:]
@@ -14,7 +15,7 @@ public struct LineLogHandler: LogHandler {
     private let program: String
     private let journal: Journal?
 
-    /// A handler for lines from `info` up, of the program that its logger is called after.
+    /// Logs from level `info` up. `program` is the logger's label.
     public init(program: String) {
         self.init(program: program, journal: Journal.ofStandardError)
     }
@@ -36,18 +37,19 @@ public struct LineLogHandler: LogHandler {
             for (key, value) in metadata.merging(event.metadata ?? [:], uniquingKeysWith: { $1 }) { record.add(key, "\(value)") }
             if journal.take(record) { return }
         }
-        // systemd reads the priority off the line, and notes the time itself (sd-daemon(3)).
+        // systemd parses the priority prefix and adds its own timestamp (sd-daemon(3)).
         let beginning = journal == nil ? "\(Self.timestamp(WallClock.now())) \(event.level) " : "<\(JournalRecord.priority(event.level))>"
         BackgroundOutput.log.write(Array("\(beginning)\(text)\n".utf8))
     }
 
-    /// `message`, which may quote what came from the network, with its control characters made visible. Further lines are set in, so that none
-    /// passes for a record of its own.
+    /// Escapes the control characters in `message`, which may quote network input. Continuation lines are indented, so
+    /// that none can pass for a separate record.
     static func shown(_ message: String) -> String {
         message.split(separator: "\n").map { String($0).visible }.joined(separator: "\n    ")
     }
 
-    /// `nanoseconds` since 1970 as local date and time with milliseconds and the offset from UTC: in autumn an hour comes twice.
+    /// Formats `nanoseconds` since 1970 as local time with milliseconds and the UTC offset, which disambiguates the
+    /// repeated hour at the end of daylight saving time.
     package static func timestamp(_ nanoseconds: Int64) -> String {
         var seconds = time_t(nanoseconds / 1_000_000_000)
         var parts = tm()

@@ -1,6 +1,7 @@
 import EngineKit
 
-/// Which refused packets get a line in the log: anybody on the network can send as many as he likes, and the counters tell them all.
+/// Limits the rate of log lines about refused packets, which any host can send in any number. The counters still
+/// include them all.
 package struct RefusalLog {
     private var next = Instant.zero
     private var withheld: UInt64 = 0
@@ -9,7 +10,8 @@ package struct RefusalLog {
 
     static let interval = Interval.seconds(10)
 
-    /// A packet is refused at `now`: how many others were since the last line, or nil when this one gets none.
+    /// Records a refusal at `now`. Returns the number suppressed since the last line, or nil if this one is suppressed
+    /// too.
     package mutating func admit(at now: Instant) -> UInt64? {
         guard next <= now else {
             withheld += 1

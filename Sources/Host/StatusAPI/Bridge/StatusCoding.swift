@@ -1,10 +1,10 @@
 import Bridging
 import Reporting
 
-/// The JSON of a status.
+/// The JSON form of a bridge's status.
 ///
-/// Released versions call the Totem side `corosync`, and go on finding it under that name; `totem` beside it says the same. A bridge of such
-/// a version has no `totem`, so that the earlier name is what is read.
+/// Released versions call the Totem side `corosync`, so it is written under that key as well as under `totem`. Their
+/// bridges write no `totem`, so `corosync` is the key that is read.
 package enum StatusCoding {
     package static func encode(_ document: StatusDocument) throws -> String { try JSON.line(Answer(document: document)) }
 

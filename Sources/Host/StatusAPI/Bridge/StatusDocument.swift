@@ -3,17 +3,16 @@ import ClusterServices
 import EngineKit
 import UpgradeModel
 
-/// What the admin endpoint tells, as JSON: everything an operator may want to see of a bridge, at one moment. The names of its
-/// fields are stable.
+/// The snapshot of a bridge that the admin endpoint returns as JSON. The field names are stable.
 public struct StatusDocument: Codable, Sendable, Equatable {
-    /// Where a node is, as far as the bridge has heard.
+    /// The side on which a node is a native member, as far as the bridge knows.
     public enum Standing: String, Codable, Sendable, CaseIterable {
         case legacy, totem, both
-        /// It was a member, and is gone.
+        /// The node was a member, and has left.
         case down
-        /// It has not been a member since the bridge started.
+        /// The node has not been a member since the bridge started.
         case unheard
-        /// It is a member of neither side, and the bridge has no proxy left by which it would see it.
+        /// The node is a member of neither side, and the bridge has no proxy left that would see it.
         case unseen
     }
 
@@ -24,7 +23,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var votes: UInt32
         public var legacyAddress: String
         public var totemAddress: String
-        /// A bridge of an earlier version does not tell it.
+        /// Earlier versions do not report it.
         public var standing: Standing?
 
         package init(id: UInt32, name: String, votes: UInt32, legacyAddress: String, totemAddress: String, standing: Standing? = nil) {
@@ -44,16 +43,15 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         }
     }
 
-    /// A proxy.
     public struct Proxy: Codable, Sendable, Equatable {
         public var id: UInt32
         public var name: String
         public var phase: ProxyPhase
         public var holdsAddress: Bool
-        /// Attempts that failed in a row.
+        /// Consecutive failed attempts.
         public var failures: Int
         public var lastLoss: String?
-        /// Who else has its address.
+        /// The other host that has the proxy's address.
         public var addressHolder: String?
 
         package init(
@@ -86,7 +84,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         }
     }
 
-    /// Messages of one sender that wait for a side.
+    /// One sender's messages that are queued for a side.
     public struct Queue: Codable, Sendable, Equatable {
         public var sender: UInt32
         public var messages: Int
@@ -98,7 +96,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         }
     }
 
-    /// Programs of one native member that listen.
+    /// The ports on which a native member's programs listen.
     public struct Listener: Codable, Sendable, Equatable {
         public var node: UInt32
         public var ports: [UInt8]
@@ -108,7 +106,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         }
     }
 
-    /// What was done with messages of a side's native members.
+    /// Counts the messages of a side's native members by outcome.
     public struct Counters: Codable, Sendable, Equatable {
         /// Ordered on the other side.
         public var carried: UInt64
@@ -120,7 +118,7 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var withoutListener: UInt64
         /// Refused, by reason.
         public var refused: [String: UInt64]
-        /// Packets of this side that proxies refused: unreadable, of another cluster, or out of place.
+        /// Packets of this side that proxies refused: malformed, from another cluster, or unexpected.
         public var refusedPackets: UInt64
         /// Proxies of this side that were lost without being withdrawn.
         public var proxiesLost: UInt64
@@ -153,7 +151,6 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         }
     }
 
-    /// One side.
     public struct Side: Codable, Sendable, Equatable {
         /// legacy or totem.
         public var name: String
@@ -188,7 +185,8 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var sent: UInt64
         public var sendFailures: UInt64
         public var truncated: UInt64
-        /// From one Totem proxy to another, in the bridge's memory; not among the others. A bridge of an earlier version does not tell it.
+        /// Passed between Totem proxies in memory, and not included in the other counters. Earlier versions do not
+        /// report it.
         public var handedOver: UInt64?
 
         package init(received: UInt64, sent: UInt64, sendFailures: UInt64, truncated: UInt64, handedOver: UInt64? = nil) {
@@ -201,9 +199,10 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     public var processID: Int32
     /// Seconds since 1970.
     public var started: Double
-    /// When this was true, in seconds since 1970.
+    /// The time of the snapshot, in seconds since 1970.
     public var time: Double
-    /// The same moment on the host's monotonic clock, in seconds, which nobody sets. A bridge of an earlier version does not tell it.
+    /// The same time on the host's monotonic clock, in seconds, which clock steps do not affect. Earlier versions do
+    /// not report it.
     public var clock: Double?
     public var isStopping: Bool
     /// Both sides list the same members.
@@ -214,22 +213,22 @@ public struct StatusDocument: Codable, Sendable, Equatable {
     public var legacy: Side
     public var totem: Side
     public var sockets: Sockets
-    /// The native members of both sides as one cluster. A bridge of an earlier version does not tell it.
+    /// The native members of both sides as one cluster. Earlier versions do not report it.
     public var clm: ClusterView?
-    /// The file with the last packets that was written last; nil when there is none yet. A bridge of an earlier version does not tell it.
+    /// The flight recorder's latest file; nil if there is none yet. Earlier versions do not report it.
     public var recording: String?
-    /// What needs attention; empty when all is well.
+    /// Empty if nothing needs attention.
     public var problems: [String]
-    /// What the operator may do next.
+    /// The advice for the operator.
     public var nextStep: String
-    /// What happened last, from the oldest to the newest. A bridge of an earlier version does not tell it.
+    /// Recent events, oldest first. Earlier versions do not report them.
     public var events: [StatusEvent]?
-    /// How long the token took to come back to each proxy. A bridge of an earlier version does not tell it.
+    /// The token rotation times seen by the proxies. Earlier versions do not report them.
     public var tokenRotation: StatusHistogram?
-    /// The token timeout of the ring, in milliseconds. A bridge of an earlier version does not tell it.
+    /// The ring's token timeout, in milliseconds. Earlier versions do not report it.
     public var tokenTimeout: Int64?
     /// Whether the last legacy node has left cleanly while all others were on the ring, which ends the bridge's part in
-    /// the upgrade. A bridge of an earlier version does not tell it.
+    /// the upgrade. Earlier versions do not report it.
     public var isFinished: Bool?
 
     package init(
@@ -261,22 +260,22 @@ public struct StatusDocument: Codable, Sendable, Equatable {
 
     enum CodingKeys: String, CodingKey {
         case cluster, processID, started, time, clock, isStopping, isConverged, doubleIdentities, nodes, legacy
-        // `StatusCoding` tells why.
+        // See `StatusCoding`.
         case totem = "corosync"
         case sockets, clm, recording, problems, nextStep, events, tokenRotation, tokenTimeout, isFinished
     }
 
-    /// How old this picture is, in seconds, at `now` (nanoseconds since 1970) and `clock` (on the monotonic clock): the thread that answers
-    /// runs on when the loop does not.
+    /// The age of this snapshot in seconds, at `now` (nanoseconds since 1970) and `clock` (monotonic). The endpoint's
+    /// thread keeps answering when the event loop hangs.
     public func age(at now: Int64, clock: Instant) -> Double {
         self.clock.map { Double(clock.nanoseconds) / 1e9 - $0 } ?? Double(now) / 1e9 - time
     }
 
-    /// The age in seconds from which on a picture tells that the bridge hangs. A new one comes twice a second; members take a silent proxy for
-    /// dead after 4 s.
+    /// The age in seconds beyond which the bridge counts as hung. It publishes a snapshot twice a second, and members
+    /// declare a silent proxy dead after 4 s.
     public static let ageLimit = 2.0
 
-    /// Says so when this is an old picture.
+    /// Adds a problem if the snapshot is stale.
     package mutating func noteAge(at now: Int64, clock: Instant) {
         let age = age(at: now, clock: clock)
         guard age > Self.ageLimit else { return }

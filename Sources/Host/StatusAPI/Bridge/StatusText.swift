@@ -1,15 +1,15 @@
 import Bridging
 import Reporting
 
-/// A status for people to read.
+/// A bridge's status as text.
 package enum StatusText {
-    /// The lines of `status`. Where the table of nodes does not fit into `width` columns, it goes without addresses.
+    /// The addresses are omitted if the node table does not fit into `width` columns.
     package static func render(_ status: StatusDocument, width: Int = .max) -> String {
         var lines: [String] = []
         let verdict = status.isFinished == true ? "finished on the legacy side" : "needs attention"
         let health = status.isStopping ? "stopping" : status.problems.isEmpty ? "healthy" : verdict
         let titles = ["node", "id", "votes", "native on", "proxy on", "legacy address", "totem address"]
-        // Who is where is always shown.
+        // The columns that show each node's side are always kept.
         let table = TextTable.lines([titles] + status.nodes.map { columns($0, status) }, width: width, keeping: 5)
         for side in [status.legacy, status.totem] { lines += describe(side) }
         let sockets = status.sockets
@@ -19,7 +19,7 @@ package enum StatusText {
         if let recording = status.recording { lines.append("recording: \(recording)") }
         for problem in status.problems { lines.append("problem: \(problem)") }
         lines.append("next step: \(status.nextStep)")
-        // Names come from files, and who holds an address from the network.
+        // Escape the lines: names come from files, and address holders from the network.
         return (["cluster \(status.cluster.visible): \(health)", ""] + table + [""] + lines.map(\.visible)).joined(separator: "\n") + "\n"
     }
 

@@ -2,7 +2,7 @@ import EngineKit
 import Reporting
 import UpgradeModel
 
-/// What a gateway reports (docs/upgrade/gateway.md#monitoring).
+/// A gateway's status (docs/upgrade/gateway.md#monitoring).
 public struct GatewayStatus: Codable, Sendable, Equatable {
     /// A ring as the gateway's member in it sees it.
     package struct Ring: Codable, Sendable, Equatable {
@@ -58,7 +58,7 @@ public struct GatewayStatus: Codable, Sendable, Equatable {
     package var processID: Int32
     /// In seconds since 1970.
     package var started: Double
-    /// When the status was made, in seconds of `CLOCK_MONOTONIC`.
+    /// The time of the snapshot, in seconds of `CLOCK_MONOTONIC`.
     package var clock: Double
     package var groups: [String] = []
     package var sides: [Side] = []

@@ -7,7 +7,7 @@ import RingRelay
 ///
 /// One copy is on disk. Another is in `/run`, where the relay can write it without waiting, and even if the disk is full.
 package struct CompletionRecord: Codable, Equatable {
-    /// What makes two files the pair of one upgrade. Timeouts, `netmtu` and single nodes may change afterwards.
+    /// Identifies the pair of files of one upgrade. Timeouts, `netmtu` and single nodes may change afterwards.
     package struct Upgrade: Codable, Equatable {
         var cluster: String?
         /// Transport and port; `old` is nil if that file is gone.
@@ -33,7 +33,7 @@ package struct CompletionRecord: Codable, Equatable {
         var path: String { "\(self == .onDisk ? RuntimeFolder.persistent : RuntimeFolder.ofThisBoot)/completion.json" }
     }
 
-    /// A record that is there, but cannot be used.
+    /// A record that exists but cannot be used.
     package struct Damage: Error, CustomStringConvertible {
         package let description: String
     }

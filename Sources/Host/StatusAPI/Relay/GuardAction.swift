@@ -2,9 +2,10 @@ import Glibc
 import LinuxRuntime
 import Reporting
 
-/// The record that the guard has failed this node, and what the operator may do next (docs/reference/formats.md#the-record-of-the-guards-action).
+/// The record that the guard has failed this node, with the operator's next step
+/// (docs/reference/formats.md#the-record-of-the-guards-action).
 ///
-/// It is a file of its own, written by the guard alone, because the relay may be dead, hung or of an earlier version.
+/// It is a separate file, written only by the guard, because the relay may be dead, hung or of an earlier version.
 public struct GuardAction: Codable, Sendable, Equatable {
     /// A process that the guard killed.
     public struct Process: Codable, Sendable, Hashable {
@@ -19,15 +20,15 @@ public struct GuardAction: Codable, Sendable, Equatable {
     public var killed: [Process]
     /// Which of `SBD` and `DLM` were active on this node. Nil if the record cannot be read.
     public var active: [String]?
-    /// Whether only a reset of the node is safe. Readers take it from the latch.
+    /// Whether only a reset of the node is safe. Readers derive it from the latch file.
     public var needsFencing: Bool
 
     package init(time: Double, killed: [Process], active: [String]?, needsFencing: Bool = false) {
         (self.time, self.killed, self.active, self.needsFencing) = (time, killed, active, needsFencing)
     }
 
-    /// What to do on a node that may still write to shared storage. Starting the stack makes SBD healthy again and stopping it disarms the
-    /// watchdog: either way the node survives while the others count it as fenced.
+    /// The remedy for a node that may still write to shared storage. Starting the stack makes SBD healthy again, and
+    /// stopping it disarms the watchdog: either way the node survives while its peers count it as fenced.
     package static let fencingRemedy =
         "start nothing and stop nothing on this node; fence it from another node, or power-cycle it; never run `reboot`, which stops sbd cleanly"
 
@@ -45,7 +46,7 @@ public struct GuardAction: Codable, Sendable, Equatable {
         return "\(active.joined(separator: " and ")) active\(needsFencing ? "" : ", so the node had to be reset"): \(remedy)".visible
     }
 
-    /// What happened and what to do, in one line.
+    /// The event and the remedy in one line.
     public var notice: String { "the guard killed corosync because the relay failed and could not be replaced; \(advice)" }
 }
 
@@ -55,7 +56,8 @@ extension GuardAction {
     /// While this file exists, corosync must not run. A boot removes it, and so can an administrator.
     package static func latch(in folder: String = RuntimeFolder.ofThisBoot) -> String { "\(folder)/fence-required" }
 
-    /// The record beside the relay's status socket, by default that of this host, also from before a reset. Nil if the guard has not acted.
+    /// The record next to the relay's status socket, by default this host's, including a record from before a reset.
+    /// Nil if the guard has not acted.
     public static func recorded(beside socket: String? = nil) -> GuardAction? {
         let folder = FilePaths.folder(of: socket ?? RelayPaths.statusSocket)
         let paths = ([folder] + (folder == RuntimeFolder.ofThisBoot ? [RuntimeFolder.persistent] : [])).map { "\($0)/\(name)" }

@@ -4,7 +4,7 @@ import RingRelay
 public struct NoAnswer: Error, CustomStringConvertible {
     public let description: String
 
-    /// Nil if nothing explains why a request to `socket`, by default to that of this host, has failed for `cause`.
+    /// Nil unless the node's files explain why the request to `socket` (by default this host's) failed with `cause`.
     public init?(at socket: String?, cause: String) {
         if let action = GuardAction.recorded(beside: socket) {
             description = "\(action.notice) (\(cause))"

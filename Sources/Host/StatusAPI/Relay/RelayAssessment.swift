@@ -8,12 +8,12 @@ extension RelayStatus {
         self = status
     }
 
-    /// The relay's own status at `socket`, by default that of this host; nil if none answers.
+    /// The status of the relay at `socket`, by default this host's; nil if no relay answers.
     package static func ask(_ socket: String?) -> RelayStatus? {
         (try? StatusEndpoint.ask(socket ?? RelayPaths.statusSocket)).flatMap(RelayStatus.init(answer:))
     }
 
-    /// What the model needs to know of the relay.
+    /// The relay's state for the upgrade model.
     package var state: RelayState {
         var state = RelayState(nodes: nodes.map { .init(id: $0.id, name: $0.name, standing: $0.standing) }, progress: progress)
         (state.completion, state.unrecorded, state.problems) = (completion, unrecorded ?? [], relayProblems ?? [])
@@ -21,8 +21,8 @@ extension RelayStatus {
         return state
     }
 
-    /// Replaces what the relay has inferred with what the daemons say. `age` is that of the relay's answer, in seconds, and `action` is
-    /// the guard's record, of which the relay knows nothing.
+    /// Replaces the relay's inferences with what the daemons report. `age` is the age of the relay's answer in seconds,
+    /// and `action` is the guard's record, which the relay does not include.
     package mutating func assess(_ observation: ClusterObservation, age: Double = 0, guardAction action: GuardAction? = nil) {
         var observation = observation
         if let other = observation.corosync.value?.node, other != node {
@@ -30,7 +30,7 @@ extension RelayStatus {
         }
         if let action, time <= action.time { hasDaemon = false }
         if observation.corosync.state == .running { hasDaemon = true }
-        // The thread that answers runs on when the relay's loop does not.
+        // The endpoint's thread keeps answering when the relay's event loop hangs.
         let hang = "the relay (process \(processID)) has done nothing for \(Int(min(max(age, 0), 1e9))) s: start it again"
         let known = age > Self.ageLimit ? [Problem(.relay, hang)] : []
         var assessment = Assessment(observation, relay: state, known: known)
@@ -44,7 +44,8 @@ extension RelayStatus {
         (next, nextStep) = (assessment.next, assessment.nextStep)
     }
 
-    /// `known`, and with `standing` the nodes that only corosync knows, all with corosync's votes and membership.
+    /// The `known` nodes plus those that only corosync lists, which get `state`. All get corosync's votes and
+    /// membership.
     static func nodes(of corosync: CorosyncState?, besides known: [Node], standing: RelayState.Standing) -> [Node] {
         let ids = Set(known.map(\.id))
         let others = (corosync?.nodes ?? []).filter { !ids.contains($0.id) }

@@ -1,17 +1,15 @@
 import EngineKit
 import UpgradeModel
 
-/// What a relay tells `ringbridge status`, as JSON: everything an operator may want to see of it, at one moment. The names of its fields are
-/// stable.
+/// The snapshot of a relay that `ringbridge status` reads as JSON. The field names are stable.
 public struct RelayStatus: Codable, Sendable, Equatable {
-    /// A node of the cluster.
     public struct Node: Codable, Sendable, Equatable {
         public var id: UInt32
         public var name: String
         public var address: String
         public var votes: UInt32
         public var standing: RelayState.Standing
-        /// Whether it is in the ring; nil if that is unknown. The client replaces what the relay has seen with corosync's answer.
+        /// Whether the node is in the ring; nil if unknown. The client replaces the relay's view with corosync's.
         public var isMember: Bool?
 
         package init(id: UInt32, name: String, address: String, votes: UInt32, standing: RelayState.Standing, isMember: Bool? = nil) {
@@ -20,7 +18,7 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         }
     }
 
-    /// What the relay has done since it began.
+    /// Packet counters since the relay started.
     public struct Packets: Codable, Sendable, Equatable {
         /// From old nodes to this one.
         public var upgraded: UInt64
@@ -30,7 +28,7 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         public var passedOn: UInt64
         /// Refused, by reason.
         public var refused: [String: UInt64]
-        /// Which the kernel did not take.
+        /// Refused by the kernel.
         public var unsent: UInt64
 
         package init(upgraded: UInt64, downgraded: UInt64, passedOn: UInt64, refused: [String: UInt64], unsent: UInt64) {
@@ -39,7 +37,7 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         }
     }
 
-    /// How long packets stay in the relay, the time in which it waits for a processor included.
+    /// How long packets stay in the relay, including the time it waits for a CPU.
     public struct Latency: Codable, Sendable, Equatable {
         public var meanMicroseconds: Int64
         public var longestMicroseconds: Int64
@@ -49,34 +47,34 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         }
     }
 
-    /// What tells a relay's answer from a bridge's; always `relay`.
+    /// Always `relay`, which distinguishes this document from a bridge's.
     public var program = "relay"
     public var cluster: String
-    /// The node beside the relay.
+    /// The relay's own node.
     public var node: UInt32
     public var processID: Int32
     /// Seconds since 1970.
     public var started: Double
-    /// When this was true, in seconds since 1970.
+    /// The time of the snapshot, in seconds since 1970.
     public var time: Double
     public var progress: RelayState.Progress
-    /// Whether corosync runs beside the relay.
+    /// Whether corosync is running on the relay's node.
     public var hasDaemon: Bool
     /// Whether the guard watches the relay.
     public var hasGuard: Bool
     public var nodes: [Node]
     public var packets: Packets
-    /// In the last second with enough traffic to tell; nil before.
+    /// Measured in the last second that had enough traffic; nil until there is one.
     public var addedLatency: Latency?
-    /// What needs attention; empty when all is well.
+    /// Empty if nothing needs attention.
     public var problems: [String]
-    /// What the operator may do next.
+    /// The advice for the operator.
     public var nextStep: String
-    /// What happened last, from the oldest to the newest. A relay of an earlier version does not tell it.
+    /// Recent events, oldest first. Earlier versions do not report them.
     public var events: [StatusEvent]?
-    /// How long the token took to come back to the daemon. A relay of an earlier version does not tell it.
+    /// The token rotation times seen by the daemon. Earlier versions do not report them.
     public var tokenRotation: StatusHistogram?
-    /// The files with the last packets that were written last, one for each wire. A relay of an earlier version does not tell it.
+    /// The flight recorder's latest files, one per wire. Earlier versions do not report them.
     public var recordings: [String]?
     /// This key and the next six are missing from a relay of 3a82cd2.
     public var completion: RelayState.Completion?
@@ -86,19 +84,19 @@ public struct RelayStatus: Codable, Sendable, Equatable {
     public var hasToken: Bool?
     /// Whether packets of the ring have come from another node in the last seconds.
     public var hearsOthers: Bool?
-    /// What is worth knowing, but no problem.
+    /// Remarks that are not problems.
     public var notes: [String]?
-    /// `time` on the host's monotonic clock, which nobody sets.
+    /// `time` on the host's monotonic clock, which clock steps do not affect.
     public var clock: Double?
     /// Those of `problems` that only the relay can notice.
     public var relayProblems: [String]?
     /// What the guard did on this node, while that still matters. The client adds this key and the next three.
     public var guardAction: GuardAction?
-    /// What the daemons say.
+    /// The state that the daemons report.
     public var observed: ClusterObservation?
     /// One for each of `problems`.
     public var problemKinds: [Problem.Kind]?
-    /// `nextStep` for programs.
+    /// The machine-readable form of `nextStep`.
     public var next: Assessment.Step?
 
     package init(
@@ -118,10 +116,10 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         (problems, nextStep) = ([], "")
     }
 
-    /// The age in seconds from which on a status tells that the relay hangs; a new one comes every second.
+    /// The age in seconds beyond which the relay counts as hung. It publishes a status every second.
     public static let ageLimit = 5.0
 
-    /// How old it is, in seconds, at `now` (nanoseconds since 1970) and `clock`.
+    /// The age in seconds, at `now` (nanoseconds since 1970) and `clock` (monotonic).
     public func age(at now: Int64, clock: Instant) -> Double {
         self.clock.map { Double(clock.nanoseconds) / 1e9 - $0 } ?? Double(now) / 1e9 - time
     }

@@ -10,7 +10,7 @@ import TotemWire
 import WireFormat
 
 extension BridgeSettings {
-    /// What the engine has to be told, with what an earlier process left in `state`.
+    /// The engine's configuration, including the values that an earlier process left in `state`.
     func engineConfiguration(state: StateFile) -> BridgeEngineConfiguration {
         var engine = BridgeEngineConfiguration(
             clusterName: cluster,
@@ -44,7 +44,7 @@ extension BridgeSettings {
         return engine
     }
 
-    /// What the engine has to know of the files of the ring.
+    /// The engine's settings from the ring's configuration files.
     var totemSettings: BridgeEngineConfiguration.Totem {
         let generation = corosyncConf.generation
         var totem = BridgeEngineConfiguration.Totem(nodes: nodes.count, generation: generation)

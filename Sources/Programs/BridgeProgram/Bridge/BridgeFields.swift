@@ -2,7 +2,7 @@ import Bridging
 import Logging
 
 extension BridgeWords {
-    /// What a line of the log is about, for the journal's fields.
+    /// The journal fields that identify the subject of a log line.
     static func fields(node: UInt32? = nil, side: SideID? = nil) -> Logger.Metadata {
         var fields: Logger.Metadata = [:]
         if let node { fields["node"] = "\(node)" }

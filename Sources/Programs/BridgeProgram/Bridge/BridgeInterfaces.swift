@@ -3,7 +3,7 @@ import ClusterTransport
 import Configuration
 import WireFormat
 
-/// Where the networks of a bridge are on this host.
+/// The interfaces of the bridge's networks on this host.
 extension BridgeSettings {
     /// The interface of each side.
     func interfaces() throws -> PerSide<NetworkInterface> {
@@ -13,12 +13,12 @@ extension BridgeSettings {
         )
     }
 
-    /// That of the second network of a redundant ring; nil with one network.
+    /// The interface of a redundant ring's second network; nil if there is only one network.
     func interfaceOfSecondNetwork() throws -> NetworkInterface? {
         secondAddresses.isEmpty ? nil : try interface(named: secondInterface, of: Array(secondAddresses.values), "totem.secondInterface")
     }
 
-    /// A socket that receives what legacy members send to all.
+    /// A socket that receives the legacy members' broadcasts or multicasts.
     func openLegacyGroup(on interface: NetworkInterface) throws -> DatagramSocket {
         let group = try legacyGroup ?? interface.broadcast(for: nodes.first?.legacyAddress ?? IPAddress(ipv4: 0))
         return try DatagramSocket.receivingGroup(Endpoint(group, clusterConf.port), on: interface)

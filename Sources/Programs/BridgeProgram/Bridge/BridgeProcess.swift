@@ -13,12 +13,10 @@ import WireFormat
 
 /// Runs a bridge: sockets, addresses, state file, admin endpoint and the engine between them, on one thread.
 public struct BridgeProcess: LoopParticipant {
-    /// What `run` is told besides the configuration.
     public struct Options: Sendable {
-        /// Stop in order when the standard input ends: for starters that may die without a word.
+        /// Stop cleanly when standard input closes, for parent processes that may die without sending a signal.
         public var stopsWithInput = false
 
-        /// Runs until a signal.
         public init() {}
     }
 
@@ -43,14 +41,14 @@ public struct BridgeProcess: LoopParticipant {
     private var engine: BridgeEngine
     private var effects = BridgeEffects()
     private var hasStopped = false
-    /// The configuration that is being read again.
+    /// The reload in progress.
     private var reload: SettingsReload?
-    /// Whether it has to be read once more after that.
+    /// Whether another reload must follow the current one.
     private var mustReload = false
     private var nextLook = Instant.zero
-    /// Addresses that were asked for, and of which nothing is known yet.
+    /// Addresses that were requested and have no outcome yet.
     private var awaitedAddresses: Set<IPAddress> = []
-    /// Addresses that were held and are not on this host, each with what is done about it.
+    /// Held addresses that have disappeared from this host, each with its remedy.
     private var missingAddresses: [IPAddress: String] = [:]
     private var deadlineOfStop: Instant?
     private var isInterrupted = false
@@ -58,18 +56,18 @@ public struct BridgeProcess: LoopParticipant {
 
     private static let inputToken = EventLoop.Token(rawValue: 3)
     private static let firstAddressToken: UInt64 = 1 << 48
-    /// How long an orderly stop may take, the drain of queues included, before the process ends without it. A ring with cman may
-    /// have to lose its token first.
+    /// The timeout for a clean stop, including the draining of queues. A ring with cman may have to lose its token
+    /// first.
     private var stopLimit: Interval {
         let timers = settings.corosyncConf.timers
         return settings.totemClusterConf == nil ? .seconds(40) : .seconds(40) + timers.token + timers.consensus
     }
-    /// How often it is looked whether the configuration has been read.
+    /// The interval at which a reload in progress is polled.
     private static let reloadPoll = Interval.milliseconds(50)
 
     /// Runs the bridge that `settings` describes; returns the exit code.
     public static func run(_ settings: BridgeSettings, options: Options) throws -> Int32 {
-        // A hook may call anything.
+        // A hook may need any capability.
         let excess = Privileges.membership.keep(bindsChildren: settings.addressHook == nil)
         var logger = Logger(label: "bridge", factory: LineLogHandler.init)
         logger[metadataKey: "cluster"] = "\(settings.cluster)"
@@ -77,7 +75,8 @@ public struct BridgeProcess: LoopParticipant {
         for warning in settings.warnings { logger.warning("\(warning)") }
         let loop = try EventLoop(handlingSignals: true)
         var process = try BridgeProcess(settings, registry: loop.registry, logger: logger)
-        // Members on the loopback interface share this host's processors, as do those whose corosync.conf says so.
+        // No real-time priority on the loopback interface, where the members share this host's CPUs, or if
+        // corosync.conf disables it.
         if settings.corosyncConf.usesRealTimePriority, !process.interfaces.totem.isLoopback {
             for problem in RealTimePriority.take() { logger.warning("\(problem)") }
         }
@@ -147,8 +146,9 @@ public struct BridgeProcess: LoopParticipant {
         ServiceReadiness.announce()
     }
 
-    /// Addresses of nodes that were added as a bridge adds them, and that a process of this host uses. One may be used by chance; several are
-    /// those of another bridge, whose proxies would die if their addresses were taken away as leftovers.
+    /// The node addresses that were added the way a bridge adds them, and that a local process has bound. One may be a
+    /// coincidence; several belong to another bridge, whose proxies would die if the addresses were removed as
+    /// leftovers.
     private func addressesInUse() throws(SystemCallError) -> Set<IPAddress> {
         guard !interfaces.legacy.isLoopback, !interfaces.totem.isLoopback else { return [] }
         let present = try NetworkInterface.localAddresses(withoutNetwork: true)
@@ -163,7 +163,7 @@ public struct BridgeProcess: LoopParticipant {
         return Set(inUse.map(\.address))
     }
 
-    /// At the end nothing is held any more, unless the end came in the middle.
+    /// Addresses are still held at exit only if the stop was interrupted.
     private func giveBackAddresses() {
         for address in addresses.releaseAll(at: MonotonicClock.now()) {
             logger.error("\(address) may still be on this host: call the address hook with release, or its node cannot use it")
@@ -295,7 +295,7 @@ public struct BridgeProcess: LoopParticipant {
 
     // MARK: Effects
 
-    /// Carries out effects, and tells the engine what became of addresses, until neither has anything left.
+    /// Executes effects and passes address outcomes to the engine, until there are none of either.
     private mutating func settle(at now: Instant) {
         carryOut(at: now)
         while addresses.hasOutcomes {
@@ -310,7 +310,7 @@ public struct BridgeProcess: LoopParticipant {
     private mutating func take(_ outcome: AddressManager.Outcome, of node: UInt32, on side: SideID, _ address: IPAddress, at now: Instant) {
         switch outcome {
         case .held:
-            // A proxy has all its networks, or none.
+            // A proxy gets the addresses of all its networks, or none.
             guard awaitedAddresses.remove(address) != nil,
                 !sockets.addresses(of: node, on: side).contains(where: { awaitedAddresses.contains($0.address) })
             else { return }
@@ -390,7 +390,7 @@ public struct BridgeProcess: LoopParticipant {
         }
     }
 
-    /// Takes from the configuration what corosync takes while it runs: the nodes of the ring, votes, timers and the version.
+    /// Applies the settings that corosync reloads at run time: the ring's nodes, votes, timers and the version.
     private mutating func take(_ result: Result<BridgeSettings, ConfigurationError>, at now: Instant) {
         do throws(ConfigurationError) {
             let new = try result.get()
@@ -399,7 +399,7 @@ public struct BridgeProcess: LoopParticipant {
             if new.nodes != settings.nodes {
                 logger.error("\(new.place.file): the bridged nodes have changed; restart the bridge to apply the change")
             }
-            // Until then those that were bridged at the start still are, whatever the files say, and no others.
+            // Until the restart, exactly the nodes that were bridged at startup stay bridged, whatever the files say.
             let inRing = new.furtherNodes.merging(new.nodes.map { ($0.id, $0.totemAddress) }) { _, address in address }
             settings.furtherNodes = inRing.filter { entry in !settings.nodes.contains { $0.id == entry.key } }
             sockets.setFurtherNodes(settings.furtherNodes)
@@ -411,7 +411,7 @@ public struct BridgeProcess: LoopParticipant {
         }
     }
 
-    /// Has the last packets written down where they may tell what went wrong.
+    /// Triggers the flight recorder for events that its packets may explain.
     private func noteForRecording(_ event: BridgeEvent, at now: Instant) {
         switch event {
         case .alarm(.proxyLost): flight?.note("lost-proxy", at: now)
@@ -465,16 +465,15 @@ public struct BridgeProcess: LoopParticipant {
     }
 }
 
-/// When the admin endpoint gets a fresh picture: soon after news, and regularly otherwise.
+/// Schedules the snapshots for the admin endpoint: soon after a change, and periodically otherwise.
 struct SnapshotSchedule {
     private var last = Instant.zero
-    /// Set when something has changed that an operator may wait for.
+    /// Set after a change that an operator may be waiting for.
     var hasNews = false
 
     private static let period = Interval.milliseconds(500)
     private static let afterNews = Interval.milliseconds(50)
 
-    /// When the next one is due.
     var nextDeadline: Instant { last + (hasNews ? Self.afterNews : Self.period) }
 
     func isDue(at now: Instant) -> Bool { nextDeadline <= now }

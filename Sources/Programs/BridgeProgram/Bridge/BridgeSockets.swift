@@ -10,17 +10,17 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// The sockets of a bridge: one that listens on each group address, and one per proxy that sends everything of it from its own address
-/// and receives what is addressed to it. What one Totem proxy sends to another does not go through them (`HandOver`). With knet, Totem proxies
-/// have links instead (`KnetProxies`).
+/// The sockets of a bridge: one per group address, and one per proxy, which sends the proxy's packets from its own
+/// address and receives its unicasts. Packets between Totem proxies bypass the sockets (`HandOver`). With knet, Totem
+/// proxies have links instead (`KnetProxies`).
 final class BridgeSockets {
-    /// Numbers of datagrams.
+    /// Datagram counters.
     struct Counters: Sendable {
         var received: UInt64 = 0
         var sent: UInt64 = 0
         var sendFailures: UInt64 = 0
         var truncated: UInt64 = 0
-        /// From one Totem proxy to another, in memory; not among the others.
+        /// Passed between Totem proxies in memory, and not included in the other counters.
         var handedOver: UInt64 = 0
     }
 
@@ -36,13 +36,13 @@ final class BridgeSockets {
     private let registry: EventLoop.Registry
     private let recorder: PacketRecorder?
     private let generation: TotemGeneration
-    /// Around what Totem proxies send to others; nil where packets are plain, and with knet.
+    /// The security envelopes of the Totem proxies' packets; nil without encryption or authentication, and with knet.
     private let envelopes: RingEnvelopes?
-    /// How Totem proxies reach the ring, if it runs over knet.
+    /// The Totem proxies' transport, if the ring uses knet.
     private let knet: KnetProxies?
     /// The second network of a redundant ring.
     let second: SecondNetwork?
-    /// With two networks: who gets the tokens of each Totem proxy.
+    /// With two networks, the node to which each Totem proxy sends the token.
     private var successors: [UInt32: UInt32] = [:]
     private var proxies = PerSide<[UInt32: DatagramSocket]>(both: [:])
 
@@ -53,7 +53,7 @@ final class BridgeSockets {
     /// The socket whose datagrams `outgoing` holds.
     private var sender: DatagramSocket?
     private var receivedCount: UInt64 = 0
-    /// Refused datagrams after which all groups were joined anew.
+    /// The count of refused datagrams when all groups were last rejoined.
     private var knownFailures: UInt64 = 0
 
     private static let legacyGroupToken = EventLoop.Token(rawValue: 1)
@@ -95,7 +95,7 @@ final class BridgeSockets {
         if let totemGroup { try registry.watch(totemGroup.descriptor, as: Self.totemGroupToken) }
     }
 
-    /// From now on the ring has `nodes` besides those that are bridged.
+    /// Replaces the ring's nodes that are not bridged.
     func setFurtherNodes(_ nodes: [UInt32: IPAddress]) {
         for node in furtherNodes.keys { endpoints.totem[node] = nil }
         furtherNodes = nodes
@@ -103,13 +103,12 @@ final class BridgeSockets {
         knet?.setEndpoints(endpoints.totem)
     }
 
-    /// Why the system would not send a datagram last, and for whom it was; nil when it never refused one.
+    /// The latest send error, with its target; nil if there has been none.
     var lastSendError: SystemCallError? { outgoing.lastError ?? second?.lastError }
 
-    /// Whether the bridge has the address of `node` on `side`, and speaks from it.
+    /// Whether the proxy of `node` on `side` has an open socket.
     func isOpen(_ node: UInt32, on side: SideID) -> Bool { proxies[side][node] != nil }
 
-    /// Numbers of datagrams so far.
     var counters: Counters {
         Counters(
             received: receivedCount + (knet?.received ?? second?.received ?? 0),
@@ -131,7 +130,7 @@ final class BridgeSockets {
         return [(first, totemInterface), (other, second.interface)]
     }
 
-    /// Whose address on which side `address` is.
+    /// The node and side to which `address` belongs.
     func owner(of address: IPAddress) -> (node: UInt32, side: SideID)? {
         for side in SideID.allCases {
             if let node = endpoints[side].first(where: { $0.value.address == address })?.key { return (node, side) }
@@ -141,7 +140,7 @@ final class BridgeSockets {
 
     // MARK: Proxies
 
-    /// Opens the socket of the proxy of `node` on `side`; its address is there already.
+    /// Opens the socket of the proxy of `node` on `side`. Its address must already be configured.
     func open(_ node: UInt32, on side: SideID) throws {
         guard endpoint(ofProxy: node, on: side) == nil, let endpoint = endpoints[side][node] else { return }
         if side == .totem, let knet { return try knet.open(node, watching: Self.token(node, side), with: registry) }
@@ -156,7 +155,8 @@ final class BridgeSockets {
         proxies[side][node] = socket
     }
 
-    /// Sends what the proxy still has to send, and closes its socket. What waits there, or in memory, to be received is lost.
+    /// Flushes the proxy's packets and closes its socket. Packets still pending for it, at the socket or in memory, are
+    /// lost.
     func close(_ node: UInt32, on side: SideID) {
         flush()
         sender = nil
@@ -167,7 +167,7 @@ final class BridgeSockets {
         successors[node] = nil
     }
 
-    /// Where the proxy of `node` on `side` is; nil when it has no socket.
+    /// The endpoint of the proxy of `node` on `side`; nil if it has no socket.
     private func endpoint(ofProxy node: UInt32, on side: SideID) -> Endpoint? {
         guard side == .totem, let knet else { return proxies[side][node]?.local }
         return knet.has(node) ? endpoints.totem[node] : nil
@@ -179,12 +179,13 @@ final class BridgeSockets {
 
     // MARK: Receiving
 
-    /// Reads a batch from the socket that is watched under `token`, when the event loop has reported it.
+    /// Reads a batch from the socket that the event loop reported as `token`.
     ///
-    /// On a Totem token, multicasts that already wait come first, as in the daemons: the token's sender sent them before it. A token that
-    /// is first in its queue was there when the loop looked, and the group socket was reported, and read, before it.
+    /// As in the daemons, pending multicasts are delivered before a Totem token, because its sender sent them first. A
+    /// token that is first in its queue had arrived when the loop polled, so the group socket has already been reported
+    /// and read.
     ///
-    /// `refused` gets what the ring's key does not confirm.
+    /// `refused` receives the datagrams that fail authentication.
     func receive(
         _ token: EventLoop.Token,
         at now: Instant,
@@ -248,10 +249,10 @@ final class BridgeSockets {
         }
     }
 
-    /// A native member's test of a network goes the way of the token, over that network, up to the next native member
+    /// Forwards a native member's ring test along the token's path, on the same network, to the next native member
     /// (docs/protocol/totem-redundant-ring.md#faulty-networks).
     private func passOn(test datagram: UnsafeRawBufferPointer, _ byteOrder: ByteOrder, from first: UInt32, over network: Int) {
-        // One that a node began before it got a proxy would go round for ever.
+        // A test that a node started before it got a proxy would circulate forever.
         guard let test = try? RingTest(reading: datagram, byteOrder: byteOrder), !isHandedOver(to: UInt32(bitPattern: test.activator)),
             let proxy = sequence(first: first, next: { self.successors[$0] }).prefix(successors.count).prefix(while: isHandedOver(to:))
                 .last,
@@ -261,7 +262,7 @@ final class BridgeSockets {
         flush()
     }
 
-    /// Hands in a datagram, or lets it wait behind what proxies have sent to each other.
+    /// Delivers a datagram, or queues a token behind the packets that proxies have sent to each other.
     private func take(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -277,8 +278,8 @@ final class BridgeSockets {
         }
     }
 
-    /// Whether a datagram is a token, or the one that forms a ring: what a Totem proxy must not get before that which was sent earlier. In an
-    /// envelope everything that is addressed to one proxy counts as a token: with multicasts hardly anything else is.
+    /// Whether a datagram is a regular or commit token, which must not reach a Totem proxy before earlier packets. With
+    /// envelopes every unicast counts as a token: with multicast, almost all unicasts are.
     private func isToken(_ datagram: UnsafeRawBufferPointer, _ arrival: BridgeArrival, isSealed: Bool) -> Bool {
         guard case .proxy(_, .totem, _) = arrival else { return false }
         if isSealed { return true }
@@ -294,7 +295,7 @@ final class BridgeSockets {
         _ body: (UnsafeRawBufferPointer, Endpoint, BridgeArrival) -> Void
     ) {
         guard let totemGroup else { return }
-        // Bounded, because senders could keep it up for ever: a token must be passed on in time.
+        // Bounded, because senders could keep the socket busy indefinitely and the token must be forwarded in time.
         for _ in 0..<8 {
             multicasts.receive(from: totemGroup)
             receivedCount += UInt64(multicasts.count)
@@ -311,18 +312,20 @@ final class BridgeSockets {
         }
     }
 
-    /// Whether a proxy sent it, so that the others have it: the kernel brings broadcasts back, and everything on the loopback interface.
+    /// Whether a proxy sent the datagram, so that the other proxies already have it. The kernel loops back broadcasts,
+    /// and all packets on the loopback interface.
     private func isHandedOver(from source: Endpoint) -> Bool { proxies.totem.values.contains { $0.local == source } }
 
     // MARK: From one Totem proxy to another
 
-    /// At once while something waits to be handed over: the event loop then reads all sockets that can be read, and `deliver` is due.
+    /// Immediate while packets wait to be handed over: the event loop then reads all readable sockets, and `deliver` is
+    /// due.
     var nextDeadline: Instant? { handOver.isEmpty ? knet?.nextDeadline : .zero }
 
-    /// Keeps links of knet up.
+    /// Runs knet's timers, which keep the links up.
     func advance(to now: Instant) { knet?.advance(to: now) }
 
-    /// Hands over what Totem proxies have sent to each other, as much as fits into a turn of the event loop.
+    /// Delivers the packets between Totem proxies, up to the limit for one turn of the event loop.
     func deliver(_ body: (UnsafeRawBufferPointer, Endpoint, BridgeArrival) -> Void) {
         handOver.run { datagram, source, arrival in
             if case .proxy(let node, let side, _) = arrival, endpoint(ofProxy: node, on: side) == nil { return }
@@ -332,10 +335,11 @@ final class BridgeSockets {
 
     // MARK: Sending
 
-    /// Sends a datagram of a proxy. `members` tells the members of a Totem proxy's ring, nil while it changes.
+    /// Sends a proxy's datagram. `members` returns the membership of a Totem proxy's ring, or nil during a membership
+    /// change.
     func send(_ datagram: UnsafeRawBufferPointer, to destination: BridgeDestination, members: (UInt32) -> [UInt32]?) {
         switch destination {
-        // Linux gives what a group socket sends the source address of its route.
+        // Linux takes the source address for a group socket's packets from the route.
         case .legacy(BridgeDestination.host, .endpoint(let target, _)): send(datagram, through: legacyGroup, to: target)
         case .legacy(let proxy, .group): send(datagram, proxy, .legacy, to: legacyGroup.local)
         case .legacy(let proxy, .endpoint(let target, _)): send(datagram, proxy, .legacy, to: target)
@@ -373,7 +377,7 @@ final class BridgeSockets {
         }
     }
 
-    /// Hands `body` what of `datagram` leaves this host.
+    /// Calls `body` with `datagram` in its security envelope, if the ring uses one.
     private func seal(_ datagram: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) -> Void) {
         if let envelopes { envelopes.seal(datagram, body) } else { body(datagram) }
     }
@@ -387,7 +391,7 @@ final class BridgeSockets {
 
     private func pass(_ datagram: UnsafeRawBufferPointer, _ proxy: UInt32, to node: UInt32) {
         guard let target = endpoints.totem[node], let source = endpoint(ofProxy: proxy, on: .totem) else { return }
-        // As it would have gone over the wire.
+        // Record the packet as it would have appeared on the wire.
         if let recorder { seal(datagram) { recorder.sent($0, from: source, to: target) } }
         handOver.add(datagram, from: source, to: .proxy(node, side: .totem), isJoin: isJoin(datagram))
     }
@@ -405,7 +409,7 @@ final class BridgeSockets {
         outgoing.add(datagram, to: target, through: socket)
     }
 
-    /// Sends what `send` has gathered.
+    /// Sends the queued datagrams.
     func flush() {
         if let sender {
             outgoing.flush(through: sender)
@@ -415,7 +419,7 @@ final class BridgeSockets {
         knet?.flush()
     }
 
-    /// Something was refused: an interface may have been made anew.
+    /// Called after a send failed, because an interface may have been recreated.
     private func renewMulticasts() {
         var isWhole = legacyGroup.renewMulticasts()
         if let totemGroup { isWhole = totemGroup.renewMulticasts() && isWhole }

@@ -2,13 +2,14 @@ import Bridging
 import Configuration
 import WireFormat
 
-/// What the bridge reports, in words for its log.
+/// The log messages for the bridge's events.
 enum BridgeWords {
     private static func name(of node: UInt32, _ nodes: [BridgeSettings.Node]) -> String {
         nodes.first { $0.id == node }.map { "\($0.name) (\(node))" } ?? "node \(node)"
     }
 
-    /// The other configured node, with its address, whose host `holder` (an address with a port) is: it uses the id of `node`, which is well.
+    /// The address and name of the other configured node at `holder` (an address with a port). That node is using the
+    /// id of `node`, which is not at fault.
     private static func impostor(_ holder: String, of node: UInt32, _ nodes: [BridgeSettings.Node]) -> String? {
         for other in nodes where other.id != node {
             for address in [other.legacyAddress, other.totemAddress] where holder.hasPrefix("\(Endpoint(address, 0))".dropLast()) {
@@ -42,7 +43,7 @@ enum BridgeWords {
         }
     }
 
-    /// What a refusal means and what to do about it, where an operator can do something (docs/upgrade/bridge.md#what-is-refused).
+    /// The meaning and remedy of a refusal, if the operator can act on it (docs/upgrade/bridge.md#what-is-refused).
     private static func explain(_ refusal: Refusal) -> String {
         switch refusal {
         case .tooLarge: "; cman carries 1480 bytes at most: make the application split the message"

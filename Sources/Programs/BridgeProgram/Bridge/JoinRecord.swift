@@ -2,7 +2,8 @@ import EngineKit
 import LinuxRuntime
 import Sides
 
-/// An unfinished join in the state file: a number for each member, which holds the moment of the join and the member's part in it.
+/// Stores an unfinished join in the state file as one number per member, which holds the time of the join and the
+/// member's role in it.
 extension StateFile {
     private static let isUnanswered: UInt64 = 1
     private static let joins: UInt64 = 2
@@ -19,7 +20,7 @@ extension StateFile {
 
     /// The last join that was stored since this host started.
     func unfinishedJoin(at now: Instant) -> UnfinishedJoin? {
-        // A moment that has not come yet is of an earlier start of the host.
+        // A time in the future belongs to an earlier boot of the host.
         let parts = all(.partInJoin).filter { $0.value >> Self.partBits <= UInt64(max(0, now.nanoseconds)) }
         guard let moment = parts.values.map({ $0 >> Self.partBits }).max() else { return nil }
         let members = parts.filter { $0.value >> Self.partBits == moment }

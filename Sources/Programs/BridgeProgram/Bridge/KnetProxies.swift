@@ -8,8 +8,8 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// The Totem proxies of a bridge as hosts of knet, each with one link to every native member. What proxies send to each other does not go
-/// through it (`HandOver`).
+/// A bridge's Totem proxies as knet hosts, each with one link to every native member. Packets between proxies bypass
+/// knet (`HandOver`).
 final class KnetProxies {
     private let settings: KnetSettings
     private let security: RingSecurity?
@@ -21,7 +21,6 @@ final class KnetProxies {
     private var endpoints: [UInt32: Endpoint] = [:]
     private var refusals = RefusalLog()
 
-    /// Proxies with the links of `settings`.
     init(_ settings: KnetSettings, _ security: RingSecurity?, recorder: PacketRecorder?, logger: Logger) {
         self.settings = settings
         self.security = security
@@ -29,9 +28,9 @@ final class KnetProxies {
         self.logger = logger
     }
 
-    /// Datagrams that came.
+    /// Datagrams received.
     var received: UInt64 { room.received }
-    /// Datagrams that the kernel took.
+    /// Datagrams that the kernel accepted.
     var sent: UInt64 { room.sent }
     /// Datagrams that the kernel refused.
     var failed: UInt64 { room.failed }
@@ -52,7 +51,7 @@ final class KnetProxies {
         return next
     }
 
-    /// From now on the ring's nodes are at `endpoints`.
+    /// Replaces the endpoints of the ring's nodes.
     func setEndpoints(_ endpoints: [UInt32: Endpoint]) {
         self.endpoints = endpoints
         setPeers()
@@ -84,22 +83,22 @@ final class KnetProxies {
         setPeers()
     }
 
-    /// Closes the socket of the proxy of `node`, for which the node itself may speak from now on.
+    /// Closes the socket of the proxy of `node`, so that the real node can take over its identity.
     func close(_ node: UInt32) {
         hosts[node]?.handOver(at: MonotonicClock.now())
         hosts[node] = nil
         setPeers()
     }
 
-    /// Reads what waits for the proxy of `node`, and hands in the ring's packets with their senders.
+    /// Reads the pending datagrams of the proxy of `node`, and calls `body` with each Totem packet and its sender.
     func receive(_ node: UInt32, at now: Instant, _ body: (UnsafeRawBufferPointer, Endpoint) -> Void) {
         hosts[node]?.receive(0, at: now) { handle($0, $1, of: node, at: now, body) }
     }
 
-    /// Lets every timer that is due expire.
+    /// Runs the timers that are due.
     func advance(to now: Instant) {
         for (node, host) in hosts where host.nextDeadline.map({ $0 <= now }) ?? false {
-            // Time brings no messages.
+            // Timers never deliver messages.
             host.advance(to: now) { handle($0, $1, of: node, at: now) { _, _ in } }
         }
     }
@@ -124,11 +123,11 @@ final class KnetProxies {
         }
     }
 
-    /// Sends a packet of the proxy of `node`; to everybody means to every native member.
+    /// Sends a packet of the proxy of `node`. A multicast goes to every native member.
     func send(_ packet: UnsafeRawBufferPointer, _ node: UInt32, to destination: TotemDestination) {
         hosts[node]?.send(packet, to: destination, at: MonotonicClock.now())
     }
 
-    /// Sends what `send` has gathered.
+    /// Sends the queued packets.
     func flush() { room.flush() }
 }

@@ -6,7 +6,8 @@ import Logging
 import TotemSecurity
 import WireFormat
 
-/// The envelopes around packets of the ring, all proxies' the same. A ring of corosync 3 over udp or udpu has none, and knet has its own.
+/// The security envelopes of the ring's packets, shared by all proxies. A corosync 3 ring over udp or udpu has none,
+/// and knet has its own.
 final class RingEnvelopes {
     private let sealer: EnvelopeSealer
     private let opener: EnvelopeOpener
@@ -15,17 +16,16 @@ final class RingEnvelopes {
     private var sealed: [UInt8] = []
     private var refusals = RefusalLog()
 
-    /// Datagrams that the key does not confirm.
+    /// Datagrams that failed authentication.
     private(set) var unconfirmed: UInt64 = 0
 
-    /// What `security` says.
     init(_ security: RingSecurity, logger: Logger) throws {
         sealer = try EnvelopeSealer(security.scheme, key: security.key)
         opener = EnvelopeOpener(for: sealer)
         self.logger = logger
     }
 
-    /// Hands `packet` to `body` in an envelope of its own.
+    /// Calls `body` with `packet` in a new envelope.
     func seal(_ packet: UnsafeRawBufferPointer, _ body: (UnsafeRawBufferPointer) -> Void) {
         sealed.removeAll(keepingCapacity: true)
         do throws(EnvelopeSealer.Failure) {
@@ -36,7 +36,7 @@ final class RingEnvelopes {
         sealed.withUnsafeBytes(body)
     }
 
-    /// What is in `datagram`, valid until the next one is opened; nil when the key does not confirm it.
+    /// The plaintext of `datagram`, valid until the next call; nil if it fails authentication.
     func open(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, at now: Instant) -> UnsafeRawBufferPointer? {
         if let packet = opener.open(datagram) { return packet }
         unconfirmed += 1

@@ -3,12 +3,12 @@ import Configuration
 import LinuxRuntime
 import WireFormat
 
-/// The sockets of Totem proxies on the second network of a redundant ring (docs/upgrade/bridge.md#two-networks).
+/// The Totem proxies' sockets on the second network of a redundant ring (docs/upgrade/bridge.md#two-networks).
 ///
-/// Whatever leaves over the first network leaves here too, and what comes here counts as if its sender had sent it there. So proxies need no
-/// state about networks, which those that talk in memory could not keep.
+/// Every packet on the first network is also sent here, and a packet received here is treated as if it had come over
+/// the first. Proxies therefore need no per-network state, which they could not maintain while they communicate in
+/// memory.
 final class SecondNetwork {
-    /// Its interface.
     let interface: NetworkInterface
     private let network: TotemNetwork
     private let registry: EventLoop.Registry
@@ -19,20 +19,20 @@ final class SecondNetwork {
     private var outgoing = SendBatch()
     /// The socket whose datagrams `outgoing` holds.
     private var sender: DatagramSocket?
-    /// Refused datagrams after which the group was joined anew.
+    /// The count of refused datagrams when the group was last rejoined.
     private var knownFailures: UInt64 = 0
 
     /// The address of every node.
     private(set) var addresses: [UInt32: IPAddress] = [:]
     /// The node of every address.
     private(set) var owners: [IPAddress: UInt32] = [:]
-    /// Datagrams that were read.
+    /// Datagrams received.
     private(set) var received: UInt64 = 0
-    /// Datagrams that the kernel took.
+    /// Datagrams that the kernel accepted.
     var sent: UInt64 { outgoing.sent }
     /// Datagrams that the kernel refused.
     var failed: UInt64 { outgoing.failed }
-    /// Why it refused the last one.
+    /// The latest send error.
     var lastError: SystemCallError? { outgoing.lastError }
 
     // Multicasts are read before tokens, of whichever network.
@@ -49,12 +49,12 @@ final class SecondNetwork {
         add(settings.secondAddresses)
     }
 
-    /// Takes the addresses of nodes that are new.
+    /// Adds the addresses of new nodes.
     func add(_ nodes: [UInt32: IPAddress]) {
         for (node, address) in nodes where addresses[node] == nil { (addresses[node], owners[address]) = (address, node) }
     }
 
-    /// Opens the socket of the proxy of `node`; its address is there already.
+    /// Opens the socket of the proxy of `node`. Its address must already be configured.
     func open(_ node: UInt32) throws {
         guard let address = addresses[node] else { return }
         let socket = try DatagramSocket.node(
@@ -67,17 +67,18 @@ final class SecondNetwork {
         proxies[node] = socket
     }
 
-    /// Sends what waits, and closes the socket of the proxy of `node`.
+    /// Flushes, and closes the socket of the proxy of `node`.
     func close(_ node: UInt32) {
         flush()
         sender = nil
         proxies[node] = nil
     }
 
-    /// Whether one of its sockets is watched under `token`.
+    /// Whether `token` belongs to one of its sockets.
     func watches(_ token: EventLoop.Token) -> Bool { token == Self.groupToken || token.rawValue >= Self.firstProxyToken }
 
-    /// Hands out what others sent to the socket of `token`, with its source and the proxy that it is for; nil for all.
+    /// Calls `body` with each datagram from other hosts at the socket of `token`, its source, and the proxy it is for
+    /// (nil for the group).
     func receive(_ token: EventLoop.Token, _ body: (UnsafeRawBufferPointer, Endpoint, UInt32?) -> Void) {
         let proxy = token == Self.groupToken ? nil : UInt32(truncatingIfNeeded: token.rawValue)
         guard let socket = proxy.map({ proxies[$0] }) ?? group else { return }
@@ -91,7 +92,7 @@ final class SecondNetwork {
         }
     }
 
-    /// Sends a datagram of `proxy` to `node`, or without one to the group; it leaves with `flush` at the latest.
+    /// Queues a datagram of `proxy` for `node`, or for the group if that is nil. It is sent no later than `flush`.
     func send(_ datagram: UnsafeRawBufferPointer, _ proxy: UInt32, to node: UInt32?) {
         guard let socket = proxies[proxy], let address = node.map({ addresses[$0] }) ?? network.group else { return }
         if sender !== socket {
@@ -103,12 +104,12 @@ final class SecondNetwork {
         outgoing.add(datagram, to: target, through: socket)
     }
 
-    /// Sends what was gathered.
+    /// Sends the queued datagrams.
     func flush() {
         guard let sender else { return }
         outgoing.flush(through: sender)
         guard failed != knownFailures else { return }
-        // The interface may have been made anew.
+        // The interface may have been recreated.
         if proxies.values.reduce(group?.renewMulticasts() ?? true, { $1.renewMulticasts() && $0 }) { knownFailures = failed }
     }
 }

@@ -2,11 +2,11 @@ import Configuration
 import LinuxRuntime
 import Synchronization
 
-/// Reads the configuration again on a thread of its own: host names in it are asked for, which may take as long as the resolver likes.
+/// Reloads the configuration on a separate thread, because resolving its host names can block indefinitely.
 final class SettingsReload: Sendable {
     private let outcome = Mutex<Result<BridgeSettings, ConfigurationError>?>(nil)
 
-    /// Begins to read the bridge.yaml at `path`, and the files that it names.
+    /// Starts to read the bridge.yaml at `path`, and the files that it names.
     init(of path: String) throws(SystemCallError) {
         try BackgroundThread.start { [self] in
             let read = Result { () throws(ConfigurationError) in try BridgeSettings(contentsOf: path) }
@@ -14,6 +14,6 @@ final class SettingsReload: Sendable {
         }
     }
 
-    /// What was read; nil while it is being read.
+    /// Nil while the reload is in progress.
     var result: Result<BridgeSettings, ConfigurationError>? { outcome.withLock { $0 } }
 }

@@ -10,7 +10,6 @@ final class AdminEndpoint: Sendable {
         endpoint = try StatusEndpoint(path: path, of: "bridge")
     }
 
-    /// The process that answers.
     var process: StatusEndpoint.Process { endpoint.process }
 
     /// Replaces the snapshot.

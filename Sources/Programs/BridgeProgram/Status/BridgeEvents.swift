@@ -2,7 +2,7 @@ import Bridging
 import ClusterServices
 import StatusAPI
 
-/// What a bridge reports, among the last events of its status; `text` is the line that its log has.
+/// Adds a bridge's notes and alarms to the events of its status. `text` is the log line.
 extension StatusEvents {
     mutating func add(_ note: BridgeNote, clm: ClusterView.Notification? = nil, _ text: String, at time: Int64) {
         switch note {

@@ -11,13 +11,13 @@ struct BridgedView {
 
     init(of nodes: [BridgeSettings.Node]) { self.nodes = nodes }
 
-    /// Takes what the bridge reports, and returns what became of the node that it is about. `bootTime` tells when a native member started.
+    /// Applies a note, and returns the resulting change for its node. `bootTime` returns when a native member started.
     mutating func take(_ note: BridgeNote, bootTime: (UInt32, SideID) -> UInt64?) -> ClusterView.Notification? {
         var subject: UInt32?
         switch note {
         case .memberUp(let member, let side): subject = natives[side].insert(member.id).memberAfterInsert
         case .memberDown(let node, _, let side): subject = natives[side].remove(node)
-        // By then members have told when they started.
+        // By now the members have reported their boot times.
         case .operational(true, _): break
         default: return nil
         }

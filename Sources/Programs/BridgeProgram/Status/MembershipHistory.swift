@@ -1,28 +1,28 @@
 import Bridging
 import EngineKit
 
-/// Who came and went, and how calm the ring is: what a picture of one moment does not show.
+/// Tracks departures and the ring's stability, which a single snapshot does not show.
 struct MembershipHistory {
-    /// How a node was last seen to go.
+    /// How a node last left.
     struct Farewell: Sendable, Hashable {
         var side: SideID
         var departure: Departure
     }
 
-    /// Nodes that were members and are none, by id. They come from the network, and are bounded like there.
+    /// Former members, by id. The ids come from the network, so their number is bounded.
     private(set) var farewells: [UInt32: Farewell] = [:]
-    /// When the ring stopped last, without anybody coming or going.
+    /// The latest times at which the ring stopped without a node joining or leaving.
     private var interruptions: [Instant] = []
-    /// When nodes were lost last, by id.
+    /// The latest times at which each node was lost.
     private var losses: [UInt32: [Instant]] = [:]
-    /// Since when legacy proxies have asked to be let in, by node.
+    /// When each node's legacy proxy began to join.
     private var asking: [UInt32: Instant] = [:]
 
-    /// What happens this often within `window` is no accident.
+    /// This many occurrences within `window` are not a coincidence.
     private static let threshold = 3
     private static let window = Interval.seconds(60)
     private static let nodeLimit = 4096
-    /// Within this time members notice that a killed bridge's proxies are dead, and let in new ones.
+    /// Within this time the members notice that a killed bridge's proxies are dead, and admit new ones.
     private static let patience = Interval.seconds(60)
 
     mutating func take(_ note: BridgeNote, at now: Instant) {
@@ -37,7 +37,7 @@ struct MembershipHistory {
             if departure == .died { losses[node] = Self.adding(now, to: losses[node] ?? []) }
         case .proxy(let node, let phase, let side):
             if side == .legacy { asking[node] = phase == .joining ? now : nil }
-            // Each one that comes or goes makes a new ring.
+            // Each proxy that joins or leaves causes a new ring.
             if phase != .waiting { interruptions.removeAll() }
         case .operational(let isOperational, let side):
             if side == .totem, !isOperational { interruptions = Self.adding(now, to: interruptions) }
@@ -51,15 +51,15 @@ struct MembershipHistory {
         times.count == threshold && now - times[0] <= window
     }
 
-    /// Whether the ring forms anew again and again although nobody comes or goes.
+    /// Whether the ring keeps re-forming although no node joins or leaves.
     func isRingRestless(at now: Instant) -> Bool { Self.isOften(interruptions, at: now) }
 
-    /// Nodes whose legacy proxies ask in vain to be let in, ascending, and for how long the first of them does.
+    /// The nodes whose legacy proxies are not being admitted, ascending, and the longest wait among them.
     func unadmitted(at now: Instant) -> (nodes: [UInt32], time: Interval)? {
         let inVain = asking.filter { now - $0.value > Self.patience }
         return inVain.values.min().map { (inVain.keys.sorted(), now - $0) }
     }
 
-    /// Nodes that are lost again and again, ascending.
+    /// The nodes that are lost repeatedly, ascending.
     func restlessNodes(at now: Instant) -> [UInt32] { losses.filter { Self.isOften($0.value, at: now) }.keys.sorted() }
 }

@@ -7,26 +7,27 @@ import TotemSecurity
 import TotemWire
 import WireFormat
 
-/// What the network itself tells of the configured nodes, whatever proxies make of it: who is heard where, and what a node does that keeps it
-/// out of the cluster. Engines refuse such packets, or never see them; an operator has to be told which node sends them and what is wrong.
+/// Observes the configured nodes on the network, independently of the proxies: where each is heard, and which fault
+/// keeps it out of the cluster. The engines refuse such packets or never see them, but the operator needs to know their
+/// sender and the cause.
 ///
-/// What is remembered is bounded by the configured nodes: one sighting and one fault for each and side.
+/// Memory is bounded by the configured nodes: one sighting and one fault per node and side.
 struct Sightings {
-    /// What is wrong with a node that is heard.
+    /// The misconfiguration or fault of a node that is heard.
     enum Fault: Sendable, Hashable {
-        /// It has this id, and another one in the configuration.
+        /// The node uses this id instead of its configured one.
         case id(UInt32)
-        /// It speaks from this address, which is not the one that it has on this side.
+        /// The node sends from this address instead of its configured one on this side.
         case address(IPAddress)
-        /// Its cman is in the cluster with this number.
+        /// The node's cman belongs to the cluster with this number.
         case cluster(UInt16)
-        /// It speaks something else than the ring.
+        /// The node speaks another protocol than the ring.
         case speech(RingSpeech)
-        /// It goes on asking to join, and never answers.
+        /// The node keeps sending JOINs, but never answers.
         case unanswering
     }
 
-    /// What a legacy member said of its cluster in its last HELLO.
+    /// The cluster state in a legacy member's last HELLO.
     struct View: Sendable, Hashable {
         var members: Int
         var isQuorate: Bool
@@ -36,7 +37,7 @@ struct Sightings {
         var first: Instant
         var last: Instant
 
-        /// Takes note of `now`; what comes after a pause begins anew.
+        /// Records a sighting at `now`. One after a long pause starts a new period.
         mutating func note(_ now: Instant) {
             if now - last > Sightings.memory { first = now }
             last = now
@@ -56,12 +57,12 @@ struct Sightings {
     private var joins: [Place: Seen] = [:]
     private var faults: [Place: (fault: Fault, seen: Seen)] = [:]
     private var views: [UInt32: (view: View, at: Instant)] = [:]
-    /// When any node was heard last on the legacy side.
+    /// When any node was last heard on the legacy side.
     private var lastOnLegacy: Instant?
 
-    /// Members say HELLO every 5 s; whoever is silent for longer than this is dead to the others.
+    /// Members send a HELLO every 5 s, and declare a node dead if it is silent for longer than this.
     static let memory = Interval.seconds(26)
-    /// A node that is let in is so within a token and a consensus timeout of its first JOIN.
+    /// A node is admitted within a token timeout plus a consensus timeout of its first JOIN.
     private static let patience = Interval.seconds(12)
 
     init(_ settings: BridgeSettings) {
@@ -81,7 +82,8 @@ struct Sightings {
 
     // MARK: Listening
 
-    /// Takes a datagram that came in on `side`. `isOwn` tells whether the bridge itself has the address that a node has on a side.
+    /// Examines a datagram that arrived on `side`. `isOwn` returns whether the bridge itself holds a node's address on
+    /// a side.
     mutating func take(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -99,12 +101,13 @@ struct Sightings {
 
     private mutating func takeLegacy(_ datagram: UnsafeRawBufferPointer, from address: IPAddress, _ place: Place?, at now: Instant) {
         if let place, place.side == .legacy { lastOnLegacy = now }
-        // Other messages come from members, whose HELLO tells the same.
+        // Only HELLOs are examined: other messages come from members, whose HELLO carries the same information.
         guard case .hello = CmanPacket(shapeOf: datagram).body, let packet = try? CmanPacket(reading: datagram),
             case .hello(let hello) = packet.body, let id = UInt32(exactly: packet.header.sourceID)
         else { return }
         guard packet.header.cluster == clusterNumber else {
-            // Other clusters share subnet and port; only a node of this one has no place there.
+            // Other clusters may share the subnet and port. It is a fault only if one of our nodes is in such a
+            // cluster.
             if let place, place.side == .legacy { note(.cluster(packet.header.cluster), of: place, at: now) }
             return
         }
@@ -125,7 +128,7 @@ struct Sightings {
         }
         guard kind == .join else {
             guard let place, place.side == .totem else { return }
-            // A node that hears nobody has a ring of its own, and sends everything but tokens to others.
+            // A node that hears no peer forms its own ring, and sends them everything except tokens.
             if kind == .token || kind == .commitToken {
                 joins[place] = nil
                 if faults[place]?.fault == .unanswering { faults[place] = nil }
@@ -146,13 +149,13 @@ struct Sightings {
         hear(place, at: now)
     }
 
-    /// Takes a datagram that came in on the ring's side and that the ring's key does not confirm.
+    /// Examines a datagram on the Totem side that failed authentication.
     mutating func takeUnconfirmed(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, at now: Instant) {
         if let place = places[source.address], place.side == .totem { note(.speech(RingSpeech(datagram)), of: place, at: now) }
     }
 
-    /// Forgets that nodes asked to join which are in the ring, or which no proxy could have answered: only the token of a proxy's predecessor
-    /// comes by to tell that.
+    /// Forgets the JOINs of nodes that are in the ring, or that no proxy could have answered. The packets alone show a
+    /// successful join only for a proxy's predecessor, whose token the bridge sees.
     mutating func forgetJoins(where isExcused: (UInt32) -> Bool) {
         for place in joins.keys where isExcused(place.node) {
             joins[place] = nil
@@ -172,32 +175,31 @@ struct Sightings {
 
     // MARK: Telling
 
-    /// What is wrong with `node` on `side`, as far as it was heard lately.
+    /// The recently observed fault of `node` on `side`, if any.
     func fault(of node: UInt32, on side: SideID, at now: Instant) -> Fault? {
         guard let found = faults[Place(node: node, side: side)], now - found.seen.last <= Self.memory else { return nil }
         return found.fault
     }
 
-    /// How long ago `node` was heard, on whichever side; nil for never.
+    /// The time since `node` was last heard on either side; nil if it never was.
     func silence(of node: UInt32, at now: Instant) -> Interval? {
         SideID.allCases.compactMap { heard[Place(node: node, side: $0)].map { now - $0.last } }.min()
     }
 
-    /// Whether the legacy members say that their cluster is quorate; nil while none is heard.
+    /// Whether the legacy members report quorum; nil while none is heard.
     func isLegacyQuorate(at now: Instant) -> Bool? {
         let recent = views(at: now).values
         return recent.isEmpty ? nil : recent.contains { $0.isQuorate }
     }
 
-    /// What legacy members said last of their cluster, by id.
+    /// The latest view of each recently heard legacy member, by id.
     func views(at now: Instant) -> [UInt32: View] { views.filter { now - $0.value.at <= Self.memory }.mapValues(\.view) }
 
-    /// How long nothing has come from any node of the legacy side; nil before the first datagram.
+    /// The time since the last datagram from any legacy node; nil before the first.
     func silenceOnLegacy(at now: Instant) -> Interval? { lastOnLegacy.map { now - $0 } }
 }
 
 extension BridgeArrival {
-    /// The side that it came in on.
     var side: SideID {
         switch self {
         case .group(let side, _), .proxy(_, let side, _): side

@@ -7,7 +7,7 @@ import StatusAPI
 import TotemNode
 
 extension StatusDocument {
-    /// The picture of a bridge at `time` (nanoseconds since 1970).
+    /// The snapshot of a bridge at `time` (nanoseconds since 1970).
     init(
         _ status: BridgeStatus,
         settings: BridgeSettings,

@@ -3,25 +3,25 @@ import EngineKit
 import StatusAPI
 import UpgradeModel
 
-/// What an operator is told on top of the facts: what needs attention, and the next safe step of the upgrade.
+/// Derives the problems and the next safe upgrade step from a bridge's status.
 ///
-/// All is well when every node of the configuration is heard on exactly one side, both sides are quorate, and messages
-/// cross the bridge without delay or loss. Whoever waits for that, by hand or in a script, may take the next step then.
+/// There are no problems if every configured node is heard on exactly one side, both sides are quorate, and messages
+/// cross the bridge without delay or loss. An operator or a script can wait for that before the next step.
 struct UpgradeAdvice {
-    /// What needs attention, worst first; empty when all is well.
+    /// Worst first; empty if nothing needs attention.
     private(set) var problems: [String] = []
-    /// What may be done next without risk.
+    /// The next safe step.
     private(set) var nextStep = ""
 
     private let status: StatusDocument
     private let circumstances: UpgradeCircumstances
 
-    /// A message that has waited longer is overdue. An ordinary transition of kernels takes about a second.
+    /// A message that has waited longer is overdue. A normal transition of kernel cman takes about a second.
     private static let backlogLimit = Interval.seconds(3)
-    /// For how long a refusal is a problem.
+    /// How long a refusal is reported as a problem.
     private static let refusalMemory = Interval.seconds(10)
 
-    /// Judges `status`, whose own advice is not looked at.
+    /// Assesses `status`, ignoring the advice that it already contains.
     init(_ status: StatusDocument, _ circumstances: UpgradeCircumstances) {
         self.status = status
         self.circumstances = circumstances
@@ -45,7 +45,7 @@ struct UpgradeAdvice {
 
     // MARK: Problems
 
-    /// Everything but that nodes are away.
+    /// All problems except absent nodes.
     private func mishaps() -> [String] {
         var problems: [String] = []
         for id in status.doubleIdentities {
@@ -94,7 +94,7 @@ struct UpgradeAdvice {
         return problems
     }
 
-    /// Legacy members who say something else of their cluster than the bridge's proxies among them.
+    /// Reports the legacy members whose view of the cluster differs from that of the bridge's proxies.
     private var dissent: [String] {
         let members = legacy.union(status.legacy.proxies.filter { [.member, .draining, .leaving].contains($0.phase) }.map(\.id))
         return status.legacy.natives.compactMap { native in
@@ -114,7 +114,7 @@ struct UpgradeAdvice {
         var problems: [String] = []
         for proxy in side.proxies {
             if let holder = proxy.addressHolder {
-                // Who has the id of another node is told by name.
+                // A node that uses another node's id is already reported by name.
                 guard !isExplained(holder) else { continue }
                 problems.append("the \(side.name) address of \(proxy.name) is in use: \(holder)")
             } else if proxy.failures > 0 {
@@ -133,7 +133,7 @@ struct UpgradeAdvice {
         return problems
     }
 
-    /// Whether the host at `holder`, an address with a port, is a node whose fault is told.
+    /// Whether `holder`, an address with a port, belongs to a node whose fault is already reported.
     private func isExplained(_ holder: String) -> Bool {
         status.nodes.contains { node in
             circumstances.faults[node.id] != nil
@@ -176,7 +176,8 @@ struct UpgradeAdvice {
         ]
     }
 
-    /// No native legacy member is left. Their proxies were the bridge's eyes on the ring, where `ring` was seen last; `rest` was not.
+    /// No native legacy member is left, so the bridge has no proxy through which to see the ring. The nodes in `ring`
+    /// were last seen there; those in `rest` were not.
     private func end(ring: [StatusDocument.Node], rest: [StatusDocument.Node]) -> Absence {
         let silent = rest.filter { circumstances.farewells[$0.id]?.departure == .died }
         guard silent.isEmpty else {
@@ -263,8 +264,9 @@ struct UpgradeAdvice {
         "stop cman on \(node.name), remove the address \(node.legacyAddress) there, add and announce \(circumstances.totemAddresses(of: node)), and start \(circumstances.totemDaemon)"
     }
 
-    /// What is missing on a side while `node` is away; nil when both stay quorate. Until the bridge has a proxy on the legacy side, its quorum
-    /// follows from its members and cluster.conf (docs/protocol/cman-membership.md#quorum), and a quorum disk is taken to add `disk`.
+    /// The votes that a side would lack without `node`; nil if both sides stay quorate. Until the bridge has a proxy on
+    /// the legacy side, that side's quorum is derived from its members and cluster.conf
+    /// (docs/protocol/cman-membership.md#quorum), and a quorum disk is assumed to add `disk` votes.
     private func shortage(without node: StatusDocument.Node, disk: UInt32 = 0) -> String? {
         let expected = UInt64(circumstances.legacyExpectedVotes)
         let counted = QuorumMargin(total: legacyVotes + UInt64(disk), expected: expected, twoNode: circumstances.isLegacyTwoNode)

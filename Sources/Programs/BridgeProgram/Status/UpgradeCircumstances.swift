@@ -9,7 +9,7 @@ import StatusAPI
 import TotemSecurity
 import TotemWire
 
-/// What an advice depends on besides who is a member of what: what the files say, and what the bridge has noticed of the network.
+/// The inputs of the advice besides the membership: the configuration, and the bridge's observations of the network.
 struct UpgradeCircumstances: Sendable {
     /// `expected_votes` of cluster.conf.
     var legacyExpectedVotes: UInt32 = 0
@@ -19,32 +19,32 @@ struct UpgradeCircumstances: Sendable {
     var isTotemTwoNode = false
     /// cluster.conf has a quorum disk, whose votes the bridge sees only when it has a proxy among the legacy members.
     var hasQuorumDisk = false
-    /// The votes that cluster.conf gives to it.
+    /// The quorum disk's votes in cluster.conf.
     var quorumDiskVotes: UInt32 = 0
-    /// Whether the legacy members say that they are quorate; nil while none is heard.
+    /// Whether the legacy members report quorum; nil while none is heard.
     var isLegacyQuorate: Bool?
-    /// What each legacy member says of its cluster, by its id.
+    /// Each legacy member's view of its cluster, by id.
     var legacyViews: [UInt32: Sightings.View] = [:]
-    /// For how many seconds nothing has come from the legacy side, when that is longer than all can be silent at once.
+    /// The seconds without traffic from the legacy side, if a HELLO from every member is overdue.
     var legacySilence: Int?
-    /// For how many seconds legacy members have not said HELLO, by id, if one is overdue.
+    /// The seconds since the last HELLO of each legacy member whose HELLO is overdue, by id.
     var silentMembers: [UInt32: Int] = [:]
-    /// What is wrong with a node that is heard, by its id: with its name, address, cause and remedy.
+    /// The fault of each node that is heard, by id: its name, address, cause and remedy.
     var faults: [UInt32: String] = [:]
-    /// What else is wrong with the bridge's host or network.
+    /// Other problems of the bridge's host or network.
     var troubles: [String] = []
-    /// How nodes went that are no members.
+    /// How the former members left.
     var farewells: [UInt32: MembershipHistory.Farewell] = [:]
     /// How long the bridge has run, in whole seconds.
     var age = 0
-    /// The ports of both sides, for whoever looks at a firewall.
+    /// The ports of both sides, for advice about firewalls.
     var legacyPort: UInt16 = 6809
     var totemPort: UInt16 = 5405
-    /// What a node runs on the ring's side.
+    /// The daemon that a node runs on the Totem side.
     var totemDaemon = "corosync"
-    /// What lists its members.
+    /// The command that lists that daemon's members.
     var totemTool = "corosync-quorumtool"
-    /// What nodes have on the second network of a redundant ring, by id.
+    /// The nodes' addresses on the second network of a redundant ring, by id.
     var secondAddresses: [UInt32: String] = [:]
 
     /// The addresses that `node` needs on the ring, in words.
@@ -52,12 +52,12 @@ struct UpgradeCircumstances: Sendable {
         node.totemAddress + (secondAddresses[node.id].map { " and \($0)" } ?? "")
     }
 
-    /// Whether a half of the cluster goes on alone when the bridge is gone.
+    /// Whether one half of the cluster stays quorate on its own without the bridge.
     var isTwoNode: Bool { isLegacyTwoNode || isTotemTwoNode }
 }
 
 extension UpgradeCircumstances {
-    /// What the files say.
+    /// Fills in the values from the configuration.
     init(_ settings: BridgeSettings, age: Interval) {
         self.age = Int(age.milliseconds / 1000)
         legacyExpectedVotes = settings.clusterConf.expectedVotes
@@ -71,7 +71,7 @@ extension UpgradeCircumstances {
         if settings.totemClusterConf != nil { (totemDaemon, totemTool) = ("its new cman", "cman_tool nodes") }
     }
 
-    /// Adds what the bridge knows at `now`; `isMember` tells whether a node is a native member of a side.
+    /// Adds the bridge's observations at `now`. `isMember` returns whether a node is a native member of a side.
     mutating func add(
         _ sightings: Sightings,
         _ history: MembershipHistory,
@@ -81,7 +81,7 @@ extension UpgradeCircumstances {
     ) {
         isLegacyQuorate = sightings.isLegacyQuorate(at: now)
         legacyViews = sightings.views(at: now)
-        // Every member says HELLO once in a period.
+        // Every member sends one HELLO per period.
         if let silence = sightings.silenceOnLegacy(at: now), silence > settings.legacyTimers.hello * 3 / 2 {
             legacySilence = Int(silence.milliseconds / 1000)
         }
@@ -118,7 +118,7 @@ extension UpgradeCircumstances {
         }
     }
 
-    /// What is wrong with `node`, and what to do about it.
+    /// The fault of `node` with its remedy.
     static func describe(_ fault: Sightings.Fault, of node: BridgeSettings.Node, on side: SideID, _ settings: BridgeSettings) -> String {
         let address = side == .legacy ? node.legacyAddress : node.totemAddress
         switch (fault, side) {
@@ -167,7 +167,7 @@ extension UpgradeCircumstances {
     }
 }
 
-/// Whether datagrams do not leave the host. One that gets lost is nothing; one after the other is.
+/// Detects persistent send failures. A single lost datagram is not worth reporting.
 struct SendTrouble {
     private var failures: UInt64 = 0
     private var seen: (first: Instant, last: Instant)?
@@ -175,7 +175,7 @@ struct SendTrouble {
     private static let memory = Interval.seconds(10)
     private static let patience = Interval.seconds(2)
 
-    /// Takes the number of failures so far; whether they go on.
+    /// Records the total number of failures, and returns whether they persist.
     mutating func goesOn(_ count: UInt64, at now: Instant) -> Bool {
         if count > failures {
             let isNew = seen.map { now - $0.last > Self.memory } ?? true
@@ -186,7 +186,7 @@ struct SendTrouble {
         return seen.last - seen.first >= Self.patience
     }
 
-    /// What to do about `error`.
+    /// The error with its remedy.
     static func describe(_ error: SystemCallError) -> String {
         let remedy =
             switch error.code {

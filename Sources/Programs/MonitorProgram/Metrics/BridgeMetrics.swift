@@ -1,7 +1,7 @@
 import Bridging
 import StatusAPI
 
-/// What only a bridge has.
+/// The metrics specific to a bridge.
 extension ProgramMetrics {
     static func add(_ status: StatusDocument, to metrics: inout MetricsText) {
         let sides = [status.legacy, status.totem]
@@ -10,7 +10,7 @@ extension ProgramMetrics {
             of: StatusDocument.Standing.allCases.map(\.rawValue),
             to: &metrics
         )
-        /// A line for each side.
+        /// One sample per side.
         func perSide<Number>(_ value: (StatusDocument.Side) -> Number) -> [(MetricsText.Labels, Number)] {
             sides.map { (["side": $0.name], value($0)) }
         }
@@ -80,8 +80,9 @@ extension ProgramMetrics {
             .counter,
             "Messages and requests of a side's nodes that the bridge refused, by reason.",
             sides.flatMap { side in
-                // Those that a later version has are there, too; those that have not happened are 0, so that the first one is an increase.
-                // Nothing is refused as `serviceGroup`, but released monitors have that series.
+                // Include the reasons that only a later version knows. Reasons that have not occurred are 0, so that
+                // the first refusal shows as an increase. Nothing is refused as `serviceGroup`, but released monitors
+                // have that series.
                 Set(Refusal.allCases.map(\.rawValue) + ["serviceGroup"]).union(side.counters.refused.keys).sorted().map {
                     reason -> (MetricsText.Labels, UInt64) in
                     (["side": side.name, "reason": reason], side.counters.refused[reason] ?? 0)
@@ -106,7 +107,7 @@ extension ProgramMetrics {
 }
 
 extension StatusDocument {
-    /// Where `node` is. A bridge of an earlier version does not tell it for each node.
+    /// The state of `node`. It is derived from the members for earlier versions, which do not report it.
     func standing(of node: Node) -> Standing {
         if let standing = node.standing { return standing }
         let sides = [legacy, totem].filter { side in side.natives.contains { $0.id == node.id } }

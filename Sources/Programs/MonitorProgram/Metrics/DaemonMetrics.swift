@@ -1,6 +1,6 @@
 import UpgradeModel
 
-/// What the daemons say. A value that is unknown has no series.
+/// The metrics from the daemons. An unknown value has no series.
 extension ProgramMetrics {
     static func add(_ observed: ClusterObservation, to metrics: inout MetricsText) {
         func states<Value>(_ source: String, _ answer: Observed<Value>) -> [(MetricsText.Labels, Int)] {

@@ -2,7 +2,7 @@ import StatusAPI
 import UpgradeModel
 
 extension ProgramMetrics {
-    /// Adds what a gateway has (docs/upgrade/gateway.md#monitoring).
+    /// Adds the metrics specific to a gateway (docs/upgrade/gateway.md#monitoring).
     static func add(_ status: GatewayStatus, to metrics: inout MetricsText) {
         func add<Number: CustomStringConvertible>(
             _ name: String,

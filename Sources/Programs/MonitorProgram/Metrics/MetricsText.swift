@@ -1,14 +1,11 @@
-/// Metrics as Prometheus reads them: its text format, version 0.0.4.
+/// Metrics in the Prometheus text format, version 0.0.4.
 struct MetricsText {
-    /// What kind of number a metric is.
     enum Kind: String {
-        /// It goes up and down.
         case gauge
-        /// It only goes up, and begins anew with the process that counts.
+        /// Only increases, and resets when the process restarts.
         case counter
     }
 
-    /// What tells the lines of a metric apart.
     typealias Labels = KeyValuePairs<String, String>
 
     private(set) var text = ""
@@ -19,16 +16,16 @@ struct MetricsText {
         for (labels, value) in samples { line(name, labels, value) }
     }
 
-    /// Adds a metric that has one line.
+    /// Adds a metric without labels.
     mutating func add(_ name: String, _ kind: Kind, _ help: String, value: some CustomStringConvertible) {
         describe(name, kind.rawValue, help)
         line(name, [:], value)
     }
 
-    /// Adds a metric that is either so or not.
+    /// Adds a gauge that is 1 or 0.
     mutating func add(_ name: String, _ help: String, _ isSo: Bool) { add(name, .gauge, help, value: isSo ? 1 : 0) }
 
-    /// Adds a histogram: `counts` has one step more than `limits`, which has no end.
+    /// Adds a histogram. `counts` has one more element than `limits`, for the unbounded bucket.
     mutating func add(_ name: String, _ help: String, limits: [Double], counts: [UInt64], sum: Double) {
         describe(name, "histogram", help)
         var total: UInt64 = 0
@@ -49,7 +46,7 @@ struct MetricsText {
         text += "\(name)\(pairs.isEmpty ? "" : "{\(pairs)}") \(value)\n"
     }
 
-    /// `text` between the quotation marks of a label: names come from files and from the network.
+    /// Escapes a label value: names come from files and from the network.
     private static func escaped(_ text: String) -> String {
         var result = ""
         for scalar in text.unicodeScalars {

@@ -1,10 +1,10 @@
 import StatusAPI
 import UpgradeModel
 
-/// The metrics of a bridge or relay. They are called as those of ha_cluster_exporter are: the program, a part of it, what it is; and a state has
-/// a line for each value that it can have, of which one is 1.
+/// The metrics of a bridge or relay. They follow the conventions of ha_cluster_exporter: a name consists of program,
+/// subsystem and quantity, and a state has one series per possible value, of which exactly one is 1.
 enum ProgramMetrics {
-    /// All that `picture` tells.
+    /// All metrics for `snapshot`.
     static func text(of picture: StatusWatch.Picture) -> String {
         var metrics = MetricsText()
         metrics.add("ringbridge_up", "Whether the bridge or relay responds and is not hung.", picture.status?.age.isFresh ?? false)
@@ -45,7 +45,7 @@ enum ProgramMetrics {
         )
     }
 
-    /// Adds what both programs have of their ring.
+    /// Adds the token rotation histogram, which bridge and relay both have.
     static func add(_ rotation: StatusHistogram?, to metrics: inout MetricsText) {
         guard let rotation else { return }
         metrics.add(
@@ -57,7 +57,7 @@ enum ProgramMetrics {
         )
     }
 
-    /// Adds the state of each node, `status` of `statuses`.
+    /// Adds each node's `status`, which is one of `statuses`.
     static func add(
         _ nodes: [(name: String, id: UInt32, status: String)],
         of statuses: [String],

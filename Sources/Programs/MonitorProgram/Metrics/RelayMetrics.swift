@@ -1,7 +1,7 @@
 import StatusAPI
 import UpgradeModel
 
-/// What only a relay has.
+/// The metrics specific to a relay.
 extension ProgramMetrics {
     static func add(_ status: RelayStatus, to metrics: inout MetricsText) {
         add(status.nodes.map { ($0.name, $0.id, $0.standing.rawValue) }, of: ["old", "upgraded", "silent"], to: &metrics)

@@ -2,17 +2,17 @@ import LinuxRuntime
 import Reporting
 import StatusAPI
 
-/// The admin page. It is complete without its script, which puts in place what has changed.
+/// The admin page. It works without its script, which only updates it in place.
 struct StatusPage {
     let picture: StatusWatch.Picture
 
-    /// Events that are shown.
+    /// The number of events shown.
     private static let eventLimit = 20
 
     private static let style = Page.style(String(decoding: PackageResources.page_css, as: UTF8.self))
     private static let script = String(decoding: PackageResources.page_js, as: UTF8.self)
 
-    /// What a browser may do with the page: run its script, and ask this monitor.
+    /// The page may only run its own script and connect to this monitor.
     static let policy = "default-src 'none'; style-src \(Page.source(of: style)); script-src \(Page.source(of: script)); connect-src 'self'"
 
     var html: String {
@@ -108,7 +108,7 @@ struct StatusPage {
 
     /// The time of day in UTC of `seconds` since 1970.
     private static func clock(_ seconds: Double) -> String {
-        // It comes from an answer, which may have any number.
+        // The time comes from another process, and may have any value.
         let second = Int(exactly: seconds.rounded(.down)).map { (($0 % 86_400) + 86_400) % 86_400 } ?? 0
         return [second / 3600, second / 60 % 60, second % 60].map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":")
     }

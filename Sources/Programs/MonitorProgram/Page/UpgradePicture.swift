@@ -2,36 +2,33 @@ import Bridging
 import StatusAPI
 import UpgradeModel
 
-/// An upgrade as a page shows it: a column for each of two sides, a row for each node, which moves from the first column to the second.
+/// The page's view of an upgrade: a column for each of the two sides, and a row for each node, which moves from the
+/// first column to the second.
 struct UpgradePicture {
-    /// What a node is on a side.
+    /// A node's role on a side.
     enum Place {
-        /// It runs there.
+        /// The node runs on this side.
         case home(String)
-        /// Something stands for it there.
+        /// Something else represents the node on this side.
         case standIn(String)
-        /// It should be there, or somewhere.
+        /// The node is missing from this side, or from both.
         case gone(String)
-        /// Nothing.
         case nothing
     }
 
-    /// One side.
     struct Side {
         var name: String
-        /// What is there to say of its votes, and whether that is well.
+        /// The side's votes in words, and whether they are healthy.
         var votes: (text: String, isWell: Bool)
     }
 
     var cluster: String
-    /// What is shown, and by whom.
+    /// The program that provides the status.
     var program: String
-    /// How far the upgrade is.
     var progress: String
     var sides: [Side]
     var nodes: [(name: String, places: [Place])]
 
-    /// The picture that `status` gives.
     init(_ status: ProgramStatus) {
         switch status {
         case .bridge(let status): self.init(status)

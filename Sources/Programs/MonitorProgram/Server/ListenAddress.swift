@@ -2,16 +2,15 @@ import Configuration
 import Reporting
 import WireFormat
 
-/// Where a monitor answers: on this host only.
+/// The address of a monitor, which is always local.
 public enum ListenAddress: Sendable, Hashable, CustomStringConvertible {
-    /// At a Unix socket.
+    /// A Unix socket.
     case path(String)
-    /// At a TCP port of a loopback address; port 0 is any that is free.
+    /// A TCP port on a loopback address. Port 0 selects a free one.
     case loopback(Endpoint)
 
-    /// An address that cannot be used, and what to do instead.
+    /// The address cannot be used. The text includes the remedy.
     public struct Refusal: Error, CustomStringConvertible {
-        /// What is wrong with it.
         public var description: String
     }
 
@@ -37,7 +36,7 @@ public enum ListenAddress: Sendable, Hashable, CustomStringConvertible {
         self = .loopback(endpoint)
     }
 
-    /// As a browser or curl wants it.
+    /// The form that a browser or curl accepts.
     public var description: String {
         switch self {
         case .path(let path): path

@@ -5,12 +5,12 @@ import NIOHTTP1
 import NIOPosix
 import WireFormat
 
-/// Answers HTTP, on one thread.
+/// A single-threaded HTTP server.
 final class MonitorServer: Sendable {
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    /// The Unix socket, which goes with the server.
+    /// The Unix socket, which is removed when the server stops.
     private let path: String?
-    /// Where it answers.
+    /// The bound address.
     let address: ListenAddress
 
     /// More connections than this at a time are closed at once.
@@ -20,7 +20,7 @@ final class MonitorServer: Sendable {
 
     private struct TooManyConnections: Error {}
 
-    /// Answers at `address` what `site` has to say.
+    /// Serves `site` at `address`.
     init(_ site: Site, at address: ListenAddress) throws {
         let connections = ConnectionLimit(Self.connectionLimit)
         let streams = ConnectionLimit(Self.streamLimit)

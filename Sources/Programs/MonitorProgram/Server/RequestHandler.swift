@@ -1,7 +1,7 @@
 import NIOCore
 import NIOHTTP1
 
-/// One connection, which has one request.
+/// Handles one connection, which carries one request.
 final class RequestHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = HTTPServerResponsePart
@@ -12,9 +12,9 @@ final class RequestHandler: ChannelInboundHandler {
     private var end: Scheduled<Void>?
     private var stream = EventStream(after: nil)
 
-    /// Within this time a request has to be here and its answer read.
+    /// The time limit for receiving a request and for the client to read the response.
     static let patience = TimeAmount.seconds(10)
-    /// How often it is looked whether there is something new for a stream.
+    /// The interval at which an event stream checks for new events.
     private static let period = TimeAmount.milliseconds(250)
 
     init(_ site: Site, streams: ConnectionLimit) {
@@ -77,7 +77,7 @@ final class RequestHandler: ChannelInboundHandler {
     }
 
     private func continueStream(_ context: ChannelHandlerContext) {
-        // Whoever does not read would have all events kept for him; he may come again and name the last one that he has.
+        // Close slow clients instead of buffering; they resume with Last-Event-ID.
         guard context.channel.isWritable else { return context.close(promise: nil) }
         let news = stream.news(of: site.watch.picture)
         if !news.isEmpty { context.writeAndFlush(Self.wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: news)))), promise: nil) }

@@ -1,16 +1,15 @@
 import NIOHTTP1
 
-/// An answer to a request.
 struct Response {
     var status = HTTPResponseStatus.ok
     var type = "text/plain; charset=utf-8"
     var body: String
-    /// What the browser may do with a page.
+    /// The Content-Security-Policy.
     var policy = "default-src 'none'"
     /// Further headers.
     var headers: [(String, String)] = []
 
-    /// What the protocol wants to know of it. No answer is worth keeping, nor anybody else's business.
+    /// The response headers. No response may be cached or shared with another origin.
     var head: HTTPHeaders {
         HTTPHeaders(
             [

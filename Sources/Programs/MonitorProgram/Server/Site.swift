@@ -3,14 +3,13 @@ import Reporting
 import StatusAPI
 import WireFormat
 
-/// What a monitor answers to which request. It changes nothing.
+/// The monitor's routes, all of which are read-only.
 struct Site: Sendable {
     let watch: StatusWatch
 
-    /// What is to be sent.
     enum Answer {
         case response(Response)
-        /// Events as they happen, for as long as the client stays.
+        /// Live events, for as long as the client stays connected.
         case stream(EventStream)
     }
 
@@ -49,20 +48,20 @@ struct Site: Sendable {
         }
     }
 
-    /// A page of another host may have its name lead to this one, and would then read what is answered (DNS rebinding). Browsers always name the
-    /// host that they ask.
+    /// Protects against DNS rebinding, in which a foreign page points its own name at this host to read the responses.
+    /// Browsers always send the host name that they requested.
     static func isForThisHost(_ request: HTTPRequestHead) -> Bool {
         let hosts = request.headers["Host"]
         guard let host = hosts.first else { return request.version.major == 1 && request.version.minor == 0 }
         guard hosts.count == 1 else { return false }
-        // Whoever comes through a tunnel or a proxy has a port of his own.
+        // A client behind a tunnel or a proxy names another port, so any port is accepted.
         let name = host.lowercased()
         if name == "localhost" || name.hasPrefix("localhost:") && UInt16(name.dropFirst(10)) != nil { return true }
         let endpoint = Endpoint(name) ?? Endpoint(name + ":80")
         return endpoint?.address.isLoopback ?? false
     }
 
-    /// Whether the program lives; that something needs attention is told, and no failure: nodes come and go during an upgrade.
+    /// A liveness check. Problems are listed but are not a failure, because nodes leave and join during an upgrade.
     private static func health(_ picture: StatusWatch.Picture) -> Response {
         guard let status = picture.status else {
             return Response(status: .serviceUnavailable, body: "no answer: \(picture.failure)\n")

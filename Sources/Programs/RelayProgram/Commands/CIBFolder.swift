@@ -5,33 +5,30 @@ import LinuxRuntime
 import StatusAPI
 import UpgradeModel
 
-/// Where Pacemaker keeps its CIB on disk, on an upgraded node that is about to start it.
+/// Pacemaker's CIB directory on an upgraded node that is about to start Pacemaker.
 ///
-/// An upgraded node that was alone for a moment, as its own DC, has a CIB that older Pacemakers do not take. When it joins them with it, both
-/// retry the join forever, and no resource is managed. Without its files it gets the CIB from the DC.
+/// An upgraded node that was briefly its own DC has a CIB that older Pacemakers reject. If it joins them with that CIB,
+/// both sides retry the join forever, and no resource is managed. Without its files, the node gets the CIB from the DC.
 public struct CIBFolder {
     package static let standardPath = "/var/lib/pacemaker/cib"
 
-    /// Its path.
     public let path: String
 
-    /// The folder at `path`.
     public init(path: String) {
         self.path = path
     }
 
-    /// What became of the files.
     public enum Outcome: Equatable {
-        /// They are in this folder.
+        /// The files were moved to this directory.
         case moved(to: String)
-        /// They stay: there are no old nodes, no relay, or no files.
+        /// The files stay: there are no old nodes, no relay, or no files.
         case kept
-        /// They stay for this reason, because they may be the only ones.
+        /// The files stay for this reason, because they may be the only copy.
         case keptAsOnlyCopy(reason: String)
     }
 
-    /// Moves the files away if corosync has an old node's Pacemaker in its process groups now, or within `patience` seconds. Otherwise,
-    /// and without a relay at `socket`, they stay.
+    /// Moves the files away if an old node's Pacemaker is in corosync's process groups now or within `timeout` seconds.
+    /// Otherwise, or without a relay at `socket`, they stay.
     public func setAside(socket: String?, patience: Int) throws -> Outcome {
         try setAside(socket: socket, patience: patience) { () throws(ClusterTool.Failure) in
             try DaemonQuery(until: MonotonicClock.now() + .seconds(3)).pacemakerGroups()
@@ -58,8 +55,8 @@ public struct CIBFolder {
         return try moveAway().map { .moved(to: $0) } ?? .kept
     }
 
-    /// Moves the files into a new folder beside this one, with the same owner and mode. The folder itself stays: it cannot be renamed where it is
-    /// a mount point or part of an image.
+    /// Moves the files into a new sibling directory with the same owner and mode. The directory itself stays, because
+    /// it cannot be renamed if it is a mount point or part of an image.
     package func moveAway() throws(SystemCallError) -> String? {
         let trimmed = String(path.dropLast(path.reversed().prefix { $0 == "/" }.count))
         guard let name = trimmed.split(separator: "/").last.map(String.init),
@@ -74,7 +71,7 @@ public struct CIBFolder {
                 number += 1
                 continue
             }
-            // cib.xml last: where it is missing, Pacemaker takes one of the older copies beside it.
+            // Move cib.xml last: if it is missing, Pacemaker falls back to an older copy in the same directory.
             for file in files.filter({ $0 != "cib.xml" }) + files.filter({ $0 == "cib.xml" }) { try folder.move(file, to: target) }
             return "\(trimmed).\(number)"
         }

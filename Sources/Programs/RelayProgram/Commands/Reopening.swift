@@ -5,21 +5,21 @@ import RingRelay
 import StatusAPI
 import UpgradeModel
 
-/// Reopens a committed upgrade, so that a node can be rolled back. The relay of this node passes that on to the others.
+/// Reopens a committed upgrade, so that a node can be rolled back. This node's relay propagates the change to the other
+/// relays.
 public enum Reopening {
-    /// What came of it.
     public enum Outcome: Equatable {
         /// This node has not recorded the end of an upgrade.
         case notCommitted
         /// Every relay listens to old nodes again.
         case reopened
-        /// It is recorded here, but no relay runs to tell the others.
+        /// The reopening is recorded on this node, but no relay is running to propagate it.
         case withoutRelay
         /// The relays of these nodes have not confirmed it.
         case unconfirmed([String])
     }
 
-    /// Records it, and waits for up to `patience` seconds until all relays have.
+    /// Records the reopening, and waits up to `timeout` seconds for all relays to record it.
     public static func run(patience: Int) throws -> Outcome {
         guard let record = try CompletionRecord.latest(of: nil), record.completion.isBypassed else { return .notCommitted }
         let reopened = CompletionRecord(record.completion.reopened, of: record.upgrade)
@@ -34,7 +34,7 @@ public enum Reopening {
         }
     }
 
-    /// The nodes that an old node would throw out of the ring.
+    /// The nodes whose relay has not confirmed the reopening. An old node would force them out of the ring.
     static func unconfirmed(in status: RelayStatus) -> [String] {
         guard let completion = status.completion, completion != .committed else { return status.nodes.map(\.name) }
         return status.nodes.filter { $0.standing == .silent || status.unrecorded?.contains($0.name) == true }.map(\.name)

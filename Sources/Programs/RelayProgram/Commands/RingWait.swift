@@ -8,7 +8,7 @@ import UpgradeModel
 /// Holds back the programs above corosync while a node that has just started is still alone. A DLM lockspace that is joined then never
 /// merges with the cluster's, and stops it.
 public enum RingWait {
-    /// Whether they may start.
+    /// Whether those programs may start.
     public enum Outcome: Equatable {
         /// The node is in a ring with others, or no relay carries its packets.
         case go
@@ -18,12 +18,14 @@ public enum RingWait {
         case alone(reason: String)
     }
 
-    /// For how long nobody must have been heard. Other nodes answer a starting daemon at once, and knet needs two pings to bring a link up.
+    /// How long no other node must have been heard. Other nodes answer a starting daemon at once, and knet needs two
+    /// pings to bring a link up.
     static let silence = Interval.seconds(10)
     /// A node that has just booted is often busy.
     private static let toolTimeout = Interval.seconds(10)
 
-    /// Nil while it is too early to tell. `needsRelay` is what the heartbeat says, which outlasts a restart of the relay.
+    /// Nil while it is too early to decide. `needsRelay` comes from the heartbeat file, which outlasts a restart of the
+    /// relay.
     static func judge(
         _ status: RelayStatus?,
         needsRelay: Bool,
@@ -32,7 +34,7 @@ public enum RingWait {
         corosync: () -> Observed<CorosyncState>
     ) -> Outcome? {
         if status == nil, needsRelay { return waited >= patience ? .alone(reason: "its relay does not answer") : nil }
-        // A relay of 3a82cd2 does not say whom it hears.
+        // A relay of 3a82cd2 does not report whether it hears other nodes.
         guard let status, status.progress != .aside, let hearsOthers = status.hearsOthers else { return .go }
         let answer = corosync()
         if let ring = answer.value {
@@ -47,7 +49,7 @@ public enum RingWait {
         return .alone(reason: reason ?? status.relayProblems?.first ?? "corosync has no other member")
     }
 
-    /// Asks corosync, and the relay at `socket`, for up to `patience` seconds.
+    /// Polls corosync, and the relay at `socket`, for up to `timeout` seconds.
     public static func wait(socket: String?, patience: Int) -> Outcome {
         let (start, limit) = (MonotonicClock.now(), Interval.seconds(Int64(min(patience, 86_400))))
         while true {

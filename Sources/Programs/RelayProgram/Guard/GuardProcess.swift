@@ -7,20 +7,20 @@ import RingRelay
 import StatusAPI
 import WireFormat
 
-/// Watches the relay of this host, and carries out what `GuardRules` decides. It needs no address, no resolver and no key.
+/// Watches this host's relay, and executes the decisions of `GuardRules`. It needs no address, resolver or key.
 ///
-/// A node that is merely cut off can stay quorate, with `two_node` or by a quorum device, and then has the healthy ones fenced. So either
-/// the relay is replaced, or the node is gone before it forms a ring of its own.
+/// A node that is merely cut off can stay quorate, through `two_node` or a quorum device, and then has the healthy
+/// nodes fenced. So either the relay is replaced, or the node must be down before it forms its own ring.
 public struct GuardProcess: LoopParticipant {
     private static let reviewPeriod = Interval.milliseconds(500)
 
     private let heartbeat: Heartbeat
-    /// The settings of a running relay of 3a82cd2, which neither saves them nor says where its daemon is.
+    /// The settings of a running relay of 3a82cd2, which neither saves them nor publishes its daemon's endpoint.
     private let earlierRelay: RelaySetup?
-    /// What the stand-in reads if the relay has saved no settings.
+    /// The options that name the stand-in's files, in case the relay has saved no settings.
     private let fileOptions: [String]
     private let mayReset: Bool
-    /// Whether it only watches in place of a guard that was stopped.
+    /// Whether this process only stands in for a guard that was stopped.
     private let isStandIn: Bool
     private let logger: Logger
     private var lastWatch: Instant?
@@ -34,7 +34,7 @@ public struct GuardProcess: LoopParticipant {
     /// Watches the relay of the two files until a signal; returns the exit code. Without `mayReset` it never resets the host.
     public static func run(old: String, new: String, mayReset: Bool, isStandIn: Bool) throws -> Int32 {
         ThisProcess.restoreName()
-        // It passes those of a relay on to the stand-in.
+        // Keep a relay's capabilities too, because a stand-in relay inherits them.
         let excess = Privileges.membership.union([.ending, .processes]).union(mayReset ? .reset : []).keep()
         let settings = try settings(old: old, new: new)
         var logger = Logger(label: isStandIn ? "stand-in guard" : "guard", factory: LineLogHandler.init)
@@ -44,7 +44,7 @@ public struct GuardProcess: LoopParticipant {
             try watch(settings, old: old, new: new, mayReset: mayReset, isStandIn: isStandIn, logger: logger)
             return 0
         } catch  where RelayError.canPass(error) {
-            // systemd does not restart it after status 2.
+            // Exit with 1, because systemd does not restart the guard after status 2.
             logger.error("\(error)")
             return 1
         }
@@ -78,7 +78,8 @@ public struct GuardProcess: LoopParticipant {
         try loop.run(&process)
     }
 
-    /// The guard needs no more of them than its priority. Unusable files stop it only if no relay can be at work, or idle after the end.
+    /// The guard needs the settings only for its priority. Unusable files are fatal only if no relay can be active and
+    /// the upgrade is not committed.
     private static func settings(old: String, new: String) throws(ConfigurationError) -> RelaySettings? {
         do {
             if let saved = SavedRelay.read() { return saved.settings }
@@ -139,7 +140,7 @@ public struct GuardProcess: LoopParticipant {
         }
     }
 
-    /// Where the corosync listens that depends on the relay; nil if that is unknown.
+    /// The endpoint of the corosync that depends on the relay; nil if unknown.
     private var daemon: Endpoint? {
         heartbeat.details?.daemon ?? earlierRelay.map { Endpoint($0.node.address, $0.settings.newPort) }
     }
@@ -158,7 +159,7 @@ public struct GuardProcess: LoopParticipant {
         guard standIn == nil else { return }
         do throws(SystemCallError) {
             let child = try ChildProcess(ThisProcess.executable, ["relay", "--stand-in"] + fileOptions)
-            // corosync depends on it, whatever becomes of the guard.
+            // corosync depends on the stand-in, even after the guard exits.
             child.isDetached = true
             standIn = child
             logger.warning("no relay is back yet: started a stand-in (process \(child.processID))")
@@ -167,7 +168,7 @@ public struct GuardProcess: LoopParticipant {
         }
     }
 
-    /// They would cut off a corosync that is started here without a relay. A new relay adds its own.
+    /// Stale rules would cut off a corosync that is started without a relay. A new relay adds its own.
     private func removeRules() {
         guard let setup = SavedRelay.read() ?? earlierRelay else { return }
         var routing = RelayRouting(setup, logger: logger)
@@ -175,7 +176,7 @@ public struct GuardProcess: LoopParticipant {
         SavedRelay.remove()
     }
 
-    /// To defer the stop, as the relay does, would hang `systemctl restart`. So a stand-in takes over instead.
+    /// Deferring the stop, as the relay does, would hang `systemctl restart`, so a stand-in takes over instead.
     public mutating func stopRequested(at now: Instant) {
         defer { isFinished = true }
         guard !isFinished, !isStandIn, heartbeat.timeouts != nil, Self.runs(daemon) else { return }

@@ -13,12 +13,12 @@ struct NodeFailure {
     private let mayReset: Bool
     private let logger: Logger
     private var lastKilled: Set<HostProcesses.Found> = []
-    /// What this guard or a predecessor did.
+    /// The last action of this guard or a predecessor.
     private var action = GuardAction.recorded()
 
-    /// For how long a reset waits for its record to reach the disk.
+    /// How long a reset waits for its record to reach the disk.
     private static let recordingTime = Interval.milliseconds(500)
-    /// For how long it then waits for the journal, which confirms nothing.
+    /// How long it then waits for the journal, which sends no confirmation.
     private static let loggingTime = Interval.milliseconds(250)
 
     init(mayReset: Bool, logger: Logger) {
@@ -86,7 +86,7 @@ struct NodeFailure {
         logger.error("\(HostReset.now()); \(action.advice)")
     }
 
-    /// Keeps corosync from running while the latch is set. Otherwise the record ends when a new corosync runs.
+    /// Kills any corosync while the latch is set. Without the latch, clears the record once a new corosync runs.
     mutating func review() {
         guard let action else { return }
         if FileManager.default.fileExists(atPath: GuardAction.latch()) {

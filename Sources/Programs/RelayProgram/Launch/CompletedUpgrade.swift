@@ -3,7 +3,7 @@ import RingRelay
 import StatusAPI
 import TotemWire
 
-/// Which files a completion record belongs to.
+/// Identifies the files to which a completion record belongs.
 extension CompletionRecord.Upgrade {
     init(old: CorosyncConf?, new: CorosyncConf) {
         func wire(_ conf: CorosyncConf) -> String { "\(conf.transport.rawValue) \(conf.port)" }
@@ -19,7 +19,8 @@ extension CompletionRecord.Upgrade {
 }
 
 extension CompletionRecord {
-    /// Whether the upgrade of these two files has been committed. They need not fit a relay any more, and `old` may be gone.
+    /// Whether the upgrade of these two files has been committed. They need no longer be valid for a relay, and `old`
+    /// may be gone.
     static func isCommitted(old: String, new: String) -> Bool {
         guard let conf = try? CorosyncConf(contentsOf: new) else { return false }
         let upgrade = Upgrade(old: try? CorosyncConf(contentsOf: old, generation: .corosync2), new: conf)

@@ -10,11 +10,11 @@ enum RelayError: Error, CustomStringConvertible {
     case notOneNode([String])
     /// There is no node of this name.
     case unknownNode(String)
-    /// Somebody else has a port that the relay needs.
+    /// Another process has a port that the relay needs.
     case portInUse(UInt16, isOld: Bool)
-    /// The relay may not speak for other hosts.
+    /// The relay lacks the privileges to use other hosts' addresses.
     case notPrivileged
-    /// corosync runs, and no relay has run with it.
+    /// corosync has been running without a relay.
     case daemonWasCutOff
 
     var description: String {

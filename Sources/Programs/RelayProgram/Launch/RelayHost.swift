@@ -21,7 +21,7 @@ extension RelaySettings {
         return node
     }
 
-    /// What brings the packets of the daemon of `node` to the relay, for each link.
+    /// The redirection of the packets of the daemon of `node` to the relay, for each link.
     func interceptions(beside node: Node) -> [PortInterception] {
         guard !isTrial else { return [] }
         let others = nodes.filter { $0.id != node.id }
@@ -37,7 +37,7 @@ extension RelaySettings {
 }
 
 extension Heartbeat {
-    /// Whether the file at `path` says that a daemon may depend on a relay. It is not created.
+    /// Whether the heartbeat file at `path` shows that a daemon may depend on a relay. A missing file is not created.
     static func isExpected(at path: String) -> Bool { access(path, F_OK) == 0 && (try? Heartbeat(path: path))?.patience != nil }
 
     /// Nil while no daemon depends on a relay.

@@ -14,14 +14,14 @@ public struct RelayLaunch {
     public var old: String
     /// The upgraded nodes' corosync.conf.
     public var new: String
-    /// The name of the node beside the relay; nil where the host's addresses tell.
+    /// The name of the relay's node; nil to derive it from the host's addresses.
     public var node: String?
     /// Whether to wait for a missing address, the resolver or a port, instead of failing.
     public var retries = false
     /// Whether the guard has started it, to carry the ring until a regular relay runs.
     public var isStandIn = false
 
-    /// What the relay finds on its host.
+    /// The state that the relay inherits from its predecessor.
     struct Succession {
         /// Whether a running daemon has depended on the predecessor until just now.
         var inheritsDaemon = false
@@ -31,7 +31,6 @@ public struct RelayLaunch {
         var mayIntercept = true
     }
 
-    /// A relay for the two files.
     public init(old: String, new: String) {
         self.old = old
         self.new = new
@@ -65,7 +64,7 @@ public struct RelayLaunch {
         }
     }
 
-    /// Nil if there is nothing to do for a relay.
+    /// Nil if no relay is needed.
     private func attempt(_ loop: EventLoop, _ logger: Logger) throws -> RelayProcess? {
         let setup: RelaySetup
         do {
@@ -75,7 +74,7 @@ public struct RelayLaunch {
                 ServiceReadiness.announce()
                 throw error
             }
-            // corosync's drop-in waits for a relay, and the files of a finished upgrade need not fit one.
+            // corosync's drop-in waits for a relay, and the files of a finished upgrade need not be valid for one.
             logger.notice("ready: the upgrade is complete, so this relay does nothing; remove the drop-ins and disable it (\(error))")
             ServiceReadiness.announce()
             var pause = Pause(until: nil)
@@ -101,7 +100,7 @@ public struct RelayLaunch {
         )
     }
 
-    /// What the predecessor ran with, if its daemon still runs.
+    /// The predecessor's settings, if its daemon is still running.
     private func savedSetup() -> RelaySetup? {
         guard let setup = SavedRelay.read(), isStandIn || (setup.saved.inputs.old.path, setup.saved.inputs.new.path) == (old, new),
             PortWatch(Endpoint(setup.node.address, setup.settings.newPort)).isTaken
@@ -118,7 +117,7 @@ public struct RelayLaunch {
         return RelaySetup(saved: SavedRelay(inputs, settings, node: own.id), settings: settings, node: own)
     }
 
-    /// With `isUrgent` the predecessor was not bypassed, so a damaged record is no reason to leave its daemon alone.
+    /// With `isUrgent` the predecessor was not bypassed, so a damaged record must not leave its daemon without a relay.
     private func recordedCompletion(of upgrade: CompletionRecord.Upgrade, isUrgent: Bool, _ logger: Logger) throws -> RelayCompletion {
         do throws(CompletionRecord.Damage) {
             return try CompletionRecord.latest(of: upgrade)?.completion ?? RelayCompletion()
@@ -145,12 +144,12 @@ public struct RelayLaunch {
             for port in ports where PortWatch(Endpoint(address, port)).isTaken { throw .portInUse(port, isOld: port == network.port) }
         }
         guard hasDaemon, !completion.isBypassed else { return succession }
-        // A relay of 3a82cd2 leaves no record of its bypass. The other relays will tell.
+        // A relay of 3a82cd2 leaves no record of its bypass. The other relays will report it.
         if heartbeat.timeouts == nil, heartbeat.process != 0, heartbeat.details == nil {
             succession.mayIntercept = false
             return succession
         }
-        // A daemon that was alone has formed its own ring: members with an older Pacemaker quit when it comes back.
+        // An isolated daemon has formed its own ring, and older Pacemakers on the other members exit when it rejoins.
         guard heartbeat.timeouts != nil, silence <= max(timeouts.limit, setup.saved.timeouts.forGuard.limit) else { throw .daemonWasCutOff }
         succession.inheritsDaemon = true
         return succession

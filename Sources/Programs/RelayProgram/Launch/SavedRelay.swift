@@ -5,8 +5,8 @@ import LinuxRuntime
 import Reporting
 import RingRelay
 
-/// What a relay runs with, kept in memory-backed `/run` for as long as corosync depends on it. Its successor needs nothing else
-/// (docs/reference/formats.md#the-saved-settings).
+/// A relay's effective settings, kept in memory-backed `/run` for as long as corosync depends on the relay. A successor
+/// needs nothing else (docs/reference/formats.md#the-saved-settings).
 struct SavedRelay: Codable, Equatable {
     /// The timeouts that the running daemon may have. Whether it has reloaded an edited file is not known, so all that were seen count.
     struct Timeouts: Codable, Equatable {
@@ -19,8 +19,8 @@ struct SavedRelay: Codable, Equatable {
             (shortestToken, shortestConsensus, longestToken) = (token.milliseconds, consensus.milliseconds, token.milliseconds)
         }
 
-        /// A typing mistake that corosync never loaded must not make the guard fail the node at the first delay. So an edit lowers nothing
-        /// below corosync 2's defaults.
+        /// A typo that corosync never loaded must not make the guard fail the node at the first delay, so an edit never
+        /// lowers a timeout below corosync 2's default.
         mutating func include(_ other: Timeouts) {
             shortestToken = min(shortestToken, max(other.shortestToken, 1000))
             shortestConsensus = min(shortestConsensus, max(other.shortestConsensus, 1200))
@@ -39,7 +39,7 @@ struct SavedRelay: Codable, Equatable {
 
     private(set) var version = 1
     var inputs: RelayInputs
-    /// The id of the node beside the relay.
+    /// The id of the relay's node.
     var node: UInt32
     var timeouts: Timeouts
     var memory: RelayMemory?
@@ -52,7 +52,7 @@ struct SavedRelay: Codable, Equatable {
         timeouts = Timeouts(token: settings.token, consensus: settings.consensus)
     }
 
-    /// What a relay has saved, if that is usable.
+    /// The saved settings, if they are usable.
     static func read() -> RelaySetup? {
         guard let bytes = try? SmallFile.read(path), var saved = try? JSON.read(SavedRelay.self, from: bytes),
             saved.version == 1, saved.timeouts.isPlausible, let settings = try? RelaySettings(&saved.inputs)

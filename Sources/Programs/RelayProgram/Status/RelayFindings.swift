@@ -2,9 +2,9 @@ import Configuration
 import EngineKit
 import RingRelay
 
-/// What a relay has noticed, in words for an administrator: each problem with its cause and its remedy.
+/// The relay's problems in words for the administrator, each with its cause and remedy.
 struct RelayFindings {
-    /// What the relay's process knows, and its engine does not.
+    /// The facts that the relay's process knows and its engine does not.
     struct Host {
         var hasDaemon: Bool
         var isWatched: Bool
@@ -13,20 +13,19 @@ struct RelayFindings {
         var isRecorded: Bool
         var recordFailure: String?
         var problems: [String]
-        /// The guard's limit, if that is shorter than the files say.
+        /// The guard's limit, if it is shorter than the files specify.
         var shortenedLimit: Interval?
     }
 
-    /// What needs attention.
     var problems: [String] = []
-    /// What is worth knowing.
+    /// Remarks that are not problems.
     var notes: [String] = []
     /// The nodes that would not remember the bypass after a reboot.
     var unrecorded: [String] = []
 }
 
 extension RelayFindings {
-    /// `isRefusingKeys` tells whether datagrams have lately failed authentication.
+    /// `isRefusingKeys` is whether datagrams have recently failed authentication.
     init(_ setup: RelaySetup, _ host: Host, _ peers: PeerFindings, _ completion: RelayCompletion, isRefusingKeys: Bool) {
         let settings = setup.settings
         func names(_ nodes: [UInt32]) -> String { nodes.map(settings.name).joined(separator: ", ") }

@@ -10,7 +10,7 @@ import StatusAPI
 import UpgradeModel
 import WireFormat
 
-/// Tells what a relay sees and does: to the log, to the flight recorder, and to `ringbridge status`.
+/// Reports the relay's events and state to the log, the flight recorder and `ringbridge status`.
 final class RelayStatusBoard {
     let recorder: RelayRecorder
     private let setup: RelaySetup
@@ -28,15 +28,15 @@ final class RelayStatusBoard {
     private var stranger: (error: TranslationError, at: Instant)?
     private var latency: (mean: Interval, longest: Interval)?
     private var events = StatusEvents()
-    /// What was told last.
+    /// The state that was last reported.
     private var told: (members: [UInt32]?, hasDaemon: Bool, rings: Int, problems: [String])
 
-    /// Reasons that are counted apart; packets can name any.
+    /// The maximum number of reasons that are counted separately, because packets can cause any number.
     private static let reasonLimit = 32
-    /// For how long something that was heard counts. Even an idle ring sends more often.
+    /// How long a received packet counts as recent. Even an idle ring sends more often.
     private static let memory = Interval.seconds(5)
 
-    /// Opens the relay's socket for questions.
+    /// Opens the relay's status socket.
     init(_ setup: RelaySetup, isStandIn: Bool, hasDaemon: Bool, recorder: RelayRecorder, logger: Logger) throws {
         (self.setup, self.isStandIn, self.recorder, self.logger) = (setup, isStandIn, recorder, logger)
         told = (nil, hasDaemon, 0, [])
@@ -52,7 +52,7 @@ final class RelayStatusBoard {
     /// A stand-in that started at the same moment as this relay may have removed or replaced the socket before it gave way.
     private func restoreSocket() {
         guard socketInode == nil || socketInode != Self.currentSocketInode else { return }
-        // It removes whatever is at its path.
+        // Release the old endpoint first, because its `deinit` removes whatever is at the path.
         endpoint = nil
         endpoint = try? StatusEndpoint(path: RelayPaths.statusSocket, of: "relay")
         socketInode = endpoint == nil ? nil : Self.currentSocketInode
@@ -96,7 +96,7 @@ final class RelayStatusBoard {
         tell(.warning, .refused, node: node, "refused: a packet\(node.map { " from \(name(of: $0))" } ?? ""): \(error)\(Self.more(others))")
     }
 
-    /// Writes `text` to the log, and has `ringbridge status` tell it.
+    /// Logs `text`, and adds it to the events of `ringbridge status`.
     private func tell(_ level: Logger.Level, _ kind: StatusEvent.Kind, node: UInt32? = nil, _ text: String) {
         logger.log(level: level, "\(text)", metadata: node.map { ["node": "\($0)"] })
         events.add(kind, node: node, text, at: WallClock.now())
@@ -110,7 +110,7 @@ final class RelayStatusBoard {
 
     // MARK: The status
 
-    /// Shows how things stand.
+    /// Publishes the current status.
     func update(
         _ engine: RelayEngine,
         _ sockets: RelaySockets,
@@ -118,10 +118,10 @@ final class RelayStatusBoard {
         _ host: RelayFindings.Host,
         at now: Instant
     ) {
-        // An idle ring has none of its own.
+        // An idle ring yields no sample, so keep the previous one.
         if let latency { self.latency = latency }
         noteUnconfirmed(sockets.refusals, at: now)
-        // Daemons that talk to each other form their rings unheard.
+        // After the bypass, the relay does not see the rings that the daemons form.
         let isCarrying = host.hasDaemon && engine.progress != .aside
         let members = isCarrying ? host.ring.members : nil
         let findings = findings(engine, host, at: now)
@@ -132,7 +132,7 @@ final class RelayStatusBoard {
         document.hearsOthers = engine.lastPacket.map { now - $0 < Self.memory } ?? false
         (document.completion, document.clock) = (.init(engine.completion.phase), Double(now.nanoseconds) / 1e9)
         (document.relayProblems, document.notes, document.unrecorded) = (findings.problems, findings.notes, findings.unrecorded)
-        // For those who read the socket themselves. `ringbridge status` asks the daemons, and replaces both.
+        // For clients that read the socket directly. `ringbridge status` queries the daemons, and replaces both fields.
         let advice = Assessment(relay: document.state, missing: document.nodes.filter { $0.isMember == false }.map(\.name))
         (document.problems, document.nextStep) = (advice.problems.map(\.text), advice.nextStep)
         restoreSocket()
@@ -208,7 +208,7 @@ final class RelayStatusBoard {
         recorder.note("refused-packet", at: now)
     }
 
-    /// Notes what the relay sees and does not report.
+    /// Records the changes for which the engine has no event.
     private func noteChanges(_ members: [UInt32]?, _ hasDaemon: Bool, _ rings: Int, _ problems: [String], at now: Instant) {
         if hasDaemon != told.hasDaemon {
             let text = "corosync \(hasDaemon ? "is running" : "has stopped") on this node"

@@ -1,6 +1,5 @@
 /// The name/value sets of a CIB as they are written. An `id-ref` may point forward, so they are resolved when all have been read.
 struct AttributeSets {
-    /// What a set belongs to.
     enum Owner {
         case cluster, resourceDefaults
         case node(Int)
@@ -49,8 +48,8 @@ struct AttributeSets {
     /// Notes that the latest set has a rule.
     mutating func addRule() { sets[sets.count - 1].hasRule = true }
 
-    /// Calls `body` for each set, in the order of the file, with those of its pairs that have one of `names`. Like Pacemaker, it ignores
-    /// a reference that leads nowhere.
+    /// Calls `body` for each set, in file order, with those of its pairs that have one of `names`. Like Pacemaker, it
+    /// ignores a dangling reference.
     func resolve(names: Set<String>, _ body: (Owner, Attributes) -> Void) {
         let wanted = Set(pairs.compactMap(\.reference))
         var referred: [String: Pair] = [:]

@@ -70,7 +70,7 @@ struct Attributes: Sendable, Hashable {
 
     subscript(named name: String) -> Setting { entries[name]?.setting ?? .unset }
 
-    /// Adds a pair of one set, in which the first of a name counts.
+    /// Adds a pair of one set, in which the first pair with a name wins.
     mutating func insert(_ setting: Setting, named name: String, score: Int) {
         if entries[name] == nil { entries[name] = Entry(setting: setting, score: score) }
     }
@@ -81,7 +81,7 @@ struct Attributes: Sendable, Hashable {
         entries.merge(later.entries) { $0.score > $1.score ? $0 : $1 }
     }
 
-    /// Takes from `outer` what is unset here.
+    /// Fills in the unset values from `outer`.
     mutating func inherit(from outer: Attributes) {
         if entries.isEmpty { return self = outer }
         entries.merge(outer.entries) { own, _ in own }

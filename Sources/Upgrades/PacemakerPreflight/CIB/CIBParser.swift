@@ -5,7 +5,7 @@ import Reporting
 
 /// Reads a CIB in one pass. It keeps no tree, and little of the operation history, which is most of a large CIB.
 final class CIBParser: XMLElementHandler {
-    /// What an open element is.
+    /// The kind of an open element.
     private enum Context {
         case cib, configuration, properties, nodes, resources, constraints, defaults, topology, tags, status
         case node(Int)
@@ -38,7 +38,7 @@ final class CIBParser: XMLElementHandler {
     private var templates: [String: Template] = [:]
     /// The node attributes by which fencing levels select their targets.
     private var targetAttributes: Set<String> = []
-    /// The primitives whose operation history tells where their copies are.
+    /// The primitives whose operation history shows where their replicas are.
     private var possiblyReplicated: Set<String> = []
     private var elements = 0
     private var hasConfiguration = false
@@ -49,7 +49,7 @@ final class CIBParser: XMLElementHandler {
     init(_ empty: PacemakerCIB) { cib = empty }
 
     func parse() throws(ConfigurationError) -> PacemakerCIB {
-        // With these a small file can stand for a huge one.
+        // These declarations let a small file expand into a huge one.
         for declaration in ["<!ENTITY", "<!ATTLIST"] where cib.text.withCString({ strstr($0, declaration) != nil }) {
             throw ConfigurationError(cib.place, "has a \(declaration)> declaration, which Pacemaker never writes", remedy: Self.remedy)
         }
@@ -291,7 +291,7 @@ final class CIBParser: XMLElementHandler {
     }
 
     private func beginNodeState(_ attributes: [String: String], _ place: ConfigurationPlace) -> Context {
-        // Since Pacemaker 2.1.7, in_ccm and crmd hold the time since when they are true, or 0.
+        // Since Pacemaker 2.1.7, in_ccm and crmd hold the time at which they became true, or 0.
         func isSet(_ name: String) -> Bool {
             attributes[name].map { $0 == "online" || CIBValue.boolean($0) ?? ((Int64($0) ?? 0) > 0) } ?? false
         }

@@ -7,7 +7,7 @@ import Reporting
 extension PacemakerCIB {
     /// Where the text came from.
     enum Origin: Sendable, Equatable {
-        /// The administrator named it.
+        /// A file that the administrator named.
         case file
         case live
         /// This node's cib.xml, with the reason why the live CIB could not be read.

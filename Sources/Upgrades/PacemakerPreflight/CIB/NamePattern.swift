@@ -4,8 +4,8 @@ import Glibc
 final class NamePattern {
     private let compiled: UnsafeMutablePointer<regex_t>
 
-    /// Nil if `text` is invalid, or could take the C library exponential time or memory: it copies what is repeated, and backtracks for
-    /// back-references.
+    /// Nil if `text` is invalid, or could cost the C library exponential time or memory: it copies repeated parts, and
+    /// backtracks for back-references.
     init?(_ text: String) {
         let bytes = Array(text.utf8.prefix(257))
         let repetitions = bytes.count { "+*?".utf8.contains($0) }

@@ -9,7 +9,6 @@ public struct PacemakerCIB: Sendable {
         public var id: UInt32
         /// `uname`. A node that returns under another name is a new node to Pacemaker.
         public var name: String
-        /// Where it is defined.
         public var place: ConfigurationPlace
         /// Its permanent attributes.
         var attributes = Attributes()

@@ -26,7 +26,7 @@ struct Placement {
     /// By the id of a resource or a template, a preference for each node.
     private var byID: [String: [Preference]] = [:]
     private var byPattern: [(pattern: NamePattern, isInverted: Bool, preferences: [Preference])] = []
-    /// What may apply to any resource.
+    /// The constraints that may apply to any resource.
     private var everywhere: [Preference]
 
     init(_ cib: PacemakerCIB, nodes: [String]) {
@@ -55,7 +55,7 @@ struct Placement {
         }
     }
 
-    /// For each node, the constraints on `resource` and on the resources around it.
+    /// For each node, the constraints on `resource` and on its parents.
     func preferences(of resource: Resource) -> [Preference] {
         var (total, current) = (everywhere, resource)
         while true {

@@ -1,6 +1,6 @@
 import Applications
 
-/// What the CIB says of replicated resources, beyond their configuration.
+/// The state of replicated resources in the CIB.
 struct ReplicationStatus: Sendable {
     enum Role: Sendable {
         case stopped, started, promoted
@@ -14,7 +14,8 @@ struct ReplicationStatus: Sendable {
         var call: Int
         var role: Role
 
-        /// Nil if it says nothing about the role. An instance that has failed or is changing its role is no copy.
+        /// Nil if the operation does not indicate a role. An instance that has failed or is changing its role does not
+        /// count as a replica.
         init?(_ attributes: [String: String]) {
             guard let id = attributes["call-id"].flatMap({ Int($0) }) else { return nil }
             let task = attributes["operation"]

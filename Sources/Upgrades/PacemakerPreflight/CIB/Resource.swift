@@ -9,19 +9,20 @@ struct Resource: Sendable {
     var id: String
     var kind: Kind
     var place: ConfigurationPlace
-    /// The index of the resource around it.
+    /// The index of the enclosing resource.
     var parent: Int?
     var template: String?
     /// For a primitive, e.g. `ocf:heartbeat:IPaddr2` or `stonith:fence_sbd`. For a bundle, its kind of container, e.g. `podman`.
     var agent = ""
-    /// With what it inherits from its parents and from `rsc_defaults`.
+    /// Includes the values inherited from its parents and from `rsc_defaults`.
     var meta = Attributes()
     var parameters = Attributes()
     /// Its agent runs inside a container.
     var isInBundle = false
     /// It is part of a clone or a bundle, whose instances have a stickiness of 1 by default.
     var isInstance = false
-    /// It is a `<master>`, or a bundle with promoted instances. A `<clone>` says so in its meta attributes.
+    /// It is a `<master>`, or a bundle with promoted instances. A `<clone>` declares this in its meta attributes
+    /// instead.
     var isPromotable = false
 
     /// The class of its agent, e.g. `ocf`.

@@ -3,7 +3,7 @@ import Reporting
 
 /// Whether upgraded nodes have the agents that the resources need.
 extension PacemakerUpgrade {
-    /// Each takes a run of `crm_resource`.
+    /// Each provider costs a run of `crm_resource`.
     private static let providerLimit = 32
 
     var agents: [Finding] {

@@ -64,7 +64,7 @@ extension PacemakerCIB {
         resources.contains { $0.isService && (["nfsserver", "exportfs"].contains($0.type) || $0.type.hasPrefix("nfs-")) }
     }
 
-    /// What makes a forecast by crm_simulate unreliable.
+    /// The features that make a forecast by crm_simulate unreliable.
     package var simulationLimits: [String] {
         let bundles = resources.filter { $0.kind == .bundle }.map(\.id)
         var limits = bundles.isEmpty ? [] : ["what happens inside the bundles (\(Phrase.list(bundles)))"]

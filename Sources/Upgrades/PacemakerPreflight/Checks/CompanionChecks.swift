@@ -1,6 +1,7 @@
 import Reporting
 
-/// What runs beside corosync, by what docs/tested-configurations.md says of it. These are notes, unless the quorum settings do not suit it.
+/// The test status of the software that runs alongside corosync, as in docs/tested-configurations.md. The findings are
+/// notes, unless the quorum settings do not suit the software.
 extension PacemakerUpgrade {
     var sbd: [Finding] {
         let device = cib.resources.first { $0.agent == "stonith:fence_sbd" || $0.agent == "stonith:external/sbd" }

@@ -17,7 +17,7 @@ struct FenceDelays {
 
     let cib: PacemakerCIB
 
-    /// Since then, `pcmk_delay_base` can have a value for each node.
+    /// The first version in which `pcmk_delay_base` can have a value for each node.
     static let delayMaps = PacemakerVersion(2, 1, 2)
     /// How long fence_kdump waits for a message by default.
     private static let kdumpTimeout = 60

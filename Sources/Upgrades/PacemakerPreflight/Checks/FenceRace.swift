@@ -17,7 +17,7 @@ struct FenceRace {
         fencing.methods.map { $0.attempts.filter(\.ability.isPossible).flatMap(\.devices).filter { !$0.isWatchdog && !$0.isPassive } }
     }
 
-    /// What makes the last node win: its fencing is delayed, and nothing else. Empty if the devices do not allow that.
+    /// The changes that make the last node win: only its fencing is delayed. Empty if the devices do not allow that.
     var changes: [PacemakerUpgrade.DelayChange] {
         let (devices, nodes) = (devices.map { $0.map(\.resource) }, fencing.upgrade.nodes)
         guard nodes.count == 2, !devices[1].isEmpty else { return [] }

@@ -4,14 +4,11 @@ import Reporting
 public struct PacemakerUpgrade {
     /// A node as corosync.conf lists it.
     public struct Member: Sendable {
-        /// Its node id.
         public var id: UInt32
-        /// What Pacemaker will call it after the upgrade; nil if the file leaves that to the host name.
+        /// Pacemaker's name for the node after the upgrade; nil if the file leaves that to the host name.
         public var name: String?
-        /// Where it is listed.
         public var place: ConfigurationPlace
 
-        /// A node with all its values.
         public init(id: UInt32, name: String?, place: ConfigurationPlace) { (self.id, self.name, self.place) = (id, name, place) }
     }
 
@@ -32,7 +29,7 @@ public struct PacemakerUpgrade {
     let target: PacemakerTarget
     /// The members that Pacemaker knows, in the order of their upgrade.
     let nodes: [PacemakerCIB.Node]
-    /// With its nodes in the same order.
+    /// Has its nodes in the same order as `nodes`.
     let placement: Placement
     /// Whether corosync.conf has `two_node`.
     public var isTwoNode = false
@@ -56,7 +53,7 @@ public struct PacemakerUpgrade {
 
     /// The findings of each section that could be run.
     package func sections() -> [Subject: [Finding]] {
-        // All else would be about the wrong cluster.
+        // The other checks would be about the wrong cluster.
         guard !nodes.isEmpty else { return [.cib: source, .names: names] }
         let comparison = SchedulerComparison(cib: cib, nodes: nodes.map(\.name), target: target).run()
         let fencing = Fencing(self)
@@ -81,7 +78,7 @@ public struct PacemakerUpgrade {
     /// The changes that let the old one of two nodes win a fence race.
     package var fenceDelayChanges: [DelayChange] { FenceRace(Fencing(self)).changes }
 
-    /// What `check` reports if there is no CIB.
+    /// The finding of `check` if there is no CIB.
     public static let missingCIB = Finding(
         .warning,
         about: "pacemaker",

@@ -68,7 +68,7 @@ extension PacemakerUpgrade {
         return forPacemaker3(cib.place, "\(found), which Pacemaker 3 rejects", remedy: remedy).map { [$0] } ?? [.ok(found)]
     }
 
-    /// `isSimulated` says that both schedulers were run, and so have the last word on restarts.
+    /// `isSimulated` means that both schedulers were run, so their result decides about restarts.
     func compatibility(isSimulated: Bool) -> [Finding] {
         var findings: [Finding?] = []
         let dropped = cib.resources.filter {

@@ -1,6 +1,6 @@
 import Reporting
 
-/// What the table of releases says about this cluster.
+/// Checks the cluster against the table of releases.
 extension PacemakerUpgrade {
     /// The resources that the target release cannot run. A SUSE cluster with an unknown target may be on its way to
     /// SLES 16.
@@ -34,7 +34,7 @@ extension SystemRelease {
         return features.lazy.compactMap { dropped[$0] }.first
     }
 
-    /// What the step from the release `old` to `new` does to PostgreSQL's physical replicas.
+    /// The effect of an upgrade from release `old` to `new` on PostgreSQL's physical replicas.
     package static func findings(forPostgreSQL resource: String, from old: String, to new: String) -> [Finding] {
         let keepVersion = "keep the same major version on all nodes: a physical replica cannot follow another"
         guard let before = SystemRelease(named: old), let after = SystemRelease(named: new) else {

@@ -40,7 +40,7 @@ package struct SystemRelease: Sendable, Equatable {
     let glibc: [Int]
     /// The default major version; nil where there is none.
     let postgreSQL: String?
-    /// What it lacks, and the remedy.
+    /// The features that the release lacks, each with its remedy.
     let dropped: [Feature: String]
 
     init(

@@ -3,7 +3,7 @@ import Glibc
 import LinuxRuntime
 import Reporting
 
-/// The Pacemaker that upgraded nodes get, and the old and new tools that are at hand.
+/// The Pacemaker that upgraded nodes get, and the old and new tools that are available.
 public struct PacemakerTarget: Sendable {
     /// Nil if it is unknown.
     var version: PacemakerVersion?

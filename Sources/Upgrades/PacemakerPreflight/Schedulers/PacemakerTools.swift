@@ -4,14 +4,14 @@ import LinuxRuntime
 
 /// The command-line tools of one installation of Pacemaker: this host's, or those in a root directory.
 struct PacemakerTools: Sendable {
-    /// What a tool has produced.
+    /// A tool's exit status and output.
     struct Result: Sendable {
         var status: Int32
         var output = ""
         var errors = ""
-        /// What it wrote to `outputFile`.
+        /// The content of `outputFile`.
         var saved = ""
-        /// What it wrote to `graphFile`.
+        /// The content of `graphFile`.
         var graph = ""
     }
 
@@ -87,7 +87,7 @@ extension PacemakerTools {
             do throws(ClusterTool.Failure) {
                 answer = try ClusterTool.run("sh", arguments, until: MonotonicClock.now() + timeout)
             } catch {
-                // The failure names the shell, which has long since become the tool.
+                // The failure names the shell, which has exec'ed the tool by then.
                 throw ClusterTool.Failure(
                     "\(error.description.replacing(/^sh\b/, with: "the tool")) (limit \(timeout.milliseconds / 1000) s)"
                 )

@@ -3,7 +3,7 @@ import LinuxRuntime
 
 /// A temporary file without a name, so that the passwords in a CIB are gone however this process ends.
 final class PrivateFile {
-    /// How a child of this process, and no other user, can open it.
+    /// A path by which a child of this process, but no other user, can open the file.
     let path: String
     private let descriptor: FileDescriptor
 

@@ -4,7 +4,7 @@ import Reporting
 
 /// Finds what the new scheduler does when it takes over, which is when the last old node leaves.
 ///
-/// The old `crm_simulate` first carries out all that it has pending. Both versions then plan from that same state.
+/// The old `crm_simulate` first executes all its pending actions. Both versions then plan from that same state.
 struct SchedulerComparison {
     struct Outcome {
         var findings: [Finding]
@@ -16,7 +16,7 @@ struct SchedulerComparison {
         var transition: Transition
         /// The CIB afterwards, in a schema of the tool's version.
         var cib: String
-        /// What the conversion to that schema has warned of.
+        /// The warnings from the conversion to that schema.
         var warnings: [String]
     }
 
@@ -29,10 +29,10 @@ struct SchedulerComparison {
     let nodes: [String]
     let target: PacemakerTarget
 
-    /// How many transitions the old scheduler gets to come to rest.
+    /// The maximum number of transitions for the old scheduler to settle.
     private static let rounds = 4
 
-    /// What every version accepts, to tell a rejected CIB from a broken tool.
+    /// A CIB that every version accepts, to distinguish a rejected CIB from a broken tool.
     private static let emptyCIB = """
         <cib validate-with="pacemaker-1.2" admin_epoch="0" epoch="1" num_updates="0">\
         <configuration><crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>
@@ -121,7 +121,7 @@ struct SchedulerComparison {
         return cib.resources.filter { ($0.kind == .primitive || $0.kind == .bundle) && !kept.contains($0.id) }
     }
 
-    /// The CIB once the old scheduler is done, or nil if it had nothing to do, and what it still plans then.
+    /// The CIB after the old scheduler has settled (nil if it had nothing to do), and the actions that it still plans.
     private func settle(_ original: String, with old: PacemakerTools) throws(Failure) -> (cib: String?, pending: Transition) {
         var state: String?
         if !cib.hasStatus {

@@ -1,14 +1,15 @@
 import Configuration
 
-/// What `crm_simulate` plans: its "Transition Summary", which all versions since 1.1 print, and what only its transition graph shows.
+/// The plan of `crm_simulate`: its "Transition Summary", which all versions since 1.1 print, plus the actions that only
+/// its transition graph shows.
 public struct Transition: Sendable {
     /// One line, e.g. `* Move  web  ( node1 -> node2 )  due to ...` or `* Fence (reboot) node3 'node is unclean'`.
     struct Action: Sendable {
         /// The line with single spaces.
         var text: String
-        /// What is the same whichever version plans the action.
+        /// The part that is the same in every version.
         var key: String
-        /// It interrupts a resource or a node. A verb that is not known counts as that.
+        /// It interrupts a resource or a node. An unknown verb counts as disruptive.
         var isDisruptive: Bool
 
         /// The resource that it stops and the node where it does so, or the node that it fences.
@@ -20,7 +21,7 @@ public struct Transition: Sendable {
         }
     }
 
-    /// Without those that are blocked, and so would not happen.
+    /// Excludes blocked actions, which would not happen.
     var actions: [Action] = []
 
     /// Nil if `output` has no summary, or `graph` is not XML.
@@ -78,7 +79,8 @@ public struct Transition: Sendable {
 /// Collects the operations of a transition graph that interrupt a resource.
 private final class GraphOperations: XMLElementHandler {
     private(set) var found: [(verb: String, resource: String, node: String)] = []
-    /// Of the latest `<rsc_op>`. Only one that is carried out has a `<primitive>`; one that is merely waited for has none.
+    /// From the latest `<rsc_op>`. Only an operation that is executed has a `<primitive>`; one that is merely waited
+    /// for has none.
     private var current: (verb: String, node: String)?
 
     private static let verbs = ["stop": "Stop", "demote": "Demote", "migrate_to": "Migrate"]

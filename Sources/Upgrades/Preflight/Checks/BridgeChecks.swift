@@ -3,7 +3,7 @@ import Reporting
 import UpgradeModel
 
 extension UpgradeReport {
-    /// What the files of a bridge say against an upgrade. That they go together was seen to when they were read.
+    /// Checks the files of a bridge. Their consistency was already verified when they were read.
     public init(bridge settings: BridgeSettings) {
         results = [.ok("\(settings.nodes.count) in both files, with the same ids, and an address on each side", about: "nodes")]
         let cautions = UpgradeCautions.all(settings.clusterConf, settings.corosyncConf) + [UpgradeCautions.viewSize(of: settings)]

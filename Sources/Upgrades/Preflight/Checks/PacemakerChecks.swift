@@ -7,7 +7,7 @@ import TotemNode
 import UpgradeModel
 
 extension PreflightInput {
-    /// What `PacemakerPreflight` finds, each with its own subject.
+    /// The findings of `PacemakerPreflight`, each with its own subject.
     var pacemakerFindings: [Finding] {
         let schedule = schedule
         let order = schedule.steps.map { schedule.nodes[$0.node].id }

@@ -2,16 +2,16 @@ import Configuration
 import PacemakerPreflight
 import Reporting
 
-/// What is known of an upgrade before it begins: the ring as it is, the ring as it is to be, and what runs above it. Each file is read once,
-/// so it may be a pipe. Checks and rehearsals read nothing again.
+/// The inputs of the preflight checks: the current ring, the target ring, and the software above them. Each file is
+/// read only once, so it may be a pipe; checks and rehearsals never reread it.
 public struct PreflightInput: Sendable {
     /// The two files, and the relay's objections to them.
     let files: RelayFiles
     /// The nodes of the old file by id, with the names that Pacemaker knows them by where the file has none.
     package let nodes: [CorosyncConf.Node]
-    /// What the relay takes from the two files; nil when it does not start with them.
+    /// The relay's settings from the two files; nil if it would not start with them.
     public let relay: RelaySettings?
-    /// Pacemaker's configuration; nil where there is none that may be read.
+    /// Nil if no CIB can be read.
     var pacemaker: PacemakerCIB?
     /// The Pacemaker of upgraded nodes, as far as it is known.
     public var pacemakerTarget = PacemakerTarget()
@@ -22,7 +22,7 @@ public struct PreflightInput: Sendable {
     /// Whether the key files were read; a rehearsal runs without them.
     let readsKeys: Bool
 
-    /// The corosync.conf of the nodes as they are. Its values are complete unless `ringFailures` says otherwise.
+    /// The corosync.conf of the old nodes. Its values are complete unless `ringFailures` reports otherwise.
     package var old: CorosyncConf { files.old }
     /// The corosync.conf of upgraded nodes.
     package var new: CorosyncConf { files.new }
@@ -33,7 +33,7 @@ public struct PreflightInput: Sendable {
         try self.init(old: old, new: new, pacemaker: pacemaker, first: first, isRehearsal: false)
     }
 
-    /// The same; with `isRehearsal` no key is read and no resolver asked.
+    /// With `isRehearsal`, no key is read and no name is resolved.
     package init(old: String, new: String, pacemaker: PacemakerCIB?, first: String?, isRehearsal: Bool) throws(ConfigurationError) {
         var inputs = try RelayInputs(old: old, new: new)
         let files = try RelayFiles(&inputs, isRehearsal: isRehearsal)

@@ -9,7 +9,7 @@ enum QuorumComparison {
         "device.model", "device.votes", "device.net.algorithm", "device.net.tie_breaker",
     ]
 
-    /// What both versions take for an option that is not written.
+    /// The defaults, which are the same in both versions.
     private static let defaults: [String: String] = [
         "two_node": "0", "last_man_standing": "0", "auto_tie_breaker": "0", "auto_tie_breaker_node": "lowest", "allow_downscale": "0",
         "device.net.algorithm": "ffsplit", "device.net.tie_breaker": "lowest",

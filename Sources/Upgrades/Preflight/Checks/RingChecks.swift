@@ -4,7 +4,7 @@ import Reporting
 import TotemNode
 
 extension UpgradeCheck {
-    /// What the two files must have in common, so that their nodes can be one ring: each of the relay's own rules, and what goes beyond it.
+    /// The checks that the nodes of the two files can form one ring: each of the relay's own rules, plus stricter ones.
     static let ringChecks = [
         UpgradeCheck(.oldRing, also: { $0.old.obstacles + uncertainIDs($0) }) { _ in [.ok("supports a rolling upgrade")] },
         UpgradeCheck(.newRing, also: { $0.new.obstacles + knetObstacles($0.new) }) { [.ok("uses \($0.new.transport.rawValue)")] },

@@ -2,14 +2,14 @@ import Configuration
 import Reporting
 import UpgradeModel
 
-/// Something that must be right before the first node is upgraded.
+/// A condition that must hold before the first node is upgraded.
 struct UpgradeCheck: Sendable {
-    /// What it looks at, in a word or two.
+    /// The topic, in a word or two.
     let subject: String
-    /// Looks at it. No result means that there is nothing to be said.
+    /// Runs the check. An empty result means that there is nothing to report.
     let run: @Sendable (PreflightInput) -> [Finding]
 
-    /// Every check, in the order of telling.
+    /// Every check, in the order of the report.
     static let all: [UpgradeCheck] = Array(
         [[platformCheck], ringChecks, sharedSettingChecks].joined()
     )

@@ -1,6 +1,6 @@
 import Reporting
 
-/// What `ringbridge check` has found.
+/// The result of `ringbridge check`.
 public struct UpgradeReport: Sendable {
     /// In the order in which they are shown.
     public var results: [Finding]
@@ -19,7 +19,7 @@ public struct UpgradeReport: Sendable {
         return (TextTable.lines(rows) + ["", end, ""]).joined(separator: "\n")
     }
 
-    /// The same as one JSON object. Notes have a list of their own, so that `checks` keeps to its three verdicts.
+    /// The report as one JSON object. Notes have their own list, so that `checks` has only its three verdicts.
     public func json() throws -> String { try JSON.line(document) }
 
     package var document: some Encodable {

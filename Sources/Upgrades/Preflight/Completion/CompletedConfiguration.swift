@@ -2,10 +2,10 @@ import Configuration
 import PacemakerPreflight
 import TotemWire
 
-/// The corosync.conf of nodes that find each other by multicast, or list bare addresses, with the nodelist that their ring has. It is for
-/// `convert`, `check` and the relay; the running nodes need none.
+/// The corosync.conf of nodes that use multicast discovery or list bare addresses, completed with their ring's
+/// nodelist. `convert`, `check` and the relay need it; the running nodes do not.
 public struct CompletedConfiguration: Sendable {
-    /// The old text as it was, and what it lacks behind it.
+    /// The original text, with the missing parts appended.
     public let text: String
 
     /// Completes `text`, the corosync.conf of the old nodes, with `running`, and with names from `cib`, Pacemaker's own list. Nothing is
@@ -32,7 +32,7 @@ public struct CompletedConfiguration: Sendable {
         self.text = text + (text.hasSuffix("\n") ? "" : "\n") + lines.map { "\($0)\n" }.joined()
     }
 
-    /// Who is missing, or not known well enough.
+    /// Reports the nodes that are missing or incompletely known.
     private static func reasons(against running: RunningMembers, _ old: CorosyncConf, _ cib: PacemakerCIB?) -> [ConfigurationError] {
         var reasons = running.members.filter { !$0.isJoined }.map { member in
             ConfigurationError(

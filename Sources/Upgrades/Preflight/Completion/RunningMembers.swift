@@ -2,30 +2,28 @@ import Configuration
 import Reporting
 import WireFormat
 
-/// The members of a running ring, from what `corosync-cmapctl` prints on one of its nodes. Votes come from `corosync-quorumtool -l`, if that
-/// stands in the same text.
+/// The members of a running ring, from the output of `corosync-cmapctl` on one of its nodes. Votes come from the output
+/// of `corosync-quorumtool -l`, if the text includes it.
 public struct RunningMembers: Sendable, Hashable {
     /// A node that this ring has seen.
     struct Member: Sendable, Hashable {
-        /// Its node id.
         var id: UInt32
         /// Its address on each network.
         var addresses: [IPAddress] = []
-        /// Whether it is in the ring, and has not left it.
+        /// Whether the node is currently in the ring.
         var isJoined = false
-        /// Its votes; nil where nobody says them.
+        /// Nil if the text does not include the votes.
         var votes: UInt32?
-        /// Where it stands first.
+        /// The first line that mentions the node.
         var place: ConfigurationPlace
     }
 
     /// By node id.
     private(set) var members: [Member] = []
 
-    /// What the daemon calls a member's values: `runtime.totem.pg.mrp.srp.members.1.ip`.
+    /// The prefix of a member's keys, as in `runtime.totem.pg.mrp.srp.members.1.ip`.
     private static let prefix = "runtime.totem.pg.mrp.srp.members."
 
-    /// Reads the file at `path`.
     public init(contentsOf path: String) throws(ConfigurationError) {
         try self.init(text: try ConfigurationFile.text(of: path), file: path)
     }

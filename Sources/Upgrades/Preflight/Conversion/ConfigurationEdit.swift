@@ -1,12 +1,13 @@
 import Configuration
 import Reporting
 
-/// The changes that `ringbridge upgrade` makes to a corosync.conf besides its conversion. Each takes the text and what was read from it.
+/// The changes that `ringbridge upgrade` makes to a corosync.conf besides its conversion. Each takes the text and its
+/// parsed form.
 package enum ConfigurationEdit {
-    /// What a node is given: an id or an address, and the name that keeps it the same node to Pacemaker.
+    /// By node id, the new address, and the name that keeps the node's identity in Pacemaker.
     package typealias Addresses = [UInt32: (address: String, name: String)]
 
-    /// Writes those of `defaults` into the totem section that it lacks.
+    /// Adds the `defaults` that the totem section lacks.
     package static func addingTotemDefaults(_ defaults: [String: String], to text: String, _ conf: CorosyncConf) -> String {
         var lines = ConfigurationLines(text)
         for (key, value) in defaults.sorted(by: { $0.key < $1.key }) where conf["totem.\(key)"] == nil {

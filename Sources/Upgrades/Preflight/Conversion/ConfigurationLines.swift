@@ -1,15 +1,13 @@
 import Configuration
 import Reporting
 
-/// The lines of a corosync.conf while some of them change. All others, comments too, stay as they are.
+/// Edits single lines of a corosync.conf. All other lines, including comments, are preserved.
 struct ConfigurationLines {
-    /// As they were.
     let original: [String]
-    /// What stands in place of a line, by its number.
+    /// The replacement of a line, by line number.
     private var changed: [Int: [String]] = [:]
-    /// What comes before a line.
+    /// The lines to insert before a line, by line number.
     private var inserted: [Int: [String]] = [:]
-    /// What comes at the end.
     private var appended: [String] = []
 
     init(_ text: String) {
@@ -23,17 +21,17 @@ struct ConfigurationLines {
         for (index, line) in original.enumerated() {
             lines += inserted[index + 1] ?? []
             let now = changed[index + 1] ?? [String(line.reversed().drop { Self.isBlank($0) }.reversed())]
-            // Of the empty lines around what is gone, one is enough.
+            // Keep only one of the empty lines around a removed part.
             if isAfterGap, now == [""], lines.last?.isEmpty ?? true { continue }
             isAfterGap = now.isEmpty
             lines += now
         }
-        // What follows the last line feed is no line.
+        // The empty string after the final newline is not a line.
         if lines.last == "" { lines.removeLast() }
         return (lines + appended).map { "\($0)\n" }.joined()
     }
 
-    /// Removes a line, and with it the comment above it when it speaks of nothing else.
+    /// Removes a line, and also the comment above it if that applies to no other line.
     mutating func remove(_ place: ConfigurationPlace) {
         guard let line = place.line else { return }
         changed[line] = []
@@ -45,12 +43,12 @@ struct ConfigurationLines {
         }
     }
 
-    /// Removes a section with all that it holds.
+    /// Removes a section with its contents.
     mutating func remove(_ section: CorosyncSection) {
         for line in (section.place.line ?? 1)...section.end { changed[line] = [] }
     }
 
-    /// Writes `lines` in place of a line, as far from the margin.
+    /// Replaces a line with `lines`, keeping its indentation.
     mutating func replace(_ line: Int, with lines: [String]) { changed[line] = lines.map { margin(of: line) + $0 } }
 
     /// Adds lines at the end of a section.

@@ -1,13 +1,13 @@
 import Configuration
 import Reporting
 
-/// Changes a corosync.conf key by key, and notes what it did.
+/// Edits a corosync.conf key by key, and records a note for each change.
 struct ConversionEditor {
     let old: CorosyncConf
     let transport: CorosyncConversion.Transport
     var lines: ConfigurationLines
     private(set) var notes: [Finding] = []
-    /// What is new in section totem.
+    /// The lines to add to the totem section.
     private var additions: [String] = []
 
     init(_ old: CorosyncConf, text: String, to transport: CorosyncConversion.Transport) {
@@ -21,10 +21,10 @@ struct ConversionEditor {
         notes.append(Finding(topic == .toDo ? .warning : .notice, about: topic.rawValue, at: place, text))
     }
 
-    /// Notes something of the whole file.
+    /// Adds a note about the whole file.
     mutating func note(_ topic: CorosyncConversion.Topic, _ text: String) { note(topic, old.file, text) }
 
-    /// Gives `key` of section totem a value, in its existing line if it has one. `comment` is for those who read the new file.
+    /// Sets `key` in the totem section, on its existing line if it has one. `comment` is written into the new file.
     mutating func set(_ key: String, _ value: String, comment: String? = nil, because reason: String) {
         let replacement = (comment.map { ["# \($0)"] } ?? []) + ["\(key): \(value)"]
         let found = entries(key)
@@ -38,20 +38,20 @@ struct ConversionEditor {
         note(.changed, last.place, "\(key) is now \(value) instead of \(last.value), because \(reason)")
     }
 
-    /// Takes `key` out of section totem.
+    /// Removes `key` from the totem section.
     mutating func remove(_ key: String, because reason: String) {
         let found = entries(key)
         for entry in found.dropLast() { lines.remove(entry.place) }
         if let last = found.last { remove(last.line, at: last.place, because: reason) }
     }
 
-    /// Takes out the line at `place`, which the note calls `what`.
+    /// Removes the line at `place`, which the note calls `what`.
     mutating func remove(_ what: String, at place: ConfigurationPlace, because reason: String) {
         lines.remove(place)
         note(.removed, place, "\(what), because \(reason)")
     }
 
-    /// Adds lines to section totem.
+    /// Adds lines to the totem section.
     mutating func addToTotem(_ more: [String]) { additions += more }
 
     /// The text with all changes.

@@ -19,7 +19,8 @@ package struct ConversionFiles: Sendable {
         (self.old, self.members, self.cib, self.oldCopy, self.output) = (old, members, cib, oldCopy, output)
     }
 
-    /// Converts the old file and writes the outputs, over existing files only with `replaces`. Nothing is written unless all is well.
+    /// Converts the old file and writes the outputs, over existing files only with `replaces`. Nothing is written
+    /// unless all checks pass.
     package func convert(
         to transport: CorosyncConversion.Transport,
         cib pacemaker: PacemakerCIB?,

@@ -3,13 +3,13 @@ import PacemakerPreflight
 import Reporting
 import TotemWire
 
-/// A corosync.conf for corosync 3, made from that of a running cluster of corosync 2, so that both can be in one ring while a relay joins them.
+/// Converts the corosync.conf of a running corosync 2 cluster for corosync 3, so that both versions can form one ring
+/// through a relay.
 public struct CorosyncConversion: Sendable {
-    /// How upgraded nodes talk.
+    /// The transport of the upgraded nodes.
     public enum Transport: Sendable, Hashable {
-        /// corosync 3's own, with a link for each ring.
+        /// corosync 3's default, with a link for each ring.
         case knet
-        /// As before.
         case udpu
     }
 
@@ -22,7 +22,7 @@ public struct CorosyncConversion: Sendable {
 
     /// The new file.
     public let text: String
-    /// What changed, what was removed, and what is left to do. Places are in the old file.
+    /// The changes, the removals and the remaining tasks. Their positions refer to the old file.
     public let notes: [Finding]
     /// The key file that the old file names, or the default one.
     let keyPath: String
@@ -65,7 +65,8 @@ public struct CorosyncConversion: Sendable {
 }
 
 extension ConversionEditor {
-    /// What conversion cannot fix, such as a quorum section that corosync refuses, must not first show when the relay is to start.
+    /// Reports what the conversion cannot fix, such as a quorum section that corosync refuses, so that it does not
+    /// first show when the relay starts.
     fileprivate mutating func noteObjections(to new: CorosyncConf) {
         let objections = RelayFiles(old: old, new: new).objections
         var seen: Set<String> = []

@@ -2,7 +2,7 @@ import Configuration
 import PacemakerPreflight
 import Reporting
 
-/// The section nodelist.
+/// Converts the nodelist section.
 extension ConversionEditor {
     /// The nodes, each with the `name` that the new file must give it so that Pacemaker recognises it.
     func upgradedNodes(cib: PacemakerCIB?) -> [CorosyncConf.Node] {
@@ -15,7 +15,7 @@ extension ConversionEditor {
         }
     }
 
-    /// Writes into the nodelist what it lacks: ids, names, or all of it.
+    /// Adds the missing ids and names to the nodelist, or the whole nodelist.
     mutating func convertNodes(_ nodes: [CorosyncConf.Node], hasCIB: Bool) {
         if transport == .udpu { removeSecondAddresses() }
         for (section, node) in zip(old.nodeSections, nodes) {

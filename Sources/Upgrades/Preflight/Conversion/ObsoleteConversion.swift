@@ -1,9 +1,9 @@
 import Configuration
 import Reporting
 
-/// What corosync 3 does not read, or does not start with.
+/// Removes the settings that corosync 3 ignores or refuses.
 extension ConversionEditor {
-    /// Sections that corosync 3 does not read, and why it can do without.
+    /// Sections that corosync 3 does not read, each with the reason.
     private static let obsoleteSections = [
         "service": "corosync 3 has no plug-ins, and systemd starts Pacemaker",
         "aisexec": "corosync 3 always runs as root",
@@ -14,7 +14,7 @@ extension ConversionEditor {
     /// The longest line that corosync 3 reads, in bytes (coroparse.c:299@cs3).
     private static let lineLimit = 510
 
-    /// Takes out, or renames, what corosync 3 does not read outside of the section totem.
+    /// Removes or renames the obsolete settings outside the totem section.
     mutating func removeObsolete() throws(ConfigurationError) {
         for section in old.root.sections {
             if let reason = Self.obsoleteSections[section.name] {
@@ -44,7 +44,7 @@ extension ConversionEditor {
         note(.toDo, entry.place, "create the directory of \(entry.value) on each upgraded node, or corosync 3 will not start")
     }
 
-    /// What was `qb.ipc_type` is `system.qb_ipc_type`.
+    /// `qb.ipc_type` has become `system.qb_ipc_type`.
     private mutating func renameIPCType(_ section: CorosyncSection) {
         section.place.line.map { lines.replace($0, with: ["system {"]) }
         for entry in section.entries where entry.key == "ipc_type" {
@@ -53,14 +53,14 @@ extension ConversionEditor {
         note(.changed, section.place, "qb.ipc_type is now system.qb_ipc_type, because corosync 3 renamed it")
     }
 
-    /// Takes out what corosync 2 skips, and corosync 3 refuses.
+    /// Removes the lines that corosync 2 skips and corosync 3 refuses.
     mutating func removeStrayLines(of section: CorosyncSection) {
         let reason = "corosync 2 ignores it, and corosync 3 would not start with it"
         for stray in section.strayLines { remove("the line `\(stray.text)`", at: stray.place, because: reason) }
         if !section.name.isEmpty, lines.original[section.end - 1].contains(where: { !" \t}".contains($0) }) {
             lines.replace(section.end, with: ["}"])
         }
-        // Names that the daemon cannot keep: corosync 2 goes on without them (icmap.c:286@ne).
+        // Invalid key names, which corosync 2 skips (icmap.c:286@ne).
         for entry in section.entries where !entry.key.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-/".contains($0)) }) {
             remove("the key `\(entry.key)`", at: entry.place, because: reason)
         }

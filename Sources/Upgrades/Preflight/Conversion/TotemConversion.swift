@@ -4,10 +4,10 @@ import Reporting
 import TotemNode
 import TotemSecurity
 
-/// The section totem, from corosync 2 to corosync 3.
+/// Converts the totem section from corosync 2 to corosync 3.
 extension ConversionEditor {
-    /// Keys that corosync 3 does not read, or has no use for, and why it can do without. `rrp_mode` must stay: corosync 3 ignores it,
-    /// but dlm_controld reads it from cmap to choose between SCTP and TCP, and all nodes have to choose the same.
+    /// Keys that corosync 3 does not read or need, each with the reason. `rrp_mode` must stay: corosync 3 ignores it,
+    /// but dlm_controld reads it from cmap to choose between SCTP and TCP, and all nodes must choose the same.
     private static let obsolete: [(keys: [String], reason: String)] = [
         (["nodeid", "clear_node_high_bit"], "the nodelist has every node's id"),
         (["threads", "vsftype"], "corosync 3 does not use it"),

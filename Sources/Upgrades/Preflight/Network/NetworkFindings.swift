@@ -4,25 +4,25 @@ import Reporting
 import TotemSecurity
 import WireFormat
 
-/// What the other hosts of a cluster said when they were asked, from one of its nodes.
+/// The results of probing the other hosts of a cluster from one of its nodes.
 package struct NetworkFindings: Sendable {
-    /// The node on which was asked.
+    /// The node that sent the probes.
     package var own: RelaySettings.Node
-    /// The others.
     package var others: [RelaySettings.Node]
-    /// Who answers for the nodes' addresses, the own one among them; nil where nobody can be asked.
+    /// The other hosts that answer for each node's address, including this node's; nil if the interface cannot be
+    /// probed.
     package var holders: [IPAddress: Set<HardwareAddress>]?
-    /// What became of empty datagrams to the ports that the upgrade needs.
+    /// The results of empty datagrams to the ports that the upgrade needs.
     package var ports: [Endpoint: PortSurvey.Answer] = [:]
-    /// The same of the largest packets of the ring, to the port of the relays.
+    /// The results of datagrams of the ring's maximum size to the relay port.
     package var largest: [Endpoint: PortSurvey.Answer] = [:]
-    /// The bytes of a largest packet.
+    /// That size, in bytes.
     package var largestSize = 0
     /// How far other clocks are ahead, in milliseconds.
     package var clocks: [IPAddress: Int] = [:]
-    /// What nodes were heard to speak at the old port.
+    /// The protocol that each node was heard to speak at the old port.
     package var speech: [IPAddress: RingSpeech] = [:]
-    /// What the relay takes of old nodes; empty where nobody listened.
+    /// The protocols that the relay accepts from old nodes; empty if no traffic check was run.
     package var understood: Set<RingSpeech> = []
 
     package init(own: RelaySettings.Node, others: [RelaySettings.Node]) {
@@ -30,10 +30,9 @@ package struct NetworkFindings: Sendable {
         self.others = others
     }
 
-    /// What that means for the upgrade.
     package var results: [Finding] { [generation, addresses, firewall, packets, time].flatMap { $0 } }
 
-    /// The node that has `address`.
+    /// The name of the node that has `address`.
     private func name(_ address: IPAddress) -> String {
         (others + [own]).first { ($0.addresses + $0.links).contains(address) }.map { "\($0.name) (\(address))" } ?? "\(address)"
     }
@@ -87,7 +86,7 @@ package struct NetworkFindings: Sendable {
                 results.append(.warn(finding, remedy: "check the MAC addresses: a duplicate IP address breaks the ring", about: subject))
             }
         }
-        // A host of its own that answers for several nodes.
+        // Detect a single host that answers for several nodes.
         var nodes: [HardwareAddress: Set<IPAddress>] = [:]
         for (address, hosts) in holders { for host in hosts { nodes[host, default: []].insert(address) } }
         for (host, held) in nodes.sorted(by: { "\($0.key)" < "\($1.key)" }) where nodeCount(held) > 1 {
@@ -115,7 +114,7 @@ package struct NetworkFindings: Sendable {
         var results = endpoints(ports, .forbidden).map { port, hosts in
             Finding.fail("\(names(hosts)) \(hosts.count == 1 ? "refuses" : "refuse") port \(port)", remedy: remedy, about: subject)
         }
-        // A host that is down is told as such already.
+        // A host that is down has already been reported.
         for (port, hosts) in endpoints(ports, .nothing) {
             results.append(
                 .warn(
@@ -135,7 +134,7 @@ package struct NetworkFindings: Sendable {
 
     private var packets: [Finding] {
         let subject = "large packets"
-        // What no small one reaches says nothing about large ones.
+        // A host that small packets do not reach says nothing about large ones.
         let reached = largest.filter { ports[$0.key] == .closed }
         guard !reached.isEmpty else { return [] }
         let lost = reached.filter { $0.value != .closed }.keys.map(\.address)
@@ -151,7 +150,7 @@ package struct NetworkFindings: Sendable {
         return [.ok("packets of \(largestSize) bytes reach all nodes that are up", about: subject)]
     }
 
-    /// The hosts whose `answer` it was, by port.
+    /// The hosts that gave `answer`, by port.
     private func endpoints(_ answers: [Endpoint: PortSurvey.Answer], _ answer: PortSurvey.Answer) -> [(UInt16, [IPAddress])] {
         let ends = Dictionary(grouping: answers.filter { $0.value == answer }.keys, by: \.port)
         return ends.sorted { $0.key < $1.key }.map { ($0.key, $0.value.map(\.address)) }
@@ -159,7 +158,8 @@ package struct NetworkFindings: Sendable {
 
     // MARK: Clocks
 
-    /// Above this logs of several nodes cannot be read together, and Pacemaker's own times mislead.
+    /// In milliseconds. With a larger offset, the logs of several nodes cannot be correlated, and Pacemaker's own
+    /// timestamps mislead.
     private static let largestDifference = 1000
 
     private var time: [Finding] {

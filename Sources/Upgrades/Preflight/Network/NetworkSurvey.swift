@@ -5,9 +5,10 @@ import Reporting
 import TotemSecurity
 import WireFormat
 
-/// Asks the other nodes of a cluster what files cannot tell, before the first one is upgraded. It says nothing to any program there.
+/// Probes the other nodes before the first upgrade, for the facts that the files do not show. It sends nothing to any
+/// program there.
 public enum NetworkSurvey {
-    /// What a relay between `settings`' two files would meet, from this host. Takes some seconds.
+    /// Checks the network that a relay with `settings` would use from this host. Takes a few seconds.
     public static func run(_ settings: RelaySettings) -> [Finding] {
         do {
             return try findings(settings).results
@@ -27,7 +28,7 @@ public enum NetworkSurvey {
             guard let holders = try AddressSurvey.holders(of: nodes + [address], on: interface) else { continue }
             findings.holders = (findings.holders ?? [:]).merging(holders) { $0.union($1) }
         }
-        // Relays speak over the networks of the old nodes, daemons over the links of the new ones.
+        // Relays use the old nodes' networks, and upgraded daemons use the new links.
         findings.largestSize = settings.networkMTU + RelaySettings.packetGrowth + settings.oldSecurity.scheme.largestOverhead
         for (number, address) in own.addresses.enumerated() {
             let relays = findings.others.map { Endpoint($0.addresses[number], settings.relayPort) }

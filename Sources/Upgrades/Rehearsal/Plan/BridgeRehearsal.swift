@@ -5,7 +5,7 @@ import TotemNode
 import UpgradeModel
 
 extension UpgradeRehearsal {
-    /// An upgrade from cman to corosync with the bridge, as `ringbridge run` is told of it.
+    /// An upgrade from cman to corosync with the bridge, from the settings of `ringbridge run`.
     public init(bridge settings: BridgeSettings) throws(ConfigurationError) {
         guard settings.nodes.count > 1 else {
             throw ConfigurationError(

@@ -1,6 +1,6 @@
 import Configuration
 
-/// What is done on a node that moves, step by step.
+/// The steps to perform on a node that is upgraded.
 enum MoveInstructions {
     /// From cman to corosync, with a bridge between them (docs/upgrade/cman-to-corosync.md#the-upgrade-step-by-step).
     static func fromCman(_ node: UInt32, legacyAddress: String, totemAddress: String, _ settings: BridgeSettings) -> [String] {
@@ -19,7 +19,8 @@ enum MoveInstructions {
         ]
     }
 
-    /// From corosync 2 to corosync 3, beside a relay, in a cluster of `count` nodes (docs/upgrade/manual-upgrade.md#upgrade-the-first-node).
+    /// From corosync 2 to corosync 3 with a relay, in a cluster of `count` nodes
+    /// (docs/upgrade/manual-upgrade.md#upgrade-the-first-node).
     static func besideRelay(_ node: String, address: String, count: Int) -> [String] {
         [
             "`crm node standby` or `pcs node standby`, until no resource runs here",

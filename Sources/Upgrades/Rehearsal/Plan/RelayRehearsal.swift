@@ -9,18 +9,18 @@ import TotemWire
 import UpgradeModel
 
 extension UpgradeRehearsal {
-    /// An upgrade from corosync 2 to corosync 3 with the relay: the files that `ringbridge relay` and `ringbridge check` take.
+    /// An upgrade from corosync 2 to corosync 3 with the relay, from the files that `ringbridge relay` and `ringbridge
+    /// check` read. Throws if corosync itself would refuse one of the files.
     /// - Parameters:
     ///   - old: corosync.conf of the old nodes.
     ///   - new: corosync.conf of the upgraded nodes.
     ///   - pacemaker: Pacemaker's own list of names and ids.
-    ///   - first: of two nodes the one that moves first; by default the one with the higher id.
-    /// Throws when corosync itself does not take one of the files.
+    ///   - first: of two nodes, the one that is upgraded first; by default the one with the higher id.
     public init(old: String, new: String, pacemaker: PacemakerCIB?, first: String? = nil) throws(ConfigurationError) {
         try self.init(old: old, new: new, pacemaker: pacemaker, first: first, order: [])
     }
 
-    /// The same for the nodes in `order`, by id.
+    /// `order` gives the upgrade order, by node id.
     package init(old: String, new: String, pacemaker: PacemakerCIB?, first: String?, order: [UInt32]) throws(ConfigurationError) {
         var files = try PreflightInput(old: old, new: new, pacemaker: pacemaker, first: first, isRehearsal: true)
         files.order = order

@@ -2,13 +2,13 @@ import EngineKit
 import Reporting
 import UpgradeModel
 
-/// Says why something did not hold, and what to do about it.
+/// Explains the violated invariants of a rehearsal, with their remedies.
 struct Diagnosis {
     let plan: UpgradeSchedule
     let timing: RingTiming
 
-    /// A finding for each kind of breach, and for what the plan shows without a run; the worst first. What broke repeatedly is reported
-    /// once, for the first step.
+    /// A finding for each kind of violation, and for the problems that the plan shows without a run; worst first. A
+    /// repeated violation is reported once, for its first step.
     func findings(of breaches: [Breach]) -> [RehearsalFinding] {
         struct Kind: Hashable {
             var promise: Breach.Promise
@@ -17,9 +17,9 @@ struct Diagnosis {
         var groups: [Kind: [Breach]] = [:]
         var order: [Kind] = []
         for var breach in breaches {
-            // A loss of packets costs quorum only where it costs members.
+            // Packet loss costs quorum only by costing members.
             if breach.promise == .keepsQuorum, breach.place.fault == .loss { breach.promise = .keepsMembers }
-            // Without quorum at a step, every fault there shows it again.
+            // A step that lacks quorum shows that under every fault, so do not group by fault.
             let isPlain = breach.promise == .keepsQuorum || breach.promise == .worksOnce
             let kind = Kind(promise: breach.promise, fault: isPlain ? nil : breach.place.fault)
             if groups[kind] == nil { order.append(kind) }
@@ -38,7 +38,7 @@ struct Diagnosis {
     private static let noQuorum = "the remaining nodes lose quorum"
 
     private func finding(_ breaches: [Breach]) -> RehearsalFinding {
-        // The upgrade before the rollback, and without faults before with them.
+        // Prefer the upgrade to the rollback, and a run without faults to one with them.
         func rank(_ breach: Breach) -> (Int, Int, Int) {
             (breach.place.passage == .upgrade ? 0 : 1, breach.place.step ?? -1, breach.place.fault == nil ? 0 : 1)
         }
@@ -134,7 +134,7 @@ struct Diagnosis {
     }
 }
 
-/// The settings that explain what a run finds under faults.
+/// The settings that explain the results of a run with faults.
 struct RingTiming: Sendable {
     /// The shortest token timeout of the files.
     var token: Interval

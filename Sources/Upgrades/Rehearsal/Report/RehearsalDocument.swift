@@ -10,9 +10,9 @@ private struct RehearsalDocument: Encodable {
         var oldAddress: String
         var newAddress: String
         var reason: String
-        /// The votes of the others meanwhile.
+        /// The votes of the remaining nodes during the step.
         var quorum: [UpgradeSchedule.Quorum]
-        /// Others whose loss, too, would cost quorum meanwhile.
+        /// The other nodes whose loss during the step would cost quorum.
         var indispensable: [String]
         var instructions: [String]
     }
@@ -26,7 +26,7 @@ private struct RehearsalDocument: Encodable {
         var cause: String
         var remedy: String
         var details: [String]
-        /// Shows it again.
+        /// The command that reproduces the finding.
         var command: String?
     }
 
@@ -34,7 +34,7 @@ private struct RehearsalDocument: Encodable {
         /// From 1; nil before the first one.
         var step: Int?
         var isOnTheWayBack: Bool
-        /// nil for the move itself.
+        /// Nil for the step without faults.
         var fault: NightFault?
         var count: Int
         var broken: Int
@@ -52,7 +52,7 @@ private struct RehearsalDocument: Encodable {
 }
 
 extension RehearsalReport {
-    /// The same as one JSON object.
+    /// The report as one JSON object.
     public func json() throws -> String {
         let document = RehearsalDocument(
             held: hasHeld,

@@ -29,7 +29,7 @@ struct RehearsalPage {
 
     private func html(_ text: String) -> String { PageText.html(text) }
 
-    /// Text in which commands stand between backticks.
+    /// Renders text between backticks as code.
     private func marked(_ text: String) -> String {
         text.split(separator: "`", omittingEmptySubsequences: false).enumerated()
             .map { $0.offset % 2 == 1 ? "<code>\(html(String($0.element)))</code>" : html(String($0.element)) }.joined()
@@ -66,7 +66,7 @@ struct RehearsalPage {
 
     // MARK: Timeline
 
-    /// Who is on which side at each step: a line for each node, in the order in which they move.
+    /// Each node's side at each step: one row per node, in upgrade order.
     private var timeline: String {
         let columns = plan.steps.indices
         func row(_ title: String, _ cell: (Int) -> String) -> String {
@@ -138,11 +138,11 @@ struct RehearsalPage {
         node.oldAddress == node.newAddress ? node.oldAddress : "\(node.oldAddress), then \(node.newAddress)"
     }
 
-    /// The votes as a bar, with a mark at what is needed. The sentence below says the same.
+    /// The votes as a bar, with a mark at the quorum. The sentence below it carries the same information.
     private func votes(_ step: UpgradeSchedule.Step) -> String {
         let all = plan.nodes.indices.reduce(0) { $0 + plan.votes(of: $1) }
         guard let needed = step.quorum.map(\.needed).max(), all > 0 else { return "" }
-        // Whoever is away stands at the end, behind the mark or before it.
+        // The offline node comes last, so that the mark shows whether its votes are needed.
         let order = plan.nodes.indices.filter { $0 != step.node } + [step.node]
         let bars = order.filter { plan.votes(of: $0) > 0 }.map { place in
             let node = plan.nodes[place]
@@ -153,7 +153,7 @@ struct RehearsalPage {
         return "<div class=\"votes\" aria-hidden=\"true\">\(bars.joined())<i style=\"left:\(mark)%\">needed</i></div>"
     }
 
-    /// What came of the faults at a step.
+    /// The results of the faults at a step.
     private func nights(_ step: Int) -> String {
         let outcomes = report.outcomes.filter { $0.step == step && !$0.isOnTheWayBack }
         guard !outcomes.isEmpty else { return "" }
@@ -180,6 +180,6 @@ struct RehearsalPage {
 }
 
 extension RehearsalReport {
-    /// The report as one page for a browser, which loads nothing from anywhere.
+    /// The report as a self-contained HTML page.
     public var page: String { RehearsalPage(report: self).text }
 }

@@ -1,25 +1,23 @@
 import Reporting
 import UpgradeModel
 
-/// What a rehearsal found.
+/// The result of a rehearsal.
 public struct RehearsalReport: Sendable {
-    /// What came of one kind of fault, or of the move itself, at one step.
+    /// The result of one kind of fault, or of the step without faults, at one step.
     public struct Outcome: Sendable, Hashable {
-        /// Place in the plan's steps; nil before the first one.
+        /// The index in the plan's steps; nil before the first one.
         public var step: Int?
-        /// Whether nodes were on their way back.
         public var isOnTheWayBack: Bool
-        /// nil for the move itself.
+        /// Nil for the step without faults.
         public var fault: NightFault?
-        /// How often it was gone through.
+        /// The number of times it was run.
         public var count: Int
-        /// How often something did not hold.
+        /// The number of those runs that violated an invariant.
         public var broken: Int
     }
 
-    /// The plan.
     public var plan: UpgradeSchedule
-    /// What is done on each node, by its index in the plan.
+    /// The steps to perform on each node, by its index in the plan.
     public var instructions: [[String]]
     /// The worst first.
     public var findings: [RehearsalFinding]
@@ -27,21 +25,21 @@ public struct RehearsalReport: Sendable {
     public var outcomes: [Outcome]
     /// The seeds of the runs with faults.
     public var seeds: [UInt64]
-    /// How much time passed in the runs, in seconds.
+    /// The simulated time of all runs, in seconds.
     public var virtualSeconds: Int
     /// The command that repeats the rehearsal, without seeds.
     public var command: String
 
-    /// Whether all that was promised held.
+    /// Whether there is no critical finding.
     public var hasHeld: Bool { !findings.contains { $0.finding.severity == .critical } }
 
-    /// How many faults there were.
+    /// The number of injected faults.
     var faultCount: Int { outcomes.reduce(0) { $0 + ($1.fault == nil ? 0 : $1.count) } }
 
-    /// The command that shows `finding` again.
+    /// The command that reproduces `finding`.
     func repetition(of finding: RehearsalFinding) -> String? { finding.repetition.map { "\(command) \($0)" } }
 
-    /// What came of all of it, in one line.
+    /// The verdict in one line.
     public var result: String {
         let steps = plan.steps.count == 1 ? "1 step" : "\(plan.steps.count) steps"
         let critical = findings.count { $0.finding.severity == .critical }

@@ -42,14 +42,14 @@ extension RehearsalReport {
 }
 
 extension RehearsalFinding {
-    /// Where in the upgrade it happens.
+    /// The step of the upgrade or rollback in which the finding occurs.
     var place: String? {
         step.map { "step \($0)\(isOnTheWayBack ? " of the rollback" : "")\(node.map { " (\($0))" } ?? "")" }
     }
 }
 
 extension UpgradeSchedule.Step {
-    /// The votes that are left, on each side that counts in its own way.
+    /// The remaining votes, for each side if the sides count differently.
     var quorumText: String {
         quorum.map { part in
             let count = "\(part.votes), \(part.needed) needed\(part.isQuorate ? "" : ": NO QUORUM")"
@@ -60,7 +60,7 @@ extension UpgradeSchedule.Step {
 }
 
 extension UpgradeSchedule {
-    /// Who of the others may fail, too, while a node moves.
+    /// Which other nodes may fail while the step's node is offline.
     func spareText(_ step: Step) -> String {
         guard step.quorum.allSatisfy(\.isQuorate) else { return "nobody" }
         let others = nodes.count - 1

@@ -1,47 +1,44 @@
 import UpgradeModel
 
-/// Something that was promised and did not hold in a run.
+/// An invariant that was violated in a run.
 struct Breach: Sendable, Hashable {
-    /// What the files and the plan promise.
+    /// The guarantees that follow from the files and the plan.
     enum Promise: Sendable, Hashable {
-        /// The cluster becomes one again when nothing is in its way.
+        /// The cluster merges into one membership again after a fault has ended.
         case becomesWhole
-        /// Nobody is lost to whom nothing happened.
+        /// No healthy node is lost.
         case keepsMembers
-        /// Those who are left may work.
+        /// The remaining nodes keep quorum.
         case keepsQuorum
-        /// Of several parts only one may work.
+        /// At most one partition has quorum.
         case worksOnce
-        /// Messages come whole, in one order, and none is lost. The words are those of the checker.
+        /// Messages arrive intact, in one order and without loss. The text is the checker's name for the invariant.
         case delivers(String)
     }
 
     var promise: Promise
-    /// Where in the run.
+    /// The episode in which it was violated.
     var place: Episode
-    /// Nodes that it hit.
+    /// The affected nodes.
     var nodes: [Int]
-    /// What was seen.
+    /// The observation, in words.
     var detail: String
-    /// The seed of its faults; nil for a run without any.
+    /// The seed of the run's faults; nil for a run without faults.
     var seed: UInt64?
 }
 
-/// A part of a run: a move, or a fault around it.
+/// A part of a run: the upgrade or rollback of one node, or a fault around it.
 struct Episode: Sendable, Hashable {
-    /// Which way nodes move.
     enum Passage: String, Sendable, Hashable, Encodable {
-        /// From the old side to the new one.
         case upgrade
-        /// Back.
         case back
     }
 
     var passage: Passage
-    /// Place in the plan's steps; nil before the first one.
+    /// The index in the plan's steps; nil before the first one.
     var step: Int?
-    /// nil for the move itself.
+    /// Nil for the step without faults.
     var fault: NightFault?
-    /// Whether the node that moves is away meanwhile.
+    /// Whether the step's node is offline during the fault.
     var isAway = false
 }

@@ -7,13 +7,13 @@ import Simulation
 import TotemNode
 import WireFormat
 
-/// What a bridge.yaml and the two files that it names say that a cluster in the simulator has to be told.
+/// The simulator's settings from a bridge.yaml and the two files that it names.
 struct BridgeFiles: Sendable {
-    /// What the bridge is told, with the addresses that nodes have in the simulator.
+    /// The bridge's configuration, with the simulator's node addresses.
     var engine: BridgeEngineConfiguration
     /// The votes of each node in corosync.conf.
     var totemVotes: [UInt32]
-    /// The port on which nodes speak: one that the operator has given no group.
+    /// The port of the test messages, which the operator has not mapped to a group.
     var port: UInt8
 
     init(_ settings: BridgeSettings) {
@@ -46,7 +46,7 @@ struct BridgeFiles: Sendable {
     var patience: Patience {
         let legacy = engine.legacy.timers
         let ring = engine.totem.timers.token + engine.totem.timers.consensus
-        // A silent member is noticed, taken out in a transition, and its proxy leaves.
+        // A silent member is detected, a transition removes it, and its proxy leaves.
         let loss = legacy.deadNode + legacy.hello + legacy.transition * 2 + ring * 2
         return Patience(loss: loss, recovery: loss * 6 + .seconds(60), move: .seconds(5), pace: .seconds(1))
     }

@@ -1,9 +1,9 @@
 import EngineKit
 import Simulation
 
-/// What the nodes of a bridged cluster said to all and heard.
+/// Records the broadcasts that the nodes of a bridged cluster sent and received.
 struct MessageRecord {
-    /// A message that everybody has to get who was there when it was sent.
+    /// A message that must reach every node that was running when it was sent.
     private struct Awaited {
         var label: MessageLabel
         var receivers: [ProcessID]
@@ -32,25 +32,25 @@ struct MessageRecord {
 
     private func process(_ node: Int) -> ProcessID { ProcessID(host: node, incarnation: incarnations[node]) }
 
-    /// A node starts anew.
+    /// A node starts or restarts.
     mutating func begin(_ node: Int) {
         incarnations[node] += 1
         numbers[node] = 0
         isLiving[node] = true
     }
 
-    /// A node ended.
+    /// A node has stopped.
     mutating func end(_ node: Int) { isLiving[node] = false }
 
-    /// What `node` says next.
+    /// The label of the next message from `node`.
     func next(from node: Int) -> MessageLabel { MessageLabel(host: node, incarnation: incarnations[node], number: numbers[node] + 1) }
 
-    /// The node is about to say it: one that is alone hears itself at once.
+    /// Call before sending, because a node that is alone delivers its message at once.
     mutating func send(_ label: MessageLabel, at time: Instant) {
         history.add(.sent(label, port: Self.port, target: 0, members: []), of: label.process, at: time)
     }
 
-    /// The node could say it; `isWhole` tells whether everybody was there.
+    /// Records that the engine accepted the message. `isWhole` is whether all running nodes formed one membership.
     mutating func accept(_ label: MessageLabel, isWhole: Bool) {
         let sender = Int(label.host)
         numbers[sender] += 1
@@ -58,14 +58,15 @@ struct MessageRecord {
         awaited.append(Awaited(label: label, receivers: isLiving.indices.filter { $0 != sender && isLiving[$0] }.map(process)))
     }
 
-    /// A node heard something; nil where no node has said it so.
+    /// Records a delivery. `label` is nil for a damaged message.
     mutating func deliver(_ label: MessageLabel?, to node: Int, at time: Instant) {
         guard let label else { return history.add(.deliveredDamaged(from: 0), of: process(node), at: time) }
         history.add(.delivered(label, port: Self.port, isUnicast: false), of: process(node), at: time)
         heard.insert(Delivery(label: label, receiver: process(node)))
     }
 
-    /// What came twice, out of order or damaged, and with `expectsAll` also what did not come though everybody was there.
+    /// Duplicated, reordered and damaged messages. With `expectsAll`, also those that were lost although the membership
+    /// was complete.
     func violations(expectsAll: Bool) -> [Violation] {
         let violations = LegacyInvariants.deliveryViolations(of: history)
         guard expectsAll else { return violations }

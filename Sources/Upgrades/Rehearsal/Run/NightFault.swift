@@ -2,27 +2,27 @@ import EngineKit
 import Simulation
 import UpgradeModel
 
-/// What goes wrong in an operator's night.
+/// A fault that the rehearsal injects.
 public enum NightFault: String, Sendable, Hashable, CaseIterable, Encodable {
-    /// The network loses everything for a moment, as when a switch starts a port anew, and some packets afterwards.
+    /// The network briefly drops all packets, as when a switch port restarts, and some packets afterwards.
     case loss
-    /// Another node than the one that moves stands still for longer than the others wait.
+    /// A node other than the step's node hangs for longer than its peers' timeout.
     case freeze
-    /// The node that has moved crashes, and comes back.
+    /// The step's node crashes and restarts.
     case crash
-    /// What joins the sides is killed, and started again at once.
+    /// The bridge or relay is killed and restarted at once.
     case gatewayRestart
-    /// The same, and nobody starts it for a while. Beside a relay its guard ends corosync.
+    /// The bridge or relay is killed and stays down for a while. A relay's guard then kills corosync.
     case gatewayDeath
-    /// The network falls into two parts.
+    /// The network splits into two partitions.
     case partition
 
-    /// For how long nothing passes at all, and then not everything.
+    /// The duration of the total loss, and of the partial loss after it.
     static let outage = (length: Interval.seconds(1), aftermath: Interval.seconds(3))
-    /// The part of packets that is lost in the aftermath.
+    /// The fraction of packets that is lost in the aftermath.
     static let aftermathLoss = 0.02
 
-    /// In a few words, with the name of what joins the sides.
+    /// A short description, which names the bridge or the relay.
     func title(_ kind: UpgradeSchedule.Kind) -> String {
         switch self {
         case .loss: "packet loss"

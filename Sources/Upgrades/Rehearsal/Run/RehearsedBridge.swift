@@ -7,18 +7,18 @@ import Simulation
 import TotemNode
 import WireFormat
 
-/// The nodes of a bridge.yaml in the simulator: native members of both sides, and the bridge between them. Addresses are stand-ins, by which
-/// nobody is told apart or put in order.
+/// Simulates the nodes of a bridge.yaml: the native members of both sides, and the bridge between them. The addresses
+/// are placeholders, which neither identify nor order the nodes.
 final class RehearsedBridge: RehearsedCluster {
-    /// The process of a native processor that sends and hears messages.
+    /// The process id of a native processor's CPG client.
     private static let pid: UInt32 = 100
-    /// Bytes of the header of cman on Totem (docs/protocol/cman-on-totem.md#header).
+    /// The size of the cman-on-Totem header (docs/protocol/cman-on-totem.md#header).
     private static let headerSize = 16
-    /// Most bytes of a message: both protocols carry it in one packet, and kernel cman safely.
+    /// The largest message that both protocols carry in one packet, and that is safe for kernel cman.
     private static let longest = CmanNode.unsafePayloads.lowerBound - 1
-    /// A node that was fenced stays away for longer than it takes the others to notice.
+    /// A fenced node stays down for longer than its peers need to notice.
     private static let reboot = Interval.seconds(45)
-    /// When systemd starts a bridge again that was killed.
+    /// The delay after which systemd restarts a killed bridge.
     private static let restart = Interval.milliseconds(100)
 
     let network: VirtualNetwork
@@ -35,10 +35,10 @@ final class RehearsedBridge: RehearsedCluster {
     private let port: UInt8
 
     private var isNew: [Bool]
-    /// Nodes that start as soon as the bridge has given up their address.
+    /// Nodes that start as soon as the bridge has released their address.
     private var waiting: Set<Int> = []
     private var leaving: Set<Int> = []
-    /// When nodes start that were fenced.
+    /// When each fenced node restarts.
     private var rebooting: [Int: Instant] = [:]
     private var answers: [(node: UInt32, side: SideID, time: Instant)] = []
     private var wasQuorate: [Bool]
@@ -46,7 +46,7 @@ final class RehearsedBridge: RehearsedCluster {
     private var messages: MessageRecord
     private var random: RandomSource
 
-    /// The nodes of `files`, none of which runs; `moved` are on the new side already.
+    /// All nodes start out stopped. Those in `moved` are already on the new side.
     init(_ files: BridgeFiles, moved: Set<Int>, seed: UInt64) {
         var random = RandomSource(seed: seed)
         let network = VirtualNetwork(seed: random.next())
@@ -108,7 +108,7 @@ final class RehearsedBridge: RehearsedCluster {
         startGateway()
         guard legacy[node] == nil, totem[node] == nil, rebooting[node] == nil else { return }
         let side: SideID = isNew[node] ? .totem : .legacy
-        // The operator looks whether the bridge still has it.
+        // The operator waits until the bridge has released the address.
         guard bridge.held[side]?.contains(ids[node]) != true else {
             waiting.insert(node)
             return
@@ -206,7 +206,7 @@ final class RehearsedBridge: RehearsedCluster {
         network.isolate(nodes.reduce(into: []) { $0.formUnion(hosts(of: $1)) })
     }
 
-    /// Two legacy clusters never become one: fencing ends the smaller one, and its nodes start anew.
+    /// Two legacy clusters never merge: the smaller one is fenced, and its nodes restart.
     func mend() {
         run(for: patience.loss)
         let natives = ids.indices.filter { legacy[$0] != nil }

@@ -2,72 +2,70 @@ import EngineKit
 import Simulation
 import UpgradeModel
 
-/// What a node noticed that matters to its services.
+/// A change that a node noticed and that affects its services.
 struct Change: Sendable, Hashable {
     enum Kind: Sendable, Hashable {
-        /// Another node is gone, by its place.
+        /// The node with this index has left.
         case lost(Int)
-        /// The node may not work any more.
         case lostQuorum
     }
 
-    /// Place of the node that noticed it.
+    /// The index of the node that noticed the change.
     var node: Int
-    /// What.
     var kind: Kind
-    /// When.
     var time: Instant
 }
 
-/// How long a cluster takes, at the longest, for what it has to do.
+/// The upper bounds on a simulated cluster's reaction times.
 struct Patience: Sendable {
-    /// To notice that a node is gone, and to go on without it.
+    /// The time to detect a lost node and continue without it.
     var loss: Interval
-    /// To become whole again when nothing is in its way.
+    /// The time to merge into one membership after a fault has ended.
     var recovery: Interval
-    /// How long a node is away when it moves.
+    /// How long a node is offline for its upgrade.
     var move: Interval
-    /// How often nodes speak, and how often somebody looks.
+    /// The interval at which nodes send messages and conditions are checked.
     var pace = Interval.milliseconds(100)
 }
 
-/// A cluster in the simulator whose nodes can be moved, hurt and looked at. Nodes are numbered as in the plan.
+/// A simulated cluster whose nodes can be upgraded, disrupted and inspected. Nodes are numbered as in the plan.
 protocol RehearsedCluster: AnyObject {
     var network: VirtualNetwork { get }
     var patience: Patience { get }
-    /// What nodes noticed, oldest first.
+    /// The changes that nodes noticed, oldest first.
     var changes: [Change] { get }
 
-    /// Lets time pass.
+    /// Advances the simulated time.
     func run(for interval: Interval)
-    /// Starts what runs on a node, and between the sides, unless it runs.
+    /// Starts a node, and its relay or the bridge, unless they are running.
     func start(_ node: Int)
-    /// Whether a node takes part, or is about to.
+    /// Whether a node is running, or is about to start.
     func isRunning(_ node: Int) -> Bool
-    /// A node leaves in order; it takes a moment until it no longer runs.
+    /// Starts a clean leave. The node keeps running for a moment.
     func leave(_ node: Int)
-    /// A node that does not run gets the other software.
+    /// Switches a stopped node between the old and the new software.
     func change(_ node: Int)
     /// Whether a node has the new software.
     func isMoved(_ node: Int) -> Bool
-    /// A node ends without a word.
+    /// Stops a node without a leave.
     func crash(_ node: Int)
-    /// What joins the sides dies, beside `node` or for all, and is started again at once.
+    /// Kills the bridge, or the relay of `node`, and restarts it at once.
     func restartGateway(beside node: Int)
-    /// The same, and nobody starts it. `start` does.
+    /// Kills the bridge, or the relay of `node`. It stays down until `start`.
     func loseGateway(beside node: Int)
-    /// A node stands still, or goes on.
+    /// Freezes or resumes a node.
     func setFrozen(_ isFrozen: Bool, _ node: Int)
-    /// Nothing passes between `nodes` and the others.
+    /// Drops all traffic between `nodes` and the other nodes.
     func isolate(_ nodes: Set<Int>)
-    /// The network is whole again: does for nodes that cannot find back by themselves what fencing does.
+    /// Call after the network has healed. Emulates fencing for the nodes that cannot rejoin on their own.
     func mend()
-    /// Whether a node says that it may work.
+    /// Whether a node reports quorum.
     func isQuorate(_ node: Int) -> Bool
-    /// Whether every running node has every other one as a member, and their services know each other.
+    /// Whether all running nodes have each other as members, and their services are synchronised.
     var isWhole: Bool { get }
     /// A node sends a message to all.
     func send(from node: Int, length: Int)
-    /// What is wrong with the messages so far. Nothing must be under way. `expectsAll` says that nothing went wrong that may cost some.
+    /// The delivery violations so far. No message may be in flight. `expectsAll` means that there was no fault that
+    /// could lose messages.
     func messageViolations(expectsAll: Bool) -> [Violation]
 }

@@ -7,7 +7,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// The nodes of two corosync.conf in the simulator: one ring, joined by relays.
+/// Simulates the nodes of two corosync.conf files as one ring, joined by relays.
 final class RehearsedRing: EngineEnvironment, RehearsedCluster {
     typealias Engine = RelayedNode
 
@@ -30,7 +30,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
     private var sent: [Int]
     private var random: RandomSource
 
-    /// The nodes of `files`, none of which runs; `upgraded` are upgraded already.
+    /// All nodes start out stopped. Those in `upgraded` already have the new software.
     init(_ files: RingFiles, upgraded: Set<Int>, seed: UInt64) {
         var random = RandomSource(seed: seed)
         network = VirtualNetwork(seed: random.next())
@@ -140,7 +140,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
 
     func isolate(_ nodes: Set<Int>) { network.isolate(nodes) }
 
-    /// Rings find each other by themselves.
+    /// Totem rings merge automatically.
     func mend() {}
 
     func send(from node: Int, length: Int) {
@@ -149,7 +149,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         let payload = label.payload(length: length)
         let isSent = host.command { engine, now, effects in
             guard engine.send(payload, group: Self.group, at: now, into: &effects) else { return false }
-            // Before what came of it is told: a processor that is alone delivers at once.
+            // Record the send before its effects are observed, because a processor that is alone delivers at once.
             history.add(.sent(label), of: process(host), at: now)
             return true
         }
@@ -170,7 +170,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         }
     }
 
-    /// Extended virtual synchrony says of every message who gets it, whatever happened.
+    /// Extended virtual synchrony defines the receivers of every message, even with faults.
     func messageViolations(expectsAll: Bool) -> [Violation] { ExtendedVirtualSynchrony.violations(of: history, expectsSelfDelivery: true) }
 
     // MARK: Engines
@@ -193,7 +193,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
     ) {
         switch event {
         case .processor(.membership(var configuration), _):
-            // Only old nodes name it by an address.
+            // Only old nodes identify the representative by an address.
             configuration.ring.representativeAddress = nil
             history.add(.configuration(configuration), of: process(host), at: network.now)
             for id in configuration.left {

@@ -4,9 +4,9 @@ import EngineKit
 import Simulation
 import TotemNode
 
-/// What the two corosync.conf of an upgrade say that a ring in the simulator has to be told.
+/// The simulator's settings from the two corosync.conf files of an upgrade.
 struct RingFiles: Sendable {
-    /// One of the two.
+    /// The settings from one of the two files.
     struct Side: Sendable {
         var timers: TotemTimers
         var configVersion: UInt64
@@ -23,7 +23,7 @@ struct RingFiles: Sendable {
             options = conf.quorumOptions
         }
 
-        /// What votequorum of a node with `votes` is told; nil where nobody counts.
+        /// The votequorum configuration of a node with `votes`; nil without votequorum.
         func quorum(of votes: UInt32, stored: UInt32) -> VoteQuorumConfiguration? {
             guard countsVotes else { return nil }
             var quorum = VoteQuorumConfiguration(votes: votes, expectedVotes: expectedVotes, options: options)
@@ -55,13 +55,13 @@ struct RingFiles: Sendable {
     var patience: Patience {
         let timers = [old.timers, new.timers]
         let loss = (timers.map(\.token).max() ?? .zero) + (timers.map(\.consensus).max() ?? .zero)
-        // Expected votes follow the members down after a while, which belongs to the step.
+        // With last_man_standing, the expected votes drop only after the window, which counts as part of the step.
         let window = old.options.lastManStanding ? old.options.lastManStandingWindow : .zero
         return Patience(
             loss: loss * 2 + .seconds(1),
             recovery: loss * 8 + .seconds(10),
             move: window + .seconds(2),
-            // Each message keeps the token going round for a while, and large clusters wait for long.
+            // Each message keeps the token rotating for a while, and large clusters have long timeouts.
             pace: max(.milliseconds(100), loss / 30)
         )
     }

@@ -2,21 +2,20 @@ import EngineKit
 import Simulation
 import UpgradeModel
 
-/// One run of the whole upgrade, or of the way back, in virtual time: nodes move as planned and say something to all now and then, faults
-/// come between, and what was promised is looked at.
+/// One simulated run of the whole upgrade or rollback. The nodes are upgraded as planned and send occasional
+/// broadcasts, faults are injected in between, and the invariants are checked.
 struct UpgradeRun {
     let plan: UpgradeSchedule
     let cluster: any RehearsedCluster
     let passage: Episode.Passage
     let seed: UInt64
-    /// Whether anything goes wrong.
+    /// Whether faults are injected.
     let hasFaults: Bool
 
-    /// What a run leaves behind.
+    /// The result of a run.
     struct Record: Sendable {
-        /// What did not hold.
         var breaches: [Breach] = []
-        /// What was gone through.
+        /// The episodes that were run.
         var episodes: [Episode] = []
     }
 
@@ -24,9 +23,9 @@ struct UpgradeRun {
 
     private var random: RandomSource
     private var place: Episode
-    /// Nodes that something happened to.
+    /// The nodes affected by the current episode.
     private var disturbed: Set<Int> = []
-    /// How many changes of the cluster have been looked at.
+    /// The number of the cluster's changes that have been checked.
     private var seen = 0
 
     init(_ plan: UpgradeSchedule, _ cluster: any RehearsedCluster, _ passage: Episode.Passage, seed: UInt64, hasFaults: Bool) {
@@ -39,7 +38,7 @@ struct UpgradeRun {
         place = Episode(passage: passage)
     }
 
-    /// Which nodes have moved when a run begins.
+    /// The nodes that are already upgraded when a run begins.
     static func moved(_ plan: UpgradeSchedule, before passage: Episode.Passage) -> Set<Int> {
         passage == .upgrade ? [] : Set(plan.steps.dropLast().map(\.node))
     }
@@ -59,7 +58,7 @@ struct UpgradeRun {
         }
     }
 
-    /// Moves one node; false when the run cannot go on.
+    /// Upgrades or rolls back one node. Returns false if the run cannot continue.
     private mutating func take(_ step: Int) -> Bool {
         let node = plan.steps[step].node
         begin(Episode(passage: passage, step: step))
@@ -83,7 +82,7 @@ struct UpgradeRun {
         disturbed = [node]
         guard becomesWhole() else { return false }
         if hasFaults {
-            // Only a node that has moved has a relay.
+            // Only an upgraded node has a relay.
             let isBesideGateway = plan.kind == .bridge || cluster.isMoved(node)
             for fault in NightFault.allCases.shuffled(using: &random) {
                 guard isBesideGateway || fault != .gatewayDeath && fault != .gatewayRestart else { continue }
@@ -102,7 +101,7 @@ struct UpgradeRun {
 
     // MARK: Faults
 
-    /// One fault and what comes of it; false when the run cannot go on.
+    /// Injects one fault and checks the result. Returns false if the run cannot continue.
     private mutating func suffer(_ fault: NightFault, _ step: Int, isAway: Bool) -> Bool {
         begin(Episode(passage: passage, step: step, fault: fault, isAway: isAway))
         let node = plan.steps[step].node
@@ -142,7 +141,7 @@ struct UpgradeRun {
         return becomesWhole()
     }
 
-    /// Takes a node away, and looks whether the others go on, if that was promised.
+    /// Takes a node down, and checks that the others keep quorum if the plan guarantees it.
     private mutating func lose(_ node: Int, _ body: (any RehearsedCluster) -> Void) {
         disturbed.insert(node)
         body(cluster)
@@ -163,11 +162,12 @@ struct UpgradeRun {
         cluster.isolate(part)
         pass(cluster.patience.loss)
         let parts = [running.filter(part.contains), running.filter { !part.contains($0) }]
-        // The bridge stays with the others.
+        // The bridge stays with the second partition.
         checkParts(parts, connected: plan.kind == .relay ? parts : [parts[1]])
     }
 
-    /// Of parts that do not hear each other only one may work. It must if it has the votes, and its nodes hear each other (`connected`).
+    /// At most one partition may have quorum. A partition must have it if it has the votes and is internally
+    /// `connected`.
     private mutating func checkParts(_ parts: [[Int]], connected: [[Int]]) {
         let quorate = parts.filter { $0.contains(where: cluster.isQuorate) }
         if quorate.count > 1 {
@@ -179,7 +179,8 @@ struct UpgradeRun {
 
     // MARK: Promises
 
-    /// Waits until the running nodes are one cluster that may work, and looks whom they lost on the way; false when they do not become one.
+    /// Waits until the running nodes form one quorate cluster, and checks which nodes they lost meanwhile. Returns
+    /// false if they do not merge.
     private mutating func becomesWhole() -> Bool {
         let isPromised = !plan.hasQuorumDevice && plan.isQuorate(without: Set(nodes).subtracting(running))
         let nodes = running
@@ -192,7 +193,7 @@ struct UpgradeRun {
             return true
         }
         guard cluster.isWhole else { return fail(.becomesWhole, nodes, "the nodes did not merge into one membership again") }
-        // The run goes on: when the node that moves is back, they may have quorum again.
+        // Continue the run: quorum may return when the step's node is back.
         checkQuorum(of: nodes)
         return true
     }
@@ -203,7 +204,7 @@ struct UpgradeRun {
         breach(.keepsQuorum, without, "remaining nodes: \(names(nodes)); without quorum: \(names(without))")
     }
 
-    /// Nobody loses a node that nothing happened to, nor quorum while the votes are there, be it for a moment.
+    /// Checks that no healthy node was lost, and that quorum was not lost, even briefly, while the votes were present.
     private mutating func checkMembers() {
         let changes = cluster.changes[seen...]
         seen = cluster.changes.count
@@ -220,9 +221,9 @@ struct UpgradeRun {
         }
     }
 
-    /// Whether all that was said has arrived as it should.
+    /// Whether all messages were delivered correctly.
     private mutating func delivers() -> Bool {
-        // What a lost token held up is on its way for as long as the loss of a node takes to notice.
+        // A lost token can delay messages for as long as it takes to detect a lost node.
         cluster.run(for: cluster.patience.loss)
         let violations = cluster.messageViolations(expectsAll: !hasFaults)
         guard let first = violations.first else { return true }
@@ -243,10 +244,10 @@ struct UpgradeRun {
 
     // MARK: Time
 
-    /// Lets time pass while nodes speak.
+    /// Advances the time while the nodes send messages.
     private mutating func pass(_ interval: Interval) { _ = pass(atMost: interval) { _ in false } }
 
-    /// Lets time pass while nodes speak, until `condition` holds; says whether it did.
+    /// Advances the time while the nodes send messages, until `condition` holds. Returns whether it did.
     private mutating func pass(atMost limit: Interval, until condition: (any RehearsedCluster) -> Bool) -> Bool {
         let end = cluster.network.now + limit
         while !condition(cluster) {

@@ -1,6 +1,6 @@
-/// What is wrong with a cluster, and what may be done next. Without problems, the next step is safe now.
+/// A cluster's problems and its next step. If there are no problems, the next step is safe now.
 public struct Assessment: Sendable, Equatable {
-    /// The next step, for programs.
+    /// The next step in machine-readable form.
     public struct Step: Codable, Sendable, Equatable {
         public enum Action: String, Codable, Sendable {
             /// Upgrade `node`.
@@ -21,12 +21,13 @@ public struct Assessment: Sendable, Equatable {
     /// The most urgent first.
     public private(set) var problems: [Problem]
     public private(set) var next = Step(action: .fix)
-    /// The next step, for people.
+    /// The next step in words.
     public private(set) var nextStep = ""
-    /// Whether a loss of quorum stops nothing.
+    /// Whether resources keep running without quorum.
     private var ignoresQuorum = false
 
-    /// Judges what the daemons say, and the relay if the node has one. `known` are problems that were found before asking them.
+    /// Assesses the state of the daemons, and of the relay if the node has one. `known` are problems that were found
+    /// before querying them.
     public init(_ observation: ClusterObservation, relay: RelayState? = nil, known: [Problem] = []) {
         problems = known
         ignoresQuorum = observation.ignoresQuorum
@@ -47,7 +48,7 @@ public struct Assessment: Sendable, Equatable {
         if let first = problems.first { (next, nextStep) = (Step(action: .fix), "fix this first: \(first.text)") }
     }
 
-    /// What is wrong with the daemons, whichever node is to leave next.
+    /// The daemons' problems, regardless of which node leaves next.
     package static func faults(_ observation: ClusterObservation) -> [Problem] {
         switch observation.corosync {
         case .absent: return [stopped]
@@ -58,13 +59,14 @@ public struct Assessment: Sendable, Equatable {
         }
     }
 
-    /// What a relay can say without asking the daemons. `missing` are the nodes that it has not seen in the ring.
+    /// A relay's own assessment, without querying the daemons. `missing` are the nodes that it has not seen in the
+    /// ring.
     package init(relay: RelayState, missing: [String]) {
         problems = (relay.hasDaemon ? [] : [Self.stopped]) + Self.problems(of: relay) + (missing.isEmpty ? [] : [.missing(missing)])
         nextStep = problems.first.map { "fix this first: \($0.text)" } ?? "run `ringbridge status`, which asks corosync and Pacemaker"
     }
 
-    /// Nothing but `remedy` may be done.
+    /// An assessment whose only permitted step is `remedy`.
     package init(_ problems: [Problem], remedy: String) { (self.problems, nextStep) = (problems, remedy) }
 
     private static let stopped = Problem(.corosyncStopped, "corosync does not run on this node: start it")
@@ -121,7 +123,7 @@ public struct Assessment: Sendable, Equatable {
             ? "; the others lose quorum, which Pacemaker ignores (no-quorum-policy=ignore)" : nil
     }
 
-    /// The node that leaves next. If there is none, that is a problem.
+    /// The node that leaves next. If there is none, a problem is added.
     private mutating func choose(
         from candidates: [UInt32],
         _ corosync: CorosyncState,

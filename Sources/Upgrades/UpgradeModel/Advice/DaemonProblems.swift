@@ -1,5 +1,6 @@
 extension CorosyncState {
-    /// What is wrong with the ring. `name` gives a node's name, and `expected` are the nodes that belong to it if corosync has no nodelist.
+    /// The ring's problems. `name` returns a node's name, and `expected` are the ring's nodes in case corosync has no
+    /// nodelist.
     func problems(expecting expected: [UInt32], name: (UInt32) -> String) -> [Problem] {
         var problems: [Problem] = []
         // An idle ring holds the token for a fifth of the timeout.
@@ -47,7 +48,8 @@ extension CorosyncState {
 }
 
 extension PacemakerState {
-    /// What is wrong with the resources. `running` are the members of the ring that run Pacemaker: corosync has told of the others.
+    /// The resources' problems. `running` are the ring members that run Pacemaker; the other nodes are already reported
+    /// from corosync's state.
     func problems(running: Set<UInt32>) -> [Problem] {
         guard let dc else { return [Problem(.pacemakerBusy, "Pacemaker has no DC: wait for the election")] }
         var problems: [Problem] = []
@@ -83,7 +85,7 @@ extension PacemakerState {
         return problems + (replicaProblems ?? []).map { Problem(.replica, $0) }
     }
 
-    /// Why the resources would suffer if the member `id` left, of which the others are `remaining`.
+    /// Why resources would suffer if member `id` left. `remaining` are the other members.
     func problem(without id: UInt32, remaining: Set<UInt32>) -> Problem? {
         let name = nodes.first { $0.id == id }?.name ?? "node \(id)"
         let others = nodes.filter { $0.id.map(remaining.contains) == true }
@@ -106,7 +108,7 @@ extension PacemakerState {
 }
 
 extension ClusterObservation {
-    /// Whether a loss of quorum stops nothing. The DLM needs quorum whatever Pacemaker is told.
+    /// Whether resources keep running without quorum. The DLM needs quorum regardless of Pacemaker's policy.
     var ignoresQuorum: Bool { pacemaker.value?.ignoresQuorum == true && dlm == .absent }
 
     /// Why the other nodes cannot spare the node `id`; nil if they can, or if it has left.
@@ -120,7 +122,7 @@ extension ClusterObservation {
         return pacemaker.value?.problem(without: id, remaining: members.subtracting([id]))
     }
 
-    /// What is wrong above a corosync that has answered.
+    /// The problems of Pacemaker, SBD and the DLM, given a running corosync.
     func problems(above corosync: CorosyncState) -> [Problem] {
         var problems = pacemaker.value?.problems(running: Set(corosync.pacemakerNodes ?? corosync.members.map(\.id))) ?? []
         if let reason = pacemaker.reason { problems.append(.unknown("the state of Pacemaker", reason)) }

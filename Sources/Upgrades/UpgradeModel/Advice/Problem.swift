@@ -1,6 +1,6 @@
 /// Something that makes the next step of an upgrade unsafe.
 public struct Problem: Sendable, Equatable {
-    /// What it is about, for programs. A later version may have more kinds.
+    /// The machine-readable topic. A later version may add kinds.
     public enum Kind: String, Codable, Sendable {
         case `guard`, relay, unknown, maintenance, sbd, dlm, replica
         case corosyncStopped = "corosync-stopped"
@@ -16,7 +16,7 @@ public struct Problem: Sendable, Equatable {
     }
 
     public var kind: Kind
-    /// What is wrong, and the remedy.
+    /// The problem and its remedy.
     public var text: String
 
     package init(_ kind: Kind, _ text: String) { (self.kind, self.text) = (kind, text) }

@@ -1,18 +1,18 @@
-/// What a relay knows of the upgrade, and the daemons do not.
+/// The state of the upgrade that a relay knows and the daemons do not.
 public struct RelayState: Sendable {
     /// Which corosync a node runs.
     public enum Standing: String, Codable, Sendable {
         case old, upgraded
         /// The node is down, or has not been heard yet.
         case silent
-        /// No relay runs here that could tell.
+        /// This node has no relay that could know.
         case unknown
     }
 
     public enum Progress: String, Codable, Sendable, CaseIterable {
         /// Packets pass through the relays.
         case mixed
-        /// Every node is upgraded, and the direct paths of this one are proven.
+        /// Every node is upgraded, and this node's direct paths are verified.
         case complete
         /// The relays are bypassed.
         case aside
@@ -38,7 +38,7 @@ public struct RelayState: Sendable {
     /// Whether corosync's port is open.
     package var hasDaemon = true
     package var hasGuard = true
-    /// What the relay has noticed itself, each with its remedy.
+    /// The problems that the relay has detected itself, each with its remedy.
     package var problems: [String] = []
 
     package init(nodes: [Node], progress: Progress) { (self.nodes, self.progress) = (nodes, progress) }

@@ -1,11 +1,11 @@
 import EngineKit
 
-/// What a daemon has answered, if anything.
+/// The result of querying a daemon.
 public enum Observed<Value: Codable & Sendable & Equatable>: Sendable, Equatable {
     case running(Value)
     /// It does not run on this node.
     case absent
-    /// It could not be asked, for this reason. That is never healthy.
+    /// The query failed for this reason. That never counts as healthy.
     case unknown(String)
 
     /// The case without its value, as JSON and metrics name it.
@@ -41,7 +41,7 @@ extension Observed: Codable {
     public func encode(to encoder: any Encoder) throws { try Fields(state: state, value: value, reason: reason).encode(to: encoder) }
 }
 
-/// What the daemons of one node say of the cluster at one moment.
+/// A snapshot of the cluster as one node's daemons report it.
 public struct ClusterObservation: Codable, Sendable, Equatable {
     public var corosync: Observed<CorosyncState>
     public var pacemaker: Observed<PacemakerState>
@@ -49,7 +49,7 @@ public struct ClusterObservation: Codable, Sendable, Equatable {
     public var sbd: Observed<Int32>
     public var dlm: Observed<[Lockspace]>
 
-    /// After this an observation no longer counts.
+    /// The age at which an observation expires.
     package static let lifetime = Interval.seconds(15)
 
     public init(

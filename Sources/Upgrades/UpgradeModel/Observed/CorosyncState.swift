@@ -1,4 +1,4 @@
-/// What corosync says of its ring.
+/// The state of the ring as corosync reports it.
 public struct CorosyncState: Codable, Sendable, Equatable {
     /// A node of the nodelist, or a member that the nodelist lacks.
     public struct Node: Codable, Sendable, Equatable {
@@ -12,7 +12,7 @@ public struct CorosyncState: Codable, Sendable, Equatable {
         }
     }
 
-    /// What corosync-qdevice does on a member.
+    /// The state of corosync-qdevice on a member.
     public enum Device: String, Codable, Sendable {
         case voting
         case notVoting = "not-voting"
@@ -34,9 +34,9 @@ public struct CorosyncState: Codable, Sendable, Equatable {
     public var node: UInt32?
     /// By id.
     public var nodes: [Node] = []
-    /// Without one, only the expected votes tell that a node is missing.
+    /// Without a nodelist, only the expected votes show that a node is missing.
     public var hasNodelist = true
-    /// Nodes without `nodeid` that cannot be told from each other, if at least one of them is not a member.
+    /// Nodes without `nodeid` that cannot be distinguished, if at least one of them is not a member.
     public var unidentified: [String] = []
     /// By id.
     public var members: [Member] = []

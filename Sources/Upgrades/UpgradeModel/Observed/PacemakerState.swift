@@ -1,4 +1,4 @@
-/// What Pacemaker says of the cluster.
+/// The state of the cluster as Pacemaker reports it.
 public struct PacemakerState: Codable, Sendable, Equatable {
     public enum NodeState: String, Codable, Sendable, CaseIterable {
         case online, standby, maintenance, pending, offline, unclean, shutdown
@@ -45,7 +45,7 @@ public struct PacemakerState: Codable, Sendable, Equatable {
     public var isInMaintenance = false
     /// Whether resources keep running without quorum (`no-quorum-policy=ignore`).
     public var ignoresQuorum = false
-    /// Whether the nodes have different feature sets; nil before Pacemaker 2.1.5, which does not say.
+    /// Whether the nodes have different feature sets; nil before Pacemaker 2.1.5, which does not report it.
     public var isMixed: Bool?
     /// `have-watchdog`: whether the DC runs SBD. It is asked only on a node where sbd does not run.
     public var hasWatchdog: Bool?

@@ -1,5 +1,6 @@
-/// The nodes that see each other, and what votequorum makes of them as nodes leave. Quorum depends on history: it does not fall with them, and a
-/// tie-breaker looks at the last membership that had a majority (votequorum.c:1107@cs3, recalculate_quorum).
+/// A set of nodes that see each other, and its quorum in votequorum as nodes leave. The quorum depends on history: it
+/// does not drop when they leave, and a tie-breaker uses the last membership that had a majority
+/// (votequorum.c:1107@cs3, recalculate_quorum).
 package struct Partition: Sendable {
     package let rules: QuorumRules
     package private(set) var members: Set<UInt32>
@@ -64,7 +65,7 @@ package struct Partition: Sendable {
         return next
     }
 
-    /// The same once `last_man_standing_window` has passed since the partition was `previous`.
+    /// The partition once `last_man_standing_window` has passed since it was `previous`.
     package func settled(since previous: Partition) -> Partition {
         let count = UInt64(members.count)
         let hasLowest = rules.tieBreaker != nil && previous.lastMajority.min().map(members.contains) == true

@@ -18,7 +18,7 @@ public struct QuorumMargin: Sendable, Hashable, Codable {
         self.init(total: total, expected: expected, needed: twoNode ? 1 : max(total, expected) / 2 + 1)
     }
 
-    /// The same after `votes` have left, where no tie-breaker applies.
+    /// The margin after `votes` have left, if no tie-breaker applies.
     package func without(_ votes: UInt32) -> QuorumMargin {
         QuorumMargin(total: total - min(total, UInt64(votes)), expected: expected, needed: needed)
     }

@@ -2,7 +2,7 @@ import Reporting
 
 /// An upgrade as it is planned: which node leaves when, and what that means for quorum.
 public struct UpgradeSchedule: Sendable {
-    /// What joins old and upgraded nodes.
+    /// The program that connects old and upgraded nodes.
     public enum Kind: String, Sendable, Hashable, Encodable {
         /// `ringbridge relay`: from corosync 2 to 3, or from udpu to knet.
         case relay
@@ -28,7 +28,7 @@ public struct UpgradeSchedule: Sendable {
     package struct Side: Sendable {
         package var name: String
         package var whole: Partition
-        /// Where a key of its quorum section stands, or else the file.
+        /// The position of a key of its quorum section, or else the file.
         package var place: @Sendable (String?) -> ConfigurationPlace?
 
         package init(_ name: String, _ rules: QuorumRules, place: @escaping @Sendable (String?) -> ConfigurationPlace?) {
@@ -52,7 +52,7 @@ public struct UpgradeSchedule: Sendable {
         public var node: Int
         /// Why it is this node's turn.
         public var reason: String
-        /// The votes of the others meanwhile.
+        /// The votes of the remaining nodes during the step.
         public var quorum: [Quorum]
         /// Indices of the other nodes whose loss would cost quorum meanwhile.
         public var indispensable: [Int]
@@ -113,7 +113,8 @@ public struct UpgradeSchedule: Sendable {
     private func indispensable(in rests: [Partition], without node: Int) -> [Int] {
         guard rests.allSatisfy(\.isSafe) else { return [] }
         let others = nodes.indices.filter { $0 != node }
-        // Only a node with enough votes, or a small partition, needs the closer look: that keeps large clusters quick.
+        // Only a node with enough votes, or a small partition, needs the full calculation. The shortcut keeps large
+        // clusters fast.
         func needs(_ rest: Partition, _ id: UInt32) -> Bool {
             let spare = rest.margin.total - (rest.hasDevice ? rest.rules.device?.votes ?? 0 : 0)
             return spare < rest.margin.needed + rest.rules.votes(of: [id]) && !rest.losing([id]).isSafe
