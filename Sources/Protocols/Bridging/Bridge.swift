@@ -1,34 +1,36 @@
 import EngineKit
 
-/// The bridge's core: which proxies there have to be, and what is carried across. It knows two sides, and no wire.
+/// The bridge's core. It decides which proxies must exist and what is forwarded between two sides, independently of
+/// their wire protocols.
 ///
-/// A value without I/O: `take` gets what sides report, the address calls get the runtime's answers, `advance` gets the time; each
-/// appends what is to be done to `actions`, to be carried out in order. The caller never hands in a time that goes backwards.
+/// A value without I/O: `take` receives the sides' reports, the address methods the runtime's answers, and `advance`
+/// the time. Each appends to `actions`, which the caller carries out in order. Time must never go backwards.
 ///
 /// The rules (docs/upgrade/bridge.md):
-/// - A node that is a native member of one side, and not of the other, has a proxy on the other. Its address is held first.
-/// - Native on both sides: the node has no proxy, and an alarm says so.
-/// - When the native member goes, its proxy sends what is left of the node's messages, leaves, and gives the address back.
-/// - A message waits in the queue of its sender until that sender's proxy can send it. Each sender's messages are ordered on the
-///   other side in the order of their arrival, each at most once. One whose fate is unknown because its proxy was lost is not
-///   repeated; it is counted.
-/// - A sender that waits for an acknowledgement gets it when its message is ordered, refused, or `BridgeLimits.acknowledgeAfter` old.
+/// - A node that is a native member of only one side has a proxy on the other. Its address is acquired first.
+/// - A node that is native on both sides has no proxy, and raises an alarm.
+/// - When the native member departs, its proxy sends the node's remaining messages, leaves, and releases the address.
+/// - A message waits in its sender's queue until that sender's proxy can send it. Each sender's messages are ordered on
+///   the other side in order of arrival, each at most once. A message whose fate is unknown because its proxy was lost
+///   is counted, not resent.
+/// - A sender that waits for an acknowledgement gets it when its message is ordered, refused, or
+///   `BridgeLimits.acknowledgeAfter` old.
 public struct Bridge: Sendable {
     let configuration: BridgeConfiguration
     let nodes: [UInt32: BridgeNode]
     var natives = PerSide<[UInt32: NativeMember]>(both: [:])
     var listeners = PerSide<[UInt32: Set<UInt8>]>(both: [:])
     var proxies = PerSide<[UInt32: Proxy]>(both: [:])
-    /// Messages on their way to a side, by sender.
+    /// Messages queued for each side, by sender.
     var queues = PerSide<[UInt32: SendQueue]>(both: [:])
     var queuedBytes = PerSide<Int>(both: 0)
     var isOperational = PerSide<Bool>(both: false)
     var quorum = PerSide<SideQuorum?>(both: nil)
-    /// Expected votes as an administrator of either side set them last.
+    /// The expected votes that an administrator last set, on either side.
     var expectedVotes: UInt32?
-    /// The version of cluster.conf as either side told it last.
+    /// The version of cluster.conf that either side last reported.
     var configurationVersion: UInt32?
-    /// Receipts that are not given yet, by the side whose sender waits.
+    /// Receipts that are not acknowledged yet, by the side of the waiting sender.
     var unacknowledged = PerSide<Set<Receipt>>(both: [])
     var acknowledgements = Fifo<PendingAcknowledgement>()
     var counters = BridgeCounters()
@@ -45,13 +47,12 @@ public struct Bridge: Sendable {
         var receipt: Receipt
     }
 
-    /// A bridge that has seen nothing yet.
     public init(configuration: BridgeConfiguration) {
         self.configuration = configuration
         nodes = Dictionary(configuration.nodes.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
     }
 
-    /// Takes what `side` reports.
+    /// Handles a report from `side`.
     public mutating func take(_ report: SideReport, from side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
         switch report {
         case .memberUp(let member): memberUp(member, on: side, at: now, into: &actions)
@@ -76,12 +77,12 @@ public struct Bridge: Sendable {
             guard natives[side.other][node] != nil else { return }
             actions.append(.order(.kill(node, by: killer), on: side.other))
         case .expectedVotes(let votes, let node):
-            // The order's own echo from the other side goes no further.
+            // Do not forward the echo of our own order from the other side.
             guard expectedVotes != votes, proxies[side.other][node]?.isMember == true else { return }
             expectedVotes = votes
             actions.append(.order(.setExpectedVotes(votes, proxy: node), on: side.other))
         case .configurationVersion(let version, let node):
-            // The order's own echo from the other side goes no further.
+            // Do not forward the echo of our own order from the other side.
             guard configurationVersion != version else { return }
             configurationVersion = version
             guard has(.configurationVersion, side.other), proxies[side.other][node]?.isMember == true else { return }
@@ -94,7 +95,7 @@ public struct Bridge: Sendable {
             }
         case .unheard: counters.withoutListener[side] += 1
         case .refused(let refusal, let node):
-            // What a side does not take of a proxy was meant by the node behind it.
+            // A refusal of a proxy's request counts against the node that the proxy represents.
             let origin = natives[side][node] == nil && natives[side.other][node] != nil ? side.other : side
             refuse(refusal, of: node, from: origin, at: now, into: &actions)
         case .doubleIdentity(let node, let holder): yield(node, on: side, to: holder, at: now, into: &actions)
@@ -103,7 +104,7 @@ public struct Bridge: Sendable {
 
     private func has(_ ability: SideAbilities, _ side: SideID) -> Bool { configuration.traits[side].abilities.contains(ability) }
 
-    /// Lets everything expire that is due.
+    /// Fires the timers that are due.
     public mutating func advance(to now: Instant, into actions: inout [BridgeAction]) {
         acknowledgeOverdue(at: now, into: &actions)
         guard let proxyDeadline, proxyDeadline <= now else { return }
@@ -119,7 +120,7 @@ public struct Bridge: Sendable {
         return proxyDeadline.map { min($0, acknowledgement) } ?? acknowledgement
     }
 
-    /// Withdraws every proxy, in order; none is admitted any more.
+    /// Withdraws every proxy cleanly, and admits no more.
     public mutating func stop(at now: Instant, into actions: inout [BridgeAction]) {
         isStopping = true
         reconcileAll(at: now, into: &actions)

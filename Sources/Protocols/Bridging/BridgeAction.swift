@@ -1,52 +1,54 @@
-/// What the bridge wants done.
+/// An action that the bridge asks its caller to perform.
 public enum BridgeAction: Sendable, Hashable {
-    /// A side has to do something.
+    /// Pass an order to a side.
     case order(SideOrder, on: SideID)
-    /// Take the address that node `node` has on `side`: probe, then announce. Answer with `Bridge.addressHeld` or `addressRefused`.
+    /// Acquire the address of `node` on `side`: probe, then announce. Answer with `Bridge.addressHeld` or
+    /// `addressRefused`.
     case acquireAddress(node: UInt32, side: SideID)
-    /// Give that address up, whether it is held or being acquired. No answer.
+    /// Release the address, whether it is held or still being acquired. Needs no answer.
     case releaseAddress(node: UInt32, side: SideID)
-    /// Something an operator must know.
+    /// A condition that needs the operator's attention.
     case alarm(BridgeAlarm)
-    /// Something worth a line in the log.
+    /// An event to log.
     case note(BridgeNote)
 }
 
-/// Something an operator must know. Repeated ones are held back for `BridgeLimits.alarmInterval`; counters tell them all.
+/// A condition that needs the operator's attention. Repeats are suppressed for `BridgeLimits.alarmInterval`, but the
+/// counters include them.
 public enum BridgeAlarm: Sendable, Hashable {
     /// A node is a native member of both sides, or a host, `holder`, has the id or address of its proxy.
     case doubleIdentity(node: UInt32, holder: String?)
-    /// Somebody else holds the address that node `node` has on `side`.
+    /// Another host holds the address of `node` on `side`.
     case addressRefused(node: UInt32, side: SideID, holder: String)
     /// A native member is not in the configuration; no proxy is run for it.
     case unknownNode(UInt32, side: SideID)
     /// A proxy was lost.
     case proxyLost(node: UInt32, side: SideID, ProxyLoss)
-    /// Something was refused; `count` of its kind so far.
+    /// A message or request was refused. `count` is the total for this reason.
     case refused(Refusal, side: SideID, node: UInt32, count: UInt64)
     /// A message was acknowledged before it was ordered; `count` so far.
     case acknowledgedEarly(side: SideID, count: UInt64)
 }
 
-/// A change worth a line in the log.
+/// A state change to log.
 public enum BridgeNote: Sendable, Hashable {
     /// A native member is up.
     case memberUp(NativeMember, side: SideID)
     /// A native member is gone.
     case memberDown(UInt32, Departure, side: SideID)
-    /// A proxy's lifecycle moved on.
+    /// A proxy entered another phase.
     case proxy(UInt32, ProxyPhase, side: SideID)
     /// A side can, or cannot, order messages.
     case operational(Bool, side: SideID)
     /// Quorum of a side changed.
     case quorum(SideQuorum, side: SideID)
-    /// A node was killed on one side, and the other was told.
+    /// A node was killed on one side, and the kill was forwarded to the other.
     case killed(UInt32, by: UInt32, side: SideID)
 }
 
-/// Where a proxy is in its life, as told to people.
+/// The lifecycle phase of a proxy, as shown to the operator.
 public enum ProxyPhase: String, Sendable, Hashable, CaseIterable, Codable {
-    /// There is none.
+    /// The node has no proxy.
     case absent
     /// Its address is being acquired.
     case acquiring

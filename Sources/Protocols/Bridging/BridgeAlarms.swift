@@ -1,8 +1,8 @@
 import EngineKit
 
-/// Counting and telling.
+/// Counters, alarms and status.
 extension Bridge {
-    /// What makes two alarms the same alarm.
+    /// Identifies repeats of an alarm.
     enum AlarmKey: Sendable, Hashable {
         case doubleIdentity(UInt32)
         case addressRefused(UInt32, SideID)
@@ -24,7 +24,7 @@ extension Bridge {
         }
     }
 
-    /// Ids of unknown nodes come from the network: what is remembered of them is bounded.
+    /// The ids of unknown nodes come from the network, so the number of remembered alarms must be bounded.
     private static let longestAlarmMemory = 1024
 
     mutating func raise(_ alarm: BridgeAlarm, at now: Instant, into actions: inout [BridgeAction]) {
@@ -41,7 +41,7 @@ extension Bridge {
         return counters.refused[side][refusal] ?? 0
     }
 
-    /// Something of native member `node` of `side` is not carried across.
+    /// Records that a message or request of native member `node` of `side` is not forwarded.
     mutating func refuse(
         _ refusal: Refusal,
         of node: UInt32,
@@ -54,7 +54,7 @@ extension Bridge {
         raise(.refused(refusal, side: side, node: node, count: count), at: now, into: &actions)
     }
 
-    /// What there is to see at `now`.
+    /// The status at `now`.
     public func status(at now: Instant) -> BridgeStatus {
         let sides = PerSide(legacy: status(of: .legacy, at: now), totem: status(of: .totem, at: now))
         func members(_ side: SideID) -> Set<UInt32> {

@@ -14,7 +14,7 @@ extension Bridge {
             return
         }
         if !hasRecipient(message, on: toward) {
-            // To nobody, or between two native members of one side, who have it already.
+            // The target does not exist, or is a native member of the sender's side and already has the message.
             counters.withoutRecipient[side] += 1
             if let receipt { actions.append(.order(.acknowledge(receipt), on: side)) }
             return
@@ -60,11 +60,11 @@ extension Bridge {
         for sender in queues[side].keys.sorted() { dispatch(sender, to: side, at: now, into: &actions) }
     }
 
-    /// Gives the side as much of `sender`'s queue as it takes now.
+    /// Passes as much of `sender`'s queue to the side as its send window allows.
     mutating func dispatch(_ sender: UInt32, to side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
         guard let proxy = proxies[side][sender], proxy.isMember else { return }
         let window = configuration.traits[side].sendWindow
-        // Looks at the queue in place: a second reference to it would make every change copy it.
+        // Access the queue in place: a second reference would make every mutation copy it.
         while isOperational[side], queues[side][sender]?.outstanding.count ?? window < window,
             let target = queues[side][sender]?.waiting.first?.message.target
         {
@@ -106,7 +106,7 @@ extension Bridge {
         dispatch(sender, to: side, at: now, into: &actions)
     }
 
-    /// The proxy of `sender` is gone: what it had been given may or may not have been delivered, and is not repeated.
+    /// Fails the outstanding messages of a proxy that is gone. They may have been delivered, so they are not resent.
     mutating func failOutstanding(of sender: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
         while let sent = takeOutstanding(of: sender, on: side) {
             refuse(.proxyLost, of: sender, from: side.other, at: now, into: &actions)
@@ -114,7 +114,7 @@ extension Bridge {
         }
     }
 
-    /// Gives up what `sender` has not sent yet.
+    /// Discards the messages of `sender` that have not been sent yet.
     mutating func discardWaiting(of sender: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
         while let entry = takeWaiting(of: sender, on: side) {
             refuse(.senderGone, of: sender, from: side.other, at: now, into: &actions)
@@ -125,7 +125,7 @@ extension Bridge {
     /// The node `sender` has no proxy any more.
     mutating func discardQueue(of sender: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
         failOutstanding(of: sender, on: side, at: now, into: &actions)
-        // A node that came back before its old proxy had left goes on with what it has sent since.
+        // A node that came back before its old proxy had left keeps the messages that it has sent since.
         guard natives[side.other][sender] == nil || isStopping else { return }
         discardWaiting(of: sender, on: side, at: now, into: &actions)
         queues[side][sender] = nil

@@ -1,11 +1,11 @@
 import EngineKit
 
-/// The life of proxies: address, admission, loss, withdrawal.
+/// The proxy lifecycle: address acquisition, admission, loss and withdrawal.
 extension Bridge {
     /// The address that `node` has on `side` is held; answers `acquireAddress`.
     public mutating func addressHeld(_ node: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
         guard var proxy = proxies[side][node], proxy.state == .acquiring else {
-            // Wanted no more by the time it was held.
+            // The address is no longer needed.
             actions.append(.releaseAddress(node: node, side: side))
             return
         }
@@ -16,7 +16,7 @@ extension Bridge {
         noteProxyDeadline()
     }
 
-    /// Somebody, `holder`, has the address that `node` has on `side`; answers `acquireAddress`.
+    /// Answers `acquireAddress`: another host, `holder`, has the address of `node` on `side`.
     public mutating func addressRefused(
         _ node: UInt32,
         on side: SideID,
@@ -91,7 +91,7 @@ extension Bridge {
         } else {
             withdraw(node, departure, on: side.other, at: now, into: &actions)
         }
-        // The other way round: a node that was native on both sides may have a proxy here now.
+        // Conversely, a node that was native on both sides may now need a proxy here.
         reconcile(node, at: now, into: &actions)
         noteProxyDeadline()
     }
@@ -127,7 +127,7 @@ extension Bridge {
         guard var proxy = proxies[side][node] else { return }
         switch (report, proxy.state) {
         case (.joining, .member):
-            // Out of the membership and asking again by itself.
+            // The proxy lost its membership, and is rejoining automatically.
             proxy.state = .joining
             proxies[side][node] = proxy
             actions.append(.note(.proxy(node, .joining, side: side)))
@@ -157,7 +157,7 @@ extension Bridge {
         noteProxyDeadline()
     }
 
-    /// Moves the proxies of `node` towards what is wanted.
+    /// Starts or withdraws the proxies of `node` to match the membership.
     mutating func reconcile(_ node: UInt32, at now: Instant, into actions: inout [BridgeAction]) {
         for side in SideID.allCases {
             let isWanted = isWanted(node, on: side)
@@ -188,7 +188,7 @@ extension Bridge {
         actions.append(.order(.admit(identity), on: side))
     }
 
-    /// Lets the proxy of `node` go, after what it still has to send.
+    /// Withdraws the proxy of `node` once its queue has drained.
     private mutating func withdraw(
         _ node: UInt32,
         _ departure: Departure,
@@ -228,7 +228,7 @@ extension Bridge {
         actions.append(.order(.withdraw(node, departure), on: side))
     }
 
-    /// A proxy went without being told to.
+    /// Handles the loss of a proxy that was not ordered to leave.
     private mutating func lost(
         _ node: UInt32,
         _ loss: ProxyLoss,
@@ -257,7 +257,7 @@ extension Bridge {
         actions.append(.note(.proxy(node, .waiting, side: side)))
     }
 
-    /// A proxy that was to leave has left.
+    /// Handles the departure of a proxy that was ordered to leave.
     private mutating func gone(_ node: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
         failOutstanding(of: node, on: side, at: now, into: &actions)
         guard isWanted(node, on: side), var proxy = proxies[side][node], let notBefore = proxy.notBefore, notBefore > now else {
@@ -270,7 +270,7 @@ extension Bridge {
         actions.append(.note(.proxy(node, .waiting, side: side)))
     }
 
-    /// Gives the address back and begins anew if the proxy is wanted again.
+    /// Releases the address, and starts over if the proxy is needed again.
     private mutating func forget(_ node: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
         guard let proxy = proxies[side].removeValue(forKey: node) else { return }
         if proxy.holdsAddress || proxy.state == .acquiring { actions.append(.releaseAddress(node: node, side: side)) }
@@ -301,7 +301,7 @@ extension Bridge {
         noteProxyDeadline()
     }
 
-    /// Something took too long, or a wait is over.
+    /// Handles the expiry of a proxy's timeout or backoff.
     mutating func proxyOverdue(_ node: UInt32, on side: SideID, at now: Instant, into actions: inout [BridgeAction]) {
         guard let proxy = proxies[side][node], let deadline = proxy.deadline, deadline <= now else { return }
         switch proxy.state {
@@ -309,7 +309,7 @@ extension Bridge {
             discardWaiting(of: node, on: side, at: now, into: &actions)
             leave(node, departure, on: side, at: now, into: &actions)
         case .leaving:
-            // Answered by `gone` in the same step; should it not be, the next deadline asks again.
+            // The side answers with `gone` in the same step. If it does not, the next deadline repeats the order.
             proxies[side][node]?.state = .leaving(until: now + configuration.limits.withdraw)
             actions.append(.order(.drop(node), on: side))
         case .waiting:

@@ -1,6 +1,6 @@
 import EngineKit
 
-/// Everything an operator may want to see of a bridge, at one moment.
+/// A snapshot of the bridge's state for the operator.
 public struct BridgeStatus: Sendable, Hashable {
     /// One side.
     public struct Side: Sendable, Hashable {
@@ -28,17 +28,16 @@ public struct BridgeStatus: Sendable, Hashable {
 
     /// One proxy.
     public struct Proxy: Sendable, Hashable {
-        /// Id of the node it stands for.
+        /// The id of the node that it represents.
         public var node: UInt32
-        /// Where it is in its life.
         public var phase: ProxyPhase
         /// Whether the bridge holds its address.
         public var holdsAddress: Bool
-        /// Attempts that failed in a row.
+        /// The number of consecutive failed attempts.
         public var failures: Int
-        /// Why it was lost last.
+        /// The reason for its most recent loss.
         public var lastLoss: ProxyLoss?
-        /// Who else holds its address, as last told.
+        /// The other host that was last reported to hold its address.
         public var addressHolder: String?
     }
 
@@ -46,7 +45,7 @@ public struct BridgeStatus: Sendable, Hashable {
     public struct Queue: Sendable, Hashable {
         /// Its node id.
         public var sender: UInt32
-        /// Messages that wait, those under way included.
+        /// Queued messages, including those in flight.
         public var messages: Int
         /// Their payload bytes.
         public var bytes: Int
@@ -56,7 +55,6 @@ public struct BridgeStatus: Sendable, Hashable {
 
     /// Both sides.
     public var sides: PerSide<Side>
-    /// What was done so far.
     public var counters: BridgeCounters
     /// Nodes that are native on both sides.
     public var doubleIdentities: [UInt32]

@@ -10,7 +10,7 @@ package struct Fifo<Element> {
     package var first: Element? { isEmpty ? nil : elements[head] }
 
     package mutating func append(_ element: Element) {
-        // Moves what is left to the front once the free part is as large as it: constant cost per element.
+        // Compact once the free prefix is as large as the contents, which keeps the amortised cost constant.
         if head > 32, head * 2 >= elements.count {
             elements.removeSubrange(..<head)
             head = 0

@@ -1,6 +1,6 @@
 import EngineKit
 
-/// One proxy's life on one side.
+/// The state of one proxy on one side.
 struct Proxy: Sendable {
     enum State: Sendable, Hashable {
         case acquiring
@@ -30,7 +30,7 @@ struct Proxy: Sendable {
         }
     }
 
-    /// When something has to be done about it unless it moves on by itself.
+    /// When the current state times out.
     var deadline: Instant? {
         switch state {
         case .acquiring, .joining, .member: nil

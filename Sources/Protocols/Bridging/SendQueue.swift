@@ -1,6 +1,7 @@
 import EngineKit
 
-/// The messages of one sender on their way to one side, oldest first. `outstanding` are given to the side, `waiting` are not.
+/// The messages of one sender to one side, oldest first. `outstanding` have been passed to the side; `waiting` have
+/// not.
 struct SendQueue: Sendable {
     struct Entry: Sendable {
         var message: SideMessage
@@ -29,14 +30,14 @@ struct SendQueue: Sendable {
         waiting.append(entry)
     }
 
-    /// Takes the oldest waiting message out for good.
+    /// Removes the oldest waiting message without sending it.
     mutating func takeWaiting() -> Entry? {
         guard let entry = waiting.popFirst() else { return nil }
         bytes -= entry.message.payload.count
         return entry
     }
 
-    /// Takes the oldest waiting message to be given to the side as `tag`.
+    /// Marks the oldest waiting message as outstanding under `tag`, and returns it.
     mutating func dispatch(as tag: SendTag) -> SideMessage? {
         guard let entry = waiting.popFirst() else { return nil }
         outstanding.append(
@@ -45,7 +46,7 @@ struct SendQueue: Sendable {
         return entry.message
     }
 
-    /// Takes the oldest message that the side was given.
+    /// Removes the oldest outstanding message.
     mutating func takeOutstanding() -> Outstanding? {
         guard let sent = outstanding.popFirst() else { return nil }
         bytes -= sent.bytes

@@ -1,4 +1,4 @@
-/// One of the two sides of a bridge. The core treats both alike; what it has to know of a side's protocol is told by `SideTraits`.
+/// One of the two sides of a bridge. The core treats both alike; `SideTraits` describes their protocols.
 public enum SideID: UInt8, Sendable, Hashable, CaseIterable {
     /// The cluster that is being upgraded.
     case legacy
@@ -8,7 +8,7 @@ public enum SideID: UInt8, Sendable, Hashable, CaseIterable {
     /// The side across the bridge.
     public var other: SideID { self == .legacy ? .totem : .legacy }
 
-    /// What it is called wherever it has a name: in bridge.yaml, in the status, in messages.
+    /// The side's name in bridge.yaml, the status and messages.
     public var name: String {
         switch self {
         case .legacy: "legacy"
@@ -24,7 +24,6 @@ public struct PerSide<Value> {
     /// The Totem side's.
     public var totem: Value
 
-    /// A value for each side.
     public init(legacy: Value, totem: Value) {
         self.legacy = legacy
         self.totem = totem

@@ -1,10 +1,11 @@
-/// What the bridge asks of a side.
+/// A command from the bridge to a side.
 public enum SideOrder: Sendable, Hashable {
     /// Run a proxy. Its address is held. Answered by `ProxyReport`s.
     case admit(ProxyIdentity)
-    /// Let a proxy leave; the side has a few seconds. Answered by `gone(.withdrawn)`.
+    /// Make a proxy leave cleanly, within a few seconds. Answered by `gone(.withdrawn)`.
     case withdraw(UInt32, Departure)
-    /// Stop a proxy at once, in silence. Answered by `gone(.withdrawn)`. A side may let a proxy finish leaving instead.
+    /// Stop a proxy at once, without notifying the members. Answered by `gone(.withdrawn)`. A side may let a proxy
+    /// finish leaving instead.
     case drop(UInt32)
     /// Send a message in a proxy's name: answered by `ordered` or `sendFailed`. Messages of one proxy go out in the order given.
     case send(SideMessage, SendTag)
@@ -18,15 +19,15 @@ public enum SideOrder: Sendable, Hashable {
     case kill(UInt32, by: UInt32)
     /// The votes of the node behind a proxy have changed.
     case setVotes(UInt32, proxy: UInt32)
-    /// The expected votes of the cluster have changed, at the word of the node behind a proxy.
+    /// The node behind a proxy has changed the cluster's expected votes.
     case setExpectedVotes(UInt32, proxy: UInt32)
-    /// cluster.conf has this version now, at the word of the node behind a proxy.
+    /// The node behind a proxy has announced this version of cluster.conf.
     case setConfigurationVersion(UInt32, proxy: UInt32)
-    /// Say in the name of a proxy what a program of its node says at a barrier.
+    /// Send a barrier message through a proxy, on behalf of a program on its node.
     case barrier(BarrierStep, String, proxy: UInt32)
 }
 
-/// As whom a proxy joins.
+/// The identity under which a proxy joins.
 public struct ProxyIdentity: Sendable, Hashable {
     /// Node id.
     public var id: UInt32
@@ -37,7 +38,6 @@ public struct ProxyIdentity: Sendable, Hashable {
     /// Ports on which programs of the node listen already.
     public var openPorts: Set<UInt8>
 
-    /// An identity with all its values.
     public init(id: UInt32, name: String, votes: UInt32, openPorts: Set<UInt8> = []) {
         self.id = id
         self.name = name

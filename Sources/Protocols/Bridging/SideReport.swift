@@ -1,11 +1,11 @@
-/// What a side tells the bridge, in the order in which it happened there.
+/// An event that a side reports to the bridge, in the order in which it happened there.
 ///
-/// Members are native members: a side never reports the bridge's own proxies as members, and each thing once, however many
-/// proxies saw it.
+/// Members are native members: a side never reports the bridge's own proxies as members. Each event is reported once,
+/// however many proxies saw it.
 public enum SideReport: Sendable, Hashable {
     /// A native member is up.
     case memberUp(NativeMember)
-    /// What is known of a native member that is up has changed (votes, name).
+    /// The votes or the name of a native member have changed.
     case memberChanged(NativeMember)
     /// A native member is gone.
     case memberDown(UInt32, Departure)
@@ -23,27 +23,28 @@ public enum SideReport: Sendable, Hashable {
     case ordered(from: UInt32, SendTag)
     /// The message that was given to proxy `from` with this tag will not be delivered; final.
     case sendFailed(from: UInt32, SendTag, Refusal)
-    /// A native member asked for the end of a proxy, in words meant for a node (administrator's kill, not a protocol's clean-up).
+    /// An administrator on a native member killed the node behind a proxy. Kills that the protocol sends as clean-up
+    /// are not reported.
     case killed(proxy: UInt32, by: UInt32)
     /// A native member changed the expected votes of the cluster.
     case expectedVotes(UInt32, by: UInt32)
-    /// A native member has told its side that cluster.conf has this version now.
+    /// A native member has announced this version of cluster.conf.
     case configurationVersion(UInt32, by: UInt32)
-    /// What a program of a native member says at a barrier.
+    /// A barrier message from a program on a native member.
     case barrier(BarrierStep, String, node: UInt32)
     /// A message of a native member is not carried across, because no program of the other side is known to listen on its port.
     case unheard(node: UInt32)
-    /// Something of a native member cannot be carried across; it was answered as the protocol demands.
+    /// A message or request of a native member cannot be forwarded. It was answered as the protocol requires.
     case refused(Refusal, node: UInt32)
     /// A native member uses the id of a proxy.
     case doubleIdentity(UInt32, holder: String)
 }
 
-/// What a program says at a barrier, which lets a number of nodes wait for each other.
+/// A program's message at a barrier, which lets several nodes wait for each other.
 public enum BarrierStep: Sendable, Hashable {
     /// It waits.
     case waiting
-    /// It has seen that all wait.
+    /// It has seen that all nodes are waiting.
     case complete
 }
 
@@ -64,17 +65,17 @@ public struct NativeMember: Sendable, Hashable {
     }
 }
 
-/// How a member went, in terms that both sides have.
+/// How a member departed, in terms common to both sides.
 public enum Departure: String, Sendable, Hashable, CaseIterable {
-    /// It left in order.
+    /// It left cleanly.
     case left
-    /// It left in order and for good: expected votes go down with it.
+    /// It left cleanly and permanently, so the expected votes decrease.
     case removed
-    /// It fell silent, or broke.
+    /// It stopped responding, or failed.
     case died
     /// It was killed by another member.
     case killed
-    /// Nothing is known of it any more, because the side has lost its last way to see its members.
+    /// Its state is unknown, because the side can no longer observe its members.
     case unobserved
 }
 
@@ -84,7 +85,7 @@ public enum ProxyReport: Sendable, Hashable {
     case joining
     /// It is a member.
     case member
-    /// It is no member any more, and the side has forgotten it.
+    /// It is no longer a member, and the side has forgotten it.
     case gone(ProxyLoss)
 }
 
@@ -92,7 +93,7 @@ public enum ProxyReport: Sendable, Hashable {
 public enum ProxyLoss: Sendable, Hashable {
     /// The bridge withdrew it.
     case withdrawn
-    /// The side's members would not have it, or did not answer.
+    /// The side's members rejected it, or did not answer.
     case joinFailed(String)
     /// The side's members declared it dead, or its protocol failed.
     case expelled(String)
@@ -110,10 +111,8 @@ public struct SideQuorum: Sendable, Hashable {
     public var totalVotes: UInt32
     /// Votes expected.
     public var expectedVotes: UInt32
-    /// Whether the cluster may work.
     public var isQuorate: Bool
 
-    /// Quorum with all its numbers.
     public init(quorum: UInt32, totalVotes: UInt32, expectedVotes: UInt32, isQuorate: Bool) {
         self.quorum = quorum
         self.totalVotes = totalVotes
@@ -122,7 +121,7 @@ public struct SideQuorum: Sendable, Hashable {
     }
 }
 
-/// A message, in terms that both sides have.
+/// A message, in terms common to both sides.
 public struct SideMessage: Sendable, Hashable {
     /// Sender's node id.
     public var source: UInt32
@@ -132,12 +131,10 @@ public struct SideMessage: Sendable, Hashable {
     public var sourcePort: UInt8
     /// Port it is for.
     public var targetPort: UInt8
-    /// What it says.
     public var payload: [UInt8]
     /// Set when the sender waits until the bridge orders `acknowledge`.
     public var receipt: Receipt?
 
-    /// A message with all its values.
     public init(source: UInt32, target: UInt32, sourcePort: UInt8, targetPort: UInt8, payload: [UInt8], receipt: Receipt? = nil) {
         self.source = source
         self.target = target
@@ -148,21 +145,19 @@ public struct SideMessage: Sendable, Hashable {
     }
 }
 
-/// Names a message whose sender waits for an acknowledgement; unique within one side.
+/// Identifies a message whose sender waits for an acknowledgement. Unique within one side.
 public struct Receipt: Sendable, Hashable {
     /// Counts up.
     public var number: UInt64
 
-    /// The receipt `number`.
     public init(_ number: UInt64) { self.number = number }
 }
 
-/// Names a message that the bridge gave to a proxy; unique within one bridge.
+/// Identifies a message that the bridge passed to a proxy. Unique within one bridge.
 public struct SendTag: Sendable, Hashable {
     /// Counts up.
     public var number: UInt64
 
-    /// The tag `number`.
     public init(_ number: UInt64) { self.number = number }
 }
 
@@ -170,7 +165,7 @@ public struct SendTag: Sendable, Hashable {
 public enum Refusal: String, Sendable, Hashable, CaseIterable {
     /// Its port is not mapped.
     case unmappedPort
-    /// It is for one node, and its port is mapped without a header that could say so.
+    /// It is a unicast, and its port is mapped without the header that names the target.
     case unicastOnRawPort
     /// Larger than the other side's messages can be.
     case tooLarge
@@ -178,13 +173,13 @@ public enum Refusal: String, Sendable, Hashable, CaseIterable {
     case unsafeSize
     /// The bridge's queue is full.
     case queueFull
-    /// Its target is no member of the other side.
+    /// Its target is not a member of the other side.
     case noSuchTarget
     /// Its sender is not a native member.
     case sourceNotMember
-    /// Its header names another sender than the one who sent it.
+    /// The sender in its header is not the actual sender.
     case sourceMismatch
-    /// Its header names another port than the one its group stands for.
+    /// The port in its header is not the port that its group is mapped to.
     case portMismatch
     /// It could not be read.
     case malformed
@@ -196,6 +191,6 @@ public enum Refusal: String, Sendable, Hashable, CaseIterable {
     case barrier
     /// Its node is not configured.
     case unknownNode
-    /// Votes or expected votes that the other side's protocol does not take.
+    /// Votes or expected votes that the other side's protocol does not accept.
     case reconfiguration
 }

@@ -9,31 +9,30 @@ public struct ClusterProcessor: NodeEngine {
     public typealias Destination = TotemDestination
     public typealias Event = ProcessorEvent
 
-    /// Whose protocols it speaks.
+    /// The generation whose protocols it speaks.
     public let generation: TotemGeneration
 
     /// Its node id.
     public let id: UInt32
 
     private let pendingLimit: Int
-    /// How long a token may take before it is lost.
     private var tokenTimeout: Interval
 
-    /// The ring, one element. An `any` of its own would make this a structure whose size is not known, and such a one is copied whole before it is
-    /// asked anything.
+    /// The Totem processor, in an array of one. A stored `any` would give this structure an unknown size, and the whole
+    /// structure would be copied before every access.
     package var totem: [any TotemProcessor]
     var services: ServiceStack
     var ringEffects = Effects<TotemDestination, TotemEvent>()
-    /// Of how many effects of the ring, counted from the oldest, the datagrams are on their way already.
+    /// The number of ring effects, counted from the oldest, whose datagrams have already been sent.
     private var passedOn = 0
     private var departure: Departure?
 
-    /// What is left to do before the ring is left.
+    /// The state of a clean shutdown.
     private struct Departure: Sendable {
-        /// Visits of the token after which nothing waits: the one that took the last message along, and one more, by which
-        /// others can have asked for what they missed.
+        /// Token visits still to come with an empty queue: the one that sends the last message, and one more, by which
+        /// the other members can have requested retransmissions.
         var tokens = 2
-        /// When the processor leaves without having said it.
+        /// When the processor leaves even if its last messages have not been sent.
         var deadline: Instant
     }
 
@@ -57,7 +56,7 @@ public struct ClusterProcessor: NodeEngine {
     /// Members of the last regular configuration, ascending; empty before the first.
     public var members: [UInt32] { totem[0].members }
 
-    /// Members of the ring while nothing changes it; nil otherwise. `mutating` for the reason of `nextDeadline`.
+    /// The members while the ring is operational, otherwise nil. `mutating` for the same reason as `nextDeadline`.
     public var settledMembers: [UInt32]? {
         mutating get { ask(&totem[0]) { $0.state == .operational ? $0.members : nil } }
     }
@@ -65,23 +64,23 @@ public struct ClusterProcessor: NodeEngine {
     /// Whether the services of the present ring are synchronised; CPG and quorum are valid only then.
     public var isSynchronised: Bool { services.isSynchronised }
 
-    /// Votes and quorum as they stand now; nil without a quorum provider.
+    /// The current votes and quorum; nil without a quorum provider.
     public var quorum: VoteQuorum? { services.quorum }
 
     /// Whether the ring is primary; nil until that is decided, and without `ProcessorConfiguration.usesYKD`.
     public var isPrimary: Bool? { services.isPrimary }
 
-    /// When member `node` started, in nanoseconds since 1970, as it told CLM on the present ring; nil before the services are synchronised,
-    /// and from corosync 2 on.
+    /// The boot time that member `node` reported to CLM on the current ring, in nanoseconds since 1970. Nil before the
+    /// services are synchronised, and since corosync 2.
     public func bootTime(of node: UInt32) -> UInt64? {
         guard isSynchronised, let time = services.events.bootTimes[node], time != 0 else { return nil }
         return time
     }
 
-    /// What has happened on the ring so far, in numbers.
+    /// The ring's statistics.
     public var counters: TotemCounters { totem[0].counters }
 
-    /// How long tokens took to come back.
+    /// Token rotation times.
     package var rotations: DurationHistogram { totem[0].rotations }
 
     /// The processes of group `group`, ascending.
@@ -102,8 +101,8 @@ public struct ClusterProcessor: NodeEngine {
         carryOut(at: now, into: &effects)
     }
 
-    /// Takes a datagram like `receive`, but leaves what the ring delivers for the next call of anything else, such as `deliver`, which is
-    /// then due at once: a token that waits behind a message is passed on before the services have seen the message.
+    /// Like `receive`, but defers delivery to the next call of another method, such as `deliver`, which is then due at
+    /// once. A token queued behind a message is thus forwarded before the services process the message.
     public mutating func receiveBeforeDelivery(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -112,11 +111,11 @@ public struct ClusterProcessor: NodeEngine {
         into effects: inout ProcessorEffects
     ) {
         totem[0].receive(datagram, from: source, arrival: arrival, at: now, into: &ringEffects)
-        // Synchronisation is different: what the services answer belongs to this very visit of the token.
+        // Do not defer during synchronisation: the services' answers belong to this visit of the token.
         if !services.isSynchronised || !passOnDatagrams(into: &effects) { carryOut(at: now, into: &effects) }
     }
 
-    /// Delivers what `receiveBeforeDelivery` has left.
+    /// Delivers the messages that `receiveBeforeDelivery` deferred.
     public mutating func deliver(at now: Instant, into effects: inout ProcessorEffects) {
         if !ringEffects.isEmpty { carryOut(at: now, into: &effects) }
     }
@@ -140,7 +139,7 @@ public struct ClusterProcessor: NodeEngine {
 
     // MARK: Membership
 
-    /// Begins to look for others.
+    /// Starts the membership protocol.
     public mutating func start(at now: Instant, into effects: inout ProcessorEffects) {
         guard totem[0].state == .idle else { return }
         totem[0].start(at: now, into: &ringEffects)
@@ -148,12 +147,12 @@ public struct ClusterProcessor: NodeEngine {
         carryOut(at: now, into: &effects)
     }
 
-    /// Sends what waits, says what a stopping daemon says, that its processes are gone, and then leaves the ring. The state is
-    /// `left` when that is done, which takes some rounds of the token and at most the time of its loss. `reason` is what cman on Totem says:
-    /// 0 the node goes down, 3 it is removed and quorum may fall.
+    /// Shuts down like a daemon: sends the queued messages, announces that its processes are gone, and leaves the ring.
+    /// The state then becomes `left`, after a few token rotations and at most the token timeout. `reason` is for cman
+    /// on Totem: 0 if the node goes down, 3 if it is removed and quorum may decrease.
     public mutating func leave(reason: UInt16 = 0, at now: Instant, into effects: inout ProcessorEffects) {
         guard departure == nil else { return }
-        // Tokens from before do not count as rounds of the departure.
+        // Earlier tokens must not count as rotations of the shutdown.
         deliver(at: now, into: &effects)
         services.leave(reason: reason)
         guard totem[0].state == .operational, isSynchronised,
@@ -187,16 +186,16 @@ public struct ClusterProcessor: NodeEngine {
 
     // MARK: Configuration
 
-    /// Tells every member to read its configuration file again, as `corosync-cfgtool -R` does. It comes back to this node too, as
-    /// `ConfigurationOrder.reload`. False before corosync 2, which has no such order.
+    /// Asks every member to reload its configuration file, as `corosync-cfgtool -R` does. This node receives the
+    /// request too, as `ConfigurationOrder.reload`. Returns false before corosync 2, which introduced it.
     public mutating func orderReload(at now: Instant, into effects: inout ProcessorEffects) -> Bool {
         guard services.orderReload() else { return false }
         carryOut(at: now, into: &effects)
         return true
     }
 
-    /// Takes what can change while a processor runs from a configuration that was read again: the nodes with their addresses, timers, votes
-    /// and the configuration's version. Before corosync 2 daemons do not change votes this way; cman has `reread`.
+    /// Applies the settings of a reloaded configuration that can change at run time: nodes and their addresses, timers,
+    /// votes and the configuration version. Daemons before corosync 2 do not change votes this way; cman has `reread`.
     public mutating func reconfigure(_ new: ProcessorConfiguration, at now: Instant, into effects: inout ProcessorEffects) {
         totem[0].reconfigure(new.totem)
         tokenTimeout = new.totem.timers.token
@@ -206,8 +205,8 @@ public struct ClusterProcessor: NodeEngine {
 
     // MARK: Groups
 
-    /// A process of this node joins group `group`. The change comes as an event once every member has it in its place in the order.
-    /// False when it has joined before, or the name has no byte or more than 128.
+    /// Joins a local process to `group`. The change is reported as an event at its place in the total order. Returns
+    /// false if the process has already joined, or the name is empty or longer than 128 bytes.
     @discardableResult
     public mutating func join(group: String, pid: UInt32, at now: Instant, into effects: inout ProcessorEffects) -> Bool {
         guard let name = CPGName(group.utf8), name.length > 0, services.join(name, pid: pid) else { return false }
@@ -250,7 +249,7 @@ public struct ClusterProcessor: NodeEngine {
     mutating func requireRoom(_ count: Int) throws(TotemSendError) {
         let isRunning = ask(&totem[0]) { $0.state != .idle && $0.state != .left }
         guard isRunning, departure == nil else { throw .notRunning }
-        // A message of the largest size must be possible whatever the limit is, but only one.
+        // Admit a message of any size into an empty queue, whatever the limit.
         let waiting = services.clientMessages.byteCount + services.serviceMessages.byteCount
         guard waiting == 0 || waiting + count <= pendingLimit else { throw .queueFull }
     }
@@ -275,7 +274,7 @@ public struct ClusterProcessor: NodeEngine {
 
     // MARK: Effects
 
-    /// Brings what the ring reports to the services, and what the services say to the ring, until neither has anything left.
+    /// Passes the ring's events to the services, and the services' messages to the ring, until neither has any left.
     mutating func carryOut(at now: Instant, into effects: inout ProcessorEffects) {
         repeat {
             var tokens = takeRingEffects(at: now, into: &effects)
@@ -293,10 +292,11 @@ public struct ClusterProcessor: NodeEngine {
         } while !ringEffects.isEmpty
     }
 
-    /// Effects of the ring that wait at most: they keep their bytes.
+    /// The maximum number of deferred ring effects, which hold on to their bytes.
     private static var postponedLimit: Int { 256 }
 
-    /// Passes on datagrams of the ring ahead of the messages that it delivers. False when there is more than that, or too much.
+    /// Sends the ring's datagrams ahead of the messages that it delivers. Returns false if there are other effects, or
+    /// too many.
     private mutating func passOnDatagrams(into effects: inout ProcessorEffects) -> Bool {
         while passedOn < ringEffects.effects.count {
             switch ringEffects.effects[passedOn] {
@@ -318,7 +318,7 @@ public struct ClusterProcessor: NodeEngine {
         effects.transmit(ringEffects.withBytes(range) { effects.keep($0) }, to: destination)
     }
 
-    /// Takes what the ring did; returns how often it passed on the token.
+    /// Processes the ring's effects, and returns how often the token was forwarded.
     private mutating func takeRingEffects(at now: Instant, into effects: inout ProcessorEffects) -> Int {
         let tokens = Self.take(ringEffects, passedOn: passedOn, at: now, into: &services, &effects)
         ringEffects.removeAll()
@@ -367,7 +367,7 @@ public struct ClusterProcessor: NodeEngine {
                 try totem.send(head, followedBy: payload, group: group.name, at: now, into: &ringEffects)
                 return true
             } catch {
-                // A full queue empties with the token. A processor that does not run has nobody to tell.
+                // A full queue drains with the token. A processor that is not running has no recipients.
                 return error != .queueFull
             }
         }

@@ -2,7 +2,7 @@ import EngineKit
 import TotemNode
 import TotemWire
 
-/// What a replay tells a processor that plays a recorded daemon.
+/// Controls for a processor that replays a captured daemon.
 extension ClusterProcessor {
     /// See `TotemNode.awaitToken`.
     package mutating func awaitToken(at now: Instant, into effects: inout ProcessorEffects) {
@@ -21,9 +21,9 @@ extension ClusterProcessor {
         carryOut(at: now, into: &effects)
     }
 
-    /// Leaves at once: what the daemon said before is in the recording.
+    /// Leaves at once, because the daemon's last messages are already in the capture.
     package mutating func leaveAtOnce(at now: Instant, into effects: inout ProcessorEffects) { leaveRing(at: now, into: &effects) }
 
-    /// The daemon began in ring `sequence`, before the recording did.
+    /// Sets the daemon's first ring, `sequence`, which predates the capture.
     package mutating func rememberFirstRing(_ sequence: UInt64) { services.clusterMembership.initialise(ringSequence: sequence) }
 }

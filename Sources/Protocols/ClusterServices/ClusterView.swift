@@ -1,4 +1,5 @@
-/// Who is in the cluster, in the terms of the SA Forum's membership service, saClm (docs/reference/clients.md#who-is-in-the-cluster).
+/// The cluster's membership, in the terms of the SA Forum's membership service, saClm
+/// (docs/reference/clients.md#who-is-in-the-cluster).
 public struct ClusterView: Sendable, Hashable, Codable {
     /// A member (`SaClmClusterNodeT`).
     public struct Node: Sendable, Hashable, Codable {
@@ -8,7 +9,7 @@ public struct ClusterView: Sendable, Hashable, Codable {
         public var nodeName: String
         /// Its address, as text.
         public var nodeAddress: String
-        /// When it started, in nanoseconds since 1970; nil where its protocol does not tell.
+        /// Its boot time, in nanoseconds since 1970; nil if its protocol does not report one.
         public var bootTimestamp: UInt64?
         /// The view in which it was seen to join.
         public fileprivate(set) var initialViewNumber: UInt64 = 0
@@ -19,22 +20,21 @@ public struct ClusterView: Sendable, Hashable, Codable {
         }
     }
 
-    /// What became of a node (`SaClmClusterChangesT`).
+    /// How a node changed (`SaClmClusterChangesT`).
     public enum Change: String, Sendable, Hashable, Codable {
         case noChange = "no-change"
         case joined
         case left
-        /// It stays, with another name, address or time of its start.
+        /// It is still a member, with a different name, address or boot time.
         case reconfigured
     }
 
-    /// A node, and what became of it (`SaClmClusterNotificationT`).
+    /// A node and its change (`SaClmClusterNotificationT`).
     public struct Notification: Sendable, Hashable, Codable {
         /// The view that it came with.
         public var viewNumber: UInt64
-        /// The node; one that has left as it was last.
+        /// The node. For a node that has left, its last known state.
         public var clusterNode: Node
-        /// What became of it.
         public var clusterChange: Change
     }
 
@@ -49,8 +49,8 @@ public struct ClusterView: Sendable, Hashable, Codable {
     /// Every member, unchanged: the answer to `SA_TRACK_CURRENT`.
     public var current: [Notification] { members.map { Notification(viewNumber: viewNumber, clusterNode: $0, clusterChange: .noChange) } }
 
-    /// The members are `nodes` from now on; returns what has changed, those who left first. Without a `number` of the protocol's own, changes
-    /// are counted.
+    /// Sets the members to `nodes` and returns the changes, departures first. If the protocol supplies no `number`,
+    /// views are numbered consecutively.
     public mutating func update(to nodes: [Node], number: UInt64? = nil) -> [Notification] {
         let next = number ?? viewNumber + 1
         var former = Dictionary(members.map { ($0.nodeID, $0) }) { first, _ in first }
@@ -60,7 +60,7 @@ public struct ClusterView: Sendable, Hashable, Codable {
             let known = former.removeValue(forKey: node.nodeID)
             node.initialViewNumber = known?.initialViewNumber ?? next
             node.bootTimestamp = node.bootTimestamp ?? known?.bootTimestamp
-            // To learn when it started changes nothing about a node.
+            // Learning a node's boot time does not count as a change.
             var before = known
             if known?.bootTimestamp == nil { before?.bootTimestamp = node.bootTimestamp }
             if before != node { changes.append((node, known == nil ? .joined : .reconfigured)) }

@@ -18,18 +18,18 @@ package struct ConfigurationService: Sendable {
         self.version = version
     }
 
-    /// A new ring, of whose members `transitional` come with us from the ring before.
+    /// Starts a new ring. `transitional` are the members that come from this node's previous ring.
     package mutating func initialise(transitional: [UInt32]) {
         hasPeers = !transitional.isEmpty
         newest = version ?? 0
     }
 
-    /// What is said while CMAP is synchronised.
+    /// Sends CMAP's synchronisation message.
     package func process(into outbox: inout Outbox) {
         outbox.add(CMAPMulticast(.sync, configurationVersion: version))
     }
 
-    /// Every member has told its version.
+    /// Called once every member has sent its version.
     package mutating func activate(into effects: inout ProcessorEffects) {
         guard hasPeers, isFirst else { return }
         isFirst = false
@@ -37,19 +37,19 @@ package struct ConfigurationService: Sendable {
         effects.report(.outdatedConfiguration(own: version, newest: newest))
     }
 
-    /// Takes the version of another node's configuration.
+    /// Records another node's configuration version.
     package mutating func receive(_ message: CMAPMulticast, from sender: UInt32) {
         guard sender != node, CMAPMulticast.Reason(rawValue: message.reason) != nil else { return }
         newest = max(newest, message.configurationVersion ?? 0)
     }
 
-    /// Takes the order that a node is to exit.
+    /// Handles a request to kill a node.
     package func receive(_ message: CFGKillNode, from sender: UInt32, into effects: inout ProcessorEffects) {
         guard message.nodeid == node else { return }
         effects.report(.killed(by: sender))
     }
 
-    /// Takes an order for every member.
+    /// Handles a request to all members.
     package func receive(_ order: ConfigurationOrder, from sender: UInt32, into effects: inout ProcessorEffects) {
         effects.report(.configuration(order, from: sender))
     }

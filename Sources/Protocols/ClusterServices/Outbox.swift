@@ -45,7 +45,7 @@ package struct Outbox: Sendable {
     ) {
         reclaim()
         var message = message
-        // Nearly every head fits into the first room.
+        // Nearly every header fits into the smaller size.
         for room in [2048, Self.largestHead] {
             makeRoom(room + (payload?.count ?? 0))
             guard let entry = write(&message, group, payload) else { continue }
@@ -56,7 +56,7 @@ package struct Outbox: Sendable {
         }
     }
 
-    /// Writes a message behind the others; nil when the room does not suffice.
+    /// Appends a message to the buffer. Returns nil if there is not enough room.
     private mutating func write<Message: WireMessage>(
         _ message: inout Message,
         _ group: ServiceGroup,
@@ -77,7 +77,7 @@ package struct Outbox: Sendable {
         }
     }
 
-    /// Hands over the oldest messages, each as its head and its payload, for as long as `body` takes them.
+    /// Passes the oldest messages to `body`, as header and payload, for as long as it accepts them.
     package mutating func drain(_ body: (ServiceGroup, UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Bool) {
         while head < entries.count {
             let entry = entries[head]
@@ -104,7 +104,7 @@ package struct Outbox: Sendable {
         store += [UInt8](repeating: 0, count: max(store.count, missing))
     }
 
-    /// Gives back the room of messages that have gone, once it is worth the move.
+    /// Reclaims the space of sent messages, once that is worth the copy.
     private mutating func reclaim() {
         guard head > 0, head < entries.count, entries[head].range.start > used / 2 else { return }
         let gone = entries[head].range.start

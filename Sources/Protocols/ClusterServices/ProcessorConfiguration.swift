@@ -4,9 +4,10 @@ import TotemNode
 /// Effects of a processor with its services.
 public typealias ProcessorEffects = Effects<TotemDestination, ProcessorEvent>
 
-/// Everything that a processor with its services has to be told.
+/// The configuration of a processor and its services.
 public struct ProcessorConfiguration: Sendable, Hashable {
-    /// Whether a corosync 1 takes whitetank daemons into its ring (`compatibility` in corosync.conf). All members must have the same.
+    /// Whether corosync 1 admits whitetank daemons to its ring (`compatibility` in corosync.conf). Must be the same on
+    /// all members.
     public enum Compatibility: Sendable, Hashable {
         /// As openais 0.80 "whitetank"; the default.
         case whitetank
@@ -26,18 +27,19 @@ public struct ProcessorConfiguration: Sendable, Hashable {
     public var cman: CmanOnTotemConfiguration?
     /// The first cman, on Totem of 2005; nil when nothing is above Totem.
     public var firstCman: FirstCmanConfiguration?
-    /// `totem.config_version`; nil when the configuration has none. A daemon that starts with a lower version than one it hears of exits
-    /// (docs/protocol/totem-services.md#cmapmcast), so that a proxy must have the version of the native members, or none.
+    /// `totem.config_version`; nil if the configuration has none. A daemon that starts with a lower version than
+    /// another member's exits (docs/protocol/totem-services.md#cmapmcast), so a proxy must have the native members'
+    /// version, or none.
     public var configurationVersion: UInt64?
-    /// Up to corosync 1: when this host started, in nanoseconds since 1970, as CLM tells it. openais leaves it to the oldest
-    /// member to tell newcomers of retained events, which this one does not keep.
+    /// Up to corosync 1: the boot time to report to CLM, in nanoseconds since 1970. In openais the oldest member sends
+    /// the retained events to new nodes, and this processor keeps none.
     public var bootTime: UInt64 = 0
-    /// Whether messages of groups in which this node has no process are told as `ProcessorEvent.unheard`.
+    /// Whether messages of groups without a local process are reported as `ProcessorEvent.unheard`.
     public var reportsUnheardMessages = false
-    /// Most bytes that are delivered of a CPG message in several pieces, as clients send those above 1 MB: for whoever has no use for long
-    /// ones, and wants to hear of them. nil delivers up to 16 MB whole.
+    /// The maximum number of bytes delivered of a fragmented CPG message; clients fragment above 1 MB. For callers that
+    /// must notice long messages but do not need their contents. Nil delivers up to 16 MB in full.
     public var keptBytesOfPieces: Int?
-    /// Most bytes of clients' messages that wait for synchronisation or for room in the ring's queue.
+    /// The maximum number of bytes of client messages waiting for synchronisation or for room in the ring's queue.
     public var pendingLimit = 4 << 20
 
     /// A processor `nodeID` among `nodes` with corosync 3's defaults, and one vote for each of them.

@@ -31,9 +31,7 @@ public enum CPGReason: UInt32, Sendable, Hashable {
 public struct CPGMembership: Sendable, Hashable {
     /// A process that came or went, and why.
     public struct Change: Sendable, Hashable {
-        /// The process.
         public var process: CPGProcess
-        /// Why.
         public var reason: CPGReason
 
         /// `process` came or went for `reason`.
@@ -47,12 +45,9 @@ public struct CPGMembership: Sendable, Hashable {
     public var group: String
     /// Every process in it, ascending.
     public var members: [CPGProcess]
-    /// Who joined.
     public var joined: [Change]
-    /// Who left.
     public var left: [Change]
 
-    /// A membership with all its values.
     public init(group: String, members: [CPGProcess], joined: [Change], left: [Change]) {
         self.group = group
         self.members = members
@@ -63,7 +58,7 @@ public struct CPGMembership: Sendable, Hashable {
 
 /// Quorum as votequorum sees it.
 public struct VoteQuorum: Sendable, Hashable {
-    /// Ring it holds for.
+    /// The ring to which it applies.
     public var ring: TotemRingID
     /// Votes needed.
     public var quorum: UInt32
@@ -71,12 +66,10 @@ public struct VoteQuorum: Sendable, Hashable {
     public var totalVotes: UInt32
     /// Votes expected.
     public var expectedVotes: UInt32
-    /// Whether the cluster may work.
     public var isQuorate: Bool
-    /// Votes of each member that has told them.
+    /// The votes of each member that has sent them.
     public var votes: [UInt32: UInt32]
 
-    /// Quorum with all its numbers.
     public init(ring: TotemRingID, quorum: UInt32, totalVotes: UInt32, expectedVotes: UInt32, isQuorate: Bool, votes: [UInt32: UInt32]) {
         self.ring = ring
         self.quorum = quorum
@@ -87,10 +80,11 @@ public struct VoteQuorum: Sendable, Hashable {
     }
 }
 
-/// What a processor with its services reports.
+/// An event of a processor or its services.
 ///
-/// For a new ring the order is that of the daemons: the two configurations, then at the activation of each service the groups that
-/// changed and quorum, then `synchronised`. Messages keep their place in the total order, which may be before `synchronised`.
+/// For a new ring the order is that of the daemons: the two configurations, then the group and quorum changes as each
+/// service is activated, then `synchronised`. Messages keep their place in the total order, which may be before
+/// `synchronised`.
 public enum ProcessorEvent: Sendable {
     /// The ring's state changed.
     case ring(TotemState)
@@ -106,19 +100,19 @@ public enum ProcessorEvent: Sendable {
     case message(group: String, from: CPGProcess, payload: ByteRange)
     /// A CPG message of a group in which this node has no process (`ProcessorConfiguration.reportsUnheardMessages`).
     case unheard(group: String, from: CPGProcess)
-    /// Another node asks this one to leave (CFG kill). A daemon exits at once, without a word.
+    /// Another node has killed this one (CFG kill). A daemon exits at once, without notifying the members.
     case killed(by: UInt32)
     /// At its first synchronisation the processor finds that another node has a newer configuration than its own. A daemon exits.
     case outdatedConfiguration(own: UInt64, newest: UInt64)
-    /// At its first message another member says that it sees disallowed nodes, which this one does not (votequorum of corosync 1, cman).
-    /// A daemon exits.
+    /// Another member's first message reports disallowed nodes that this one does not see (votequorum of corosync 1,
+    /// cman). A daemon exits.
     case seesDisallowed(UInt32)
-    /// An order to every member, of the administrator of node `from`.
+    /// A request to every member from the administrator of node `from`.
     case configuration(ConfigurationOrder, from: UInt32)
-    /// Store these expected votes (`VoteQuorumConfiguration.storedExpectedVotes`) before carrying out any later effect. A node that starts
-    /// again and finds no others expects them.
+    /// Store these expected votes (`VoteQuorumConfiguration.storedExpectedVotes`) before carrying out any later effect.
+    /// A node that restarts and finds no other members expects them.
     case storeExpectedVotes(UInt32)
-    /// Something that cman on Totem reports.
+    /// An event of cman on Totem.
     case cman(CmanOnTotemEvent)
     /// Another node has the id of this one.
     case duplicateIdentity(from: Endpoint)
@@ -128,17 +122,17 @@ public enum ProcessorEvent: Sendable {
     case refused(ProcessorRefusal)
 }
 
-/// What an administrator wants of every member (docs/protocol/totem-services.md#cfg).
+/// An administrator's request to every member (docs/protocol/totem-services.md#cfg).
 public enum ConfigurationOrder: Sendable, Hashable {
-    /// Use rings again that were found faulty. Until corosync 2.
+    /// Re-enable rings that were marked faulty. Up to corosync 2.
     case reenableRings
     /// The sender is being shut down.
     case shutdown
     /// Read the configuration file again. Since corosync 2.
     case reload
-    /// Encrypt in another way: 0 SOBER-128, 1 NSS. Corosync 1 only.
+    /// Change the cipher: 0 for SOBER-128, 1 for NSS. Corosync 1 only.
     case setCrypto(UInt32)
-    /// Take the next step of a change of keys. Since corosync 3.1.
+    /// Enter the next phase of a key change. Since corosync 3.1.
     case reconfigureCrypto(phase: UInt32)
 }
 
@@ -154,7 +148,7 @@ public enum ProcessorRefusal: Sendable, Hashable {
     case unknownGroup(from: UInt32)
     /// A CPG message from a node that has no process in the group.
     case unknownSender(group: String, from: CPGProcess)
-    /// The record of a quorum device from a node that has not told its own votes.
+    /// A quorum device record from a node that has not sent its own votes.
     case unknownVoter(UInt32)
     /// A message of cman that names another node than the one that sent it.
     case wrongSource(claimed: Int32, from: UInt32)
@@ -162,22 +156,22 @@ public enum ProcessorRefusal: Sendable, Hashable {
     case unknownMember(UInt32)
     /// A node of another cluster, or with another configuration.
     case mismatch(CmanOnTotemMismatch, from: UInt32)
-    /// A command of cman's that it does not have.
+    /// An unknown cman command.
     case unknownCommand(UInt8, from: UInt32)
     /// The processor holds as many processes, or pieces of large messages, as it may.
     case tableFull(service: String, from: UInt32)
 }
 
-/// In what a node does not fit into the cluster of this one (docs/protocol/cman-on-totem.md#membership).
+/// The setting in which a node differs from this cluster (docs/protocol/cman-on-totem.md#membership).
 public enum CmanOnTotemMismatch: Sendable, Hashable {
     /// The cluster's name.
     case clusterName
     /// The cluster's number.
     case clusterID
-    /// The major version of the protocol, which is another one than 6.
+    /// The protocol's major version, which is not 6.
     case version(UInt32)
     /// The version of the configuration file.
     case configVersion(UInt32)
-    /// The node id, which another node has, or is not the one that was wanted; the first cman only.
+    /// The node id is already in use, or is not the requested one. The first cman only.
     case nodeID(Int32)
 }

@@ -2,7 +2,7 @@ import TotemNode
 import WireFormat
 
 extension ProcessorRefusal: CustomStringConvertible {
-    /// Whose packet or message was refused, and why, for a log.
+    /// The sender and the reason, for the log.
     public var description: String {
         switch self {
         case .ring(let refusal): refusal.description
@@ -23,7 +23,7 @@ extension ProcessorRefusal: CustomStringConvertible {
 }
 
 extension CmanOnTotemMismatch: CustomStringConvertible {
-    /// What is different.
+    /// The setting that differs.
     public var description: String {
         switch self {
         case .clusterName: "it has a different cluster name"

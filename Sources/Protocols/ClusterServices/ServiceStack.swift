@@ -3,8 +3,8 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// The services of a processor above its ring, without the ring: configurations, ordered messages and the passing of the token in;
-/// messages to multicast and events out. Which services there are, and how they are synchronised, the generation decides.
+/// The services above a processor's ring. The inputs are configurations, ordered messages and token notifications; the
+/// outputs are messages to multicast and events. The generation determines the services and how they synchronise.
 package struct ServiceStack: Sendable {
     let node: UInt32
     package let generation: TotemGeneration
@@ -37,9 +37,10 @@ package struct ServiceStack: Sendable {
 
     /// Messages of the services themselves, to be handed to Totem at once.
     package var serviceMessages: Outbox
-    /// Messages of clients, to be handed to Totem while `isSynchronised`, behind those of the services. The daemons make their clients wait
-    /// instead (docs/protocol/totem-sync.md). That a process has ended they say at once, though whoever has their joinlist by then lets it
-    /// join again with the list (docs/protocol/cpg.md#synchronisation); here that waits too, behind what the process sent.
+    /// Client messages, which are passed to Totem after those of the services, and only while `isSynchronised`. The
+    /// daemons block their clients instead (docs/protocol/totem-sync.md). They announce the end of a process at once,
+    /// although a member that already has their joinlist then adds the process again
+    /// (docs/protocol/cpg.md#synchronisation). Here that announcement is queued too, behind the process's messages.
     package var clientMessages: Outbox
 
     /// Whether the services of the present ring are synchronised.
@@ -87,7 +88,7 @@ package struct ServiceStack: Sendable {
         }
     }
 
-    /// Votes and quorum as they stand now; nil without a quorum provider.
+    /// The current votes and quorum; nil without a quorum provider.
     package var quorum: VoteQuorum? { voteQuorum?.current ?? corosync1VoteQuorum?.current }
 
     /// Whether the ring is primary; nil until that is decided, and without the filter `ykd`.
@@ -99,7 +100,7 @@ package struct ServiceStack: Sendable {
     /// When `advance` is to be called; nil for never.
     package var nextDeadline: Instant? { voteQuorum?.nextDeadline ?? firstCman?.nextDeadline }
 
-    /// Lets happen what was to happen until `now`.
+    /// Fires the timers that are due.
     package mutating func advance(to now: Instant, into effects: inout ProcessorEffects) {
         voteQuorum?.advance(to: now, into: &effects)
         firstCman?.advance(to: now, into: &effects)
@@ -125,8 +126,8 @@ package struct ServiceStack: Sendable {
         firstCman?.receive(membership, at: now, into: &serviceMessages, &effects)
         guard !membership.isTransitional else {
             transitional = membership.members
-            // What is said at a transitional configuration goes behind what clients have sent, and is not sent before the services are
-            // synchronised (docs/protocol/totem-ring.md#entering-operational).
+            // Messages caused by a transitional configuration queue behind client messages, and are not sent until the
+            // services are synchronised (docs/protocol/totem-ring.md#entering-operational).
             corosync1VoteQuorum?.receive(membership, into: &clientMessages, &effects)
             return
         }
@@ -138,7 +139,7 @@ package struct ServiceStack: Sendable {
         if primaryComponent == nil { beginSynchronisation(into: &effects) } else { primaryComponent?.start(members: membership.members) }
     }
 
-    /// Tells the services of the new ring.
+    /// Initialises the services for the new ring.
     private mutating func initialise(at now: Instant) {
         let members = membership.members
         configurationService.initialise(transitional: transitional)
@@ -166,13 +167,13 @@ package struct ServiceStack: Sendable {
         }
     }
 
-    /// Tells the services of this member to `members`, who do the same.
+    /// Sends this member's service list to `members`, which do the same.
     private mutating func nameServices(to members: [UInt32]) {
         let services = (plan.named ?? []).compactMap { $0.number(in: generation) }.map { Int32($0) }
         serviceMessages.add(synchroniser.start(ring: syncRing, members: members, services: services), to: plan.group)
     }
 
-    /// The token has been passed on: the service whose turn it is says what it has to say.
+    /// Called after the token was forwarded. Lets the current service send its synchronisation messages.
     package mutating func tokenSent() {
         primaryComponent?.tokenSent(into: &serviceMessages)
         switch rounds.takeTurn() {
@@ -189,7 +190,8 @@ package struct ServiceStack: Sendable {
         UInt16(exactly: number).flatMap { ClusterService(number: $0, in: generation) }
     }
 
-    /// Lets `service` speak; true when it has said everything. A service that only others have says nothing.
+    /// Lets `service` send its messages, and returns true when it is done. A service that only other members have sends
+    /// nothing.
     private mutating func process(_ service: ClusterService?) -> Bool {
         switch service {
         case .cmap: configurationService.process(into: &serviceMessages)
@@ -235,7 +237,8 @@ package struct ServiceStack: Sendable {
                 complete(into: &effects)
                 return
             }
-            // A member that did not say so is taken for an openais, and is not waited for (docs/protocol/totem-sync.md#named-services).
+            // A member that did not announce itself is assumed to run openais, and is not waited for
+            // (docs/protocol/totem-sync.md#named-services).
             nameServices(to: determinedMembers.isEmpty ? membership.members : determinedMembers)
         }
     }

@@ -38,7 +38,8 @@ extension ServiceStack {
         return corosync1VoteQuorum?.reconfigure(votes: votes, of: node, into: &clientMessages) ?? false
     }
 
-    /// Tells every member to read its configuration file again; false before corosync 2, where there is no such order.
+    /// Asks every member to reload its configuration file. Returns false before corosync 2, which introduced the
+    /// request.
     package mutating func orderReload() -> Bool {
         guard generation >= .corosync2 else { return false }
         var order = CFGReload()
@@ -47,15 +48,15 @@ extension ServiceStack {
         return true
     }
 
-    /// Takes what services read of a configuration file that has changed.
+    /// Applies the services' settings from a reloaded configuration.
     package mutating func reconfigure(_ new: ProcessorConfiguration) {
         configurationService.version = new.configurationVersion
         if let quorum = new.quorum { voteQuorum?.reconfigure(quorum, into: &serviceMessages) }
     }
 
-    /// Says what a daemon says before it stops; `reason` is cman's.
+    /// Queues the messages that a daemon sends at shutdown. `reason` is for cman.
     package mutating func leave(reason: UInt16 = 0) {
-        // Behind what clients have sent.
+        // Queue these behind the clients' messages.
         processGroups.leaveAll(into: &clientMessages)
         voteQuorum?.leave(into: &clientMessages)
         cmanLeave(reason: reason)

@@ -3,17 +3,15 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// A message of a service that is still to be read.
+/// A service message that has not been parsed yet.
 struct ReceivedMessage {
-    /// Which message it is.
     let kind: ServiceMessageKind
-    /// All of it.
+    /// The whole message.
     let bytes: UnsafeRawBufferPointer
     /// The generation whose layout it has.
     let generation: TotemGeneration
     /// The sender's byte order.
     let byteOrder: ByteOrder
-    /// Who sent it.
     let sender: UInt32
 
     /// The message as `Message`.

@@ -29,7 +29,7 @@ public struct GatewayChannel: Sendable {
     public private(set) var dropped: UInt64 = 0
 
     var events: [GatewayEvent] = []
-    /// Set by every outgoing gap, and cleared by whoever announces it in the ring.
+    /// Set by every outgoing gap, and cleared when the gap is announced in the ring.
     var hasUnannouncedGap = false
 
     /// Set once no more records are passed to this ring.
@@ -147,7 +147,7 @@ public struct GatewayChannel: Sendable {
         throw .silence(milliseconds: (now - heard).milliseconds)
     }
 
-    /// Takes bytes of the connection. After an error the connection is closed.
+    /// Processes bytes from the connection. After an error the connection is closed.
     public mutating func receive(_ bytes: [UInt8], at now: Instant) throws(LinkFault) {
         connection?.lastHeard = now
         connection?.reader.append(bytes)
@@ -191,7 +191,7 @@ public struct GatewayChannel: Sendable {
         events.append(.connected(ring: hello.ring))
         guard peers.last?.incarnation != hello.incarnation else { return }
         if !peers.isEmpty {
-            // What waits here lies before the gap with which a new far half begins its stream.
+            // Queued records predate the gap with which a new far half begins its stream.
             inbox = RecordQueue()
             if peers.contains(where: { $0.incarnation == hello.incarnation }) {
                 // A far half that returns has missed sequence numbers, and only accepts that of a gap.

@@ -43,7 +43,7 @@ public enum OrderedProgram: String, Sendable {
     var fencesAtStartup: Bool { self != .pmxcfs }
 }
 
-/// What one half of a gateway reports.
+/// An event of one half of a gateway.
 public enum GatewayEvent: Sendable, Equatable {
     /// It has joined all groups.
     case established

@@ -13,7 +13,7 @@ public struct GatewayEngine: NodeEngine {
     public typealias Event = ProcessorEvent
 
     private enum Phase {
-        /// For other members, without which the groups' members are unknown.
+        /// Waiting for other members, without which the groups' members are unknown.
         case waiting
         case joining
         case carrying
@@ -62,7 +62,7 @@ public struct GatewayEngine: NodeEngine {
     /// This half's ring.
     public var ring: RingSummary { RingSummary(of: processor) }
 
-    /// What has happened since the last call.
+    /// Removes and returns the events since the last call.
     public mutating func takeEvents() -> [GatewayEvent] {
         defer { channel.events = [] }
         return channel.events
@@ -91,7 +91,7 @@ public struct GatewayEngine: NodeEngine {
         processor.leave(at: now, into: &effects)
     }
 
-    /// Takes new nodes and timers. Votes are left out, so that the gateway never changes the ring's expected votes.
+    /// Applies new nodes and timers. Votes are left out, so that the gateway never changes the ring's expected votes.
     public mutating func reconfigure(_ settings: ProcessorConfiguration, at now: Instant, into effects: inout ProcessorEffects) {
         var settings = settings
         settings.quorum = nil
@@ -118,7 +118,7 @@ public struct GatewayEngine: NodeEngine {
     public mutating func work(at now: Instant, into effects: inout ProcessorEffects) {
         observing(&effects, at: now) { $0.deliver(at: now, into: &$1) }
         hasMoreWork = false
-        // Messages to a ring without other members would reach nobody, so they wait.
+        // Hold messages while the ring has no other members to receive them.
         guard processor.isSynchronised, processor.settledMembers?.count ?? 0 > 1 else { return }
         if phase == .waiting { join(at: now, into: &effects) }
         for _ in 0..<Self.messagesPerTurn {

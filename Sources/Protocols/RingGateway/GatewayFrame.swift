@@ -14,7 +14,7 @@ public enum GapReason: UInt8, Sendable, CaseIterable {
     case oversize
 }
 
-/// What one half of a gateway tells the other about its ring.
+/// The state of a ring that one half of a gateway sends to the other.
 public struct RingSummary: Sendable, Equatable {
     public struct Quorum: Sendable, Equatable {
         public var isQuorate: Bool
@@ -37,7 +37,7 @@ public enum GatewayRecord: Sendable, Equatable {
     /// `lost` is 0 if the number of messages is unknown.
     case gap(GapReason, lost: UInt64)
 
-    /// What it counts against a queue: its bytes, and an allowance for bookkeeping.
+    /// Its size for the queue limit: its bytes, and an allowance for bookkeeping.
     var cost: Int {
         if case .message(_, _, let payload) = self { payload.count + 96 } else { 96 }
     }

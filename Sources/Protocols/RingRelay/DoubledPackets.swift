@@ -1,9 +1,10 @@
 import EngineKit
 
-/// Copies of a sender's packets that come over two networks.
+/// Filters out the duplicates of a sender's packets that arrive over two networks.
 ///
-/// Relays, and old nodes with `rrp_mode: active`, send everything over both. The daemons don't mind doubles, but they cost as much as the
-/// packets. A packet that is sent again has to pass again, so copies are counted: the n-th passes over whichever network it comes first.
+/// Relays, and old nodes with `rrp_mode: active`, send everything over both. The daemons tolerate duplicates, but each
+/// costs as much as a packet. A retransmission must pass again, so copies are counted per network: the n-th copy passes
+/// on whichever network delivers it first.
 struct DoubledPackets: Sendable {
     private struct Packet: Sendable {
         var hash: UInt64 = 0
@@ -17,15 +18,15 @@ struct DoubledPackets: Sendable {
 
     /// Packets that are remembered, a power of two.
     private static let capacity = 512
-    /// How long. The copies come within milliseconds; what comes later is sent anew, even if it is the same, as a JOIN can be, and perhaps
-    /// over the one network that is left.
+    /// How long a packet is remembered. Duplicates arrive within milliseconds. A later copy is a new transmission, even
+    /// if it is identical, as a JOIN can be, and may arrive over the only remaining network.
     private static let memory = Interval.milliseconds(100)
 
     private var packets = [Packet](repeating: Packet(), count: capacity)
-    /// Where the packet stands that was admitted last.
+    /// The index of the most recently admitted packet.
     private var latest = 0
 
-    /// Whether `datagram`, which has come over network 0 or 1, is more than the double of one that has passed.
+    /// Whether `datagram`, received on network 0 or 1, is not a duplicate of one that has passed.
     mutating func admits(_ datagram: UnsafeRawBufferPointer, over network: Int, at now: Instant) -> Bool {
         let hash = Self.hash(datagram)
         let place = Int(truncatingIfNeeded: hash >> 32) & (Self.capacity - 1)
@@ -43,12 +44,12 @@ struct DoubledPackets: Sendable {
         return passes
     }
 
-    /// The packet that was admitted last was of no use yet: its next copy passes, over whichever network it comes.
+    /// Lets the next copy of the last admitted packet pass on either network, because this one could not be used yet.
     mutating func wantAgain() {
         if packets[latest].passed > 0 { packets[latest].passed -= 1 }
     }
 
-    /// Packets hardly ever share it: they have numbers of their own.
+    /// Collisions are rare, because packets carry their own sequence numbers.
     private static func hash(_ datagram: UnsafeRawBufferPointer) -> UInt64 {
         var hash = UInt64(truncatingIfNeeded: datagram.count)
         func mix(_ word: UInt64) {

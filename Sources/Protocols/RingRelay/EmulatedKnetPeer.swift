@@ -2,11 +2,12 @@ import EngineKit
 import KnetNode
 import WireFormat
 
-/// Another node as the corosync beside a relay sees it over knet: the relay answers in its name, on all its links, until the bypass.
+/// Another node as the local corosync sees it over knet. The relay answers on its behalf, on all links, until the
+/// bypass.
 public struct EmulatedKnetPeer: Sendable {
     private var host: KnetNode
     private let daemon: UInt16
-    /// Whether the node speaks for itself.
+    /// Whether emulation is off because the real node answers.
     private var isSilent: Bool
 
     /// Node `node`, which talks to the daemon of node `daemon` at `ends`, one for each of `links`.
@@ -35,7 +36,7 @@ public struct EmulatedKnetPeer: Sendable {
     /// When `advance` must be called next.
     public var nextDeadline: Instant? { isSilent ? nil : host.nextDeadline }
 
-    /// Takes a datagram of the daemon. Packets of the ring in it are reported as `received`.
+    /// Handles a datagram from the daemon. The Totem packets in it are reported as `received`.
     public mutating func receive(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -45,30 +46,30 @@ public struct EmulatedKnetPeer: Sendable {
         if !isSilent { host.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects) }
     }
 
-    /// Gives the daemon a packet of the ring.
+    /// Sends a Totem packet to the daemon.
     public mutating func deliver(_ packet: UnsafeRawBufferPointer, at now: Instant, into effects: inout KnetNode.Output) {
         if !isSilent { host.send(packet, to: .host(daemon), at: now, into: &effects) }
     }
 
-    /// Lets every timer that is due expire.
+    /// Fires the timers that are due.
     public mutating func advance(to now: Instant, into effects: inout KnetNode.Output) {
         if let deadline = nextDeadline, deadline <= now { host.advance(to: now, into: &effects) }
     }
 
-    /// Sends the pings now that are due by `limit`.
+    /// Sends the pings that are due by `limit` early.
     package mutating func pingAhead(until limit: Instant, at now: Instant, into effects: inout KnetNode.Output) {
         if !isSilent { host.pingAhead(until: limit, at: now, into: &effects) }
     }
 
-    /// From now on the node speaks for itself, or the relay speaks for it again.
+    /// Stops the emulation so that the real node can answer, or resumes it.
     public mutating func setSilent(_ isSilent: Bool, at now: Instant, into effects: inout KnetNode.Output) {
         guard isSilent != self.isSilent else { return }
-        // In both cases the daemon must forget the sequence numbers of whoever spoke with this id before.
+        // Either way, the daemon must forget the sequence numbers of the previous sender with this id.
         host.beginAnew(at: now, into: &effects)
         self.isSilent = isSilent
     }
 
-    /// Brings the daemon's links up at once, after a time in which nobody answered it.
+    /// Brings the daemon's links up at once, after a period in which its pings went unanswered.
     public mutating func resume(at now: Instant, into effects: inout KnetNode.Output) {
         if !isSilent { host.resume(at: now, into: &effects) }
     }

@@ -1,7 +1,7 @@
-/// Tokens that came in this turn of the caller's loop.
+/// Tokens received in this iteration of the caller's loop.
 ///
-/// A token must not overtake messages that were sent before it: the next node would ask for them again. The daemons read what waits before
-/// they take a token; a relay has several sockets, and does the same over all of them.
+/// A token must not overtake messages that were sent before it, or the next node would request their retransmission.
+/// The daemons drain their socket before they process a token; a relay does the same across all its sockets.
 struct HeldTokens: Sendable {
     /// Where a token came from.
     enum Origin: Sendable {
@@ -9,7 +9,7 @@ struct HeldTokens: Sendable {
         case old(UInt32)
         /// From the relay of an upgraded node.
         case relay(UInt32)
-        /// From the daemon beside this relay, for a node.
+        /// From the local daemon, for a node.
         case daemon(to: UInt32)
     }
 
@@ -24,7 +24,7 @@ struct HeldTokens: Sendable {
         tokens.append((origin, start..<bytes.count))
     }
 
-    /// Hands out the tokens in the order in which they came.
+    /// Calls `body` with each token, in order of arrival.
     func forEach(_ body: (UnsafeRawBufferPointer, Origin) -> Void) {
         bytes.withUnsafeBytes { bytes in
             for token in tokens { body(UnsafeRawBufferPointer(rebasing: bytes[token.range]), token.origin) }

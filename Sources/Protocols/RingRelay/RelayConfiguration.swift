@@ -1,8 +1,7 @@
 import WireFormat
 
-/// What a relay has to know.
 public struct RelayConfiguration: Sendable, Hashable {
-    /// The node beside the relay.
+    /// The local node.
     public var node: UInt32
     /// All nodes of the cluster, this one included.
     public var nodes: [RelayNode]
@@ -13,16 +12,16 @@ public struct RelayConfiguration: Sendable, Hashable {
     public var links = 0
     /// Whether the daemons use knet, and not udpu.
     public var isOverKnet = true
-    /// A random number that tells this relay process from all earlier ones.
+    /// A random number that distinguishes this relay process from all earlier ones.
     public var incarnation: UInt64 = 0
-    /// What this node has recorded of the end of the upgrade.
+    /// The completion state that this node has recorded.
     public var completion = RelayCompletion()
     /// Whether it replaces a relay on which a running daemon depends.
     public var inheritsDaemon = false
-    /// What that relay knew.
+    /// The state inherited from that relay.
     public var memory: RelayMemory?
 
-    /// The relay beside `node`, which is one of `nodes`.
+    /// The configuration of the relay on `node`, which is one of `nodes`.
     public init(node: UInt32, nodes: [RelayNode], relayPort: UInt16) {
         self.node = node
         self.nodes = nodes
@@ -34,7 +33,7 @@ public struct RelayConfiguration: Sendable, Hashable {
 
     var directPaths: [RelayPath] { (0..<min(links, RelayPath.count - 2)).map { .direct(link: $0) } }
 
-    /// Stands for what all relays must agree on: FNV-1a over ids, addresses and names.
+    /// A hash of the settings that all relays must share: FNV-1a over ids, addresses and names.
     var fingerprint: UInt64 {
         var hash: UInt64 = 0xCBF2_9CE4_8422_2325
         for node in nodes.sorted(by: { $0.id < $1.id }) {

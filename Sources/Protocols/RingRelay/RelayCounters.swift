@@ -1,12 +1,12 @@
-/// What a relay has done since it began.
+/// A relay's statistics since its start.
 public struct RelayCounters: Sendable, Hashable {
-    /// Packets of old nodes for the daemon beside the relay.
+    /// Packets from old nodes to the local daemon.
     public var upgraded: UInt64 = 0
     /// Packets of the daemon for old nodes.
     public var downgraded: UInt64 = 0
     /// Packets between upgraded nodes, which stay as they are.
     public var passedOn: UInt64 = 0
-    /// Packets that had to wait for an earlier one, and come again.
+    /// Packets that were dropped to wait for an earlier one, and will be retransmitted.
     public var withheld: UInt64 = 0
     /// Packets that could not be used.
     public var refused: UInt64 = 0

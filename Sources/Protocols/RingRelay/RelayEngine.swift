@@ -2,28 +2,30 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// The relay beside one upgraded node, without sockets: it makes the node's corosync 3 and the old nodes members of one ring.
+/// The relay on one upgraded node, without sockets. It makes the node's corosync 3 and the old nodes members of one
+/// ring.
 ///
-/// To old nodes it is the node, to the node's daemon it is all others. Packets between upgraded nodes pass from relay to relay as they are, as
-/// long as any node is old, so that a relay that fails takes its own node out of the ring and nobody else (docs/upgrade/relay.md). Old nodes run
-/// corosync 2, whose packets are translated, or corosync 3 over udpu, whose packets are not: the first one tells. Security envelopes are the
-/// caller's affair.
+/// To the old nodes it appears as this node, and to the local daemon as all other nodes. As long as any node is old,
+/// packets between upgraded nodes pass unchanged from relay to relay, so that a failed relay removes only its own node
+/// from the ring (docs/upgrade/relay.md). Old nodes run corosync 2, whose packets are translated, or corosync 3 over
+/// udpu, whose packets are not; the first packet shows which. Works on plaintext: the caller decrypts the input and
+/// encrypts the output.
 public struct RelayEngine: Sendable {
-    /// What fits into an Ethernet frame behind the headers of IPv6 and UDP, in the largest envelope.
+    /// The largest packet that fits into an Ethernet frame with IPv6 and UDP headers and the largest security envelope.
     private static let largestSealed = 1500 - 48 - 96
 
     private let configuration: RelayConfiguration
-    /// Which other node has an address, and on which network.
+    /// The node and network of each peer address.
     private let senders: [IPAddress: (node: UInt32, network: Int)]
     private var translator: RingTranslator
     private var election: Election
     private var neighbours: Neighbours
-    /// What each node has sent over two networks.
+    /// The duplicate filter of each node, for two networks.
     private var doubles: [UInt32: DoubledPackets] = [:]
-    /// Tokens that came in this turn: what was sent before them may still wait to be read.
+    /// Tokens received in this iteration. Messages sent before them may still be unread.
     private var tokens = HeldTokens()
     private var rotation = TokenRotation()
-    /// Who got the daemon's last token.
+    /// The node that received the daemon's last token.
     private var successor: UInt32?
     private var join = MemberJoin<Corosync3>()
     private var token = OrfToken<Corosync3>()
@@ -31,16 +33,15 @@ public struct RelayEngine: Sendable {
     private var started = Instant.zero
     /// The ring's token timeout. Without it, a node that receives nothing is never muted.
     public var tokenTimeout: Interval?
-    /// What the tokens say of the ring.
+    /// The ring's state, as inferred from its tokens.
     public private(set) var ring: RingWatch
 
     /// When a packet of the ring last came from another node.
     public private(set) var lastPacket: Instant?
 
-    /// What has come and gone.
     public private(set) var counters = RelayCounters()
 
-    /// A relay that has heard nobody yet. It has to be told to `start`.
+    /// Creates a relay that knows no peers yet. Call `start` next.
     public init(_ configuration: RelayConfiguration) {
         self.configuration = configuration
         let others = configuration.nodes.filter { $0.id != configuration.node }
@@ -54,21 +55,21 @@ public struct RelayEngine: Sendable {
         ring = RingWatch(remembering: configuration.memory?.ring)
     }
 
-    /// How long the token took to come back to the daemon, with the time for which an idle ring holds it.
+    /// The token rotation times at the local daemon, including the time for which an idle ring holds the token.
     package var tokenRotations: DurationHistogram { rotation.histogram }
 
-    /// How far the upgrade is.
+    /// The progress of the upgrade.
     public var progress: RelayProgress { neighbours.bypass.progress }
 
     /// Whether the end of the upgrade has been committed.
     public var completion: RelayCompletion { neighbours.bypass.completion }
 
-    /// What is heard of the other nodes, by id.
+    /// The state of the other nodes, by id.
     public var standings: [UInt32: RelayStanding] {
         Dictionary(neighbours.all.map { ($0.node, $0.standing) }, uniquingKeysWith: { first, _ in first })
     }
 
-    /// What a successor should know.
+    /// The state to pass on to the next relay process.
     public var memory: RelayMemory {
         RelayMemory(
             ring: ring.memory,
@@ -77,7 +78,7 @@ public struct RelayEngine: Sendable {
         )
     }
 
-    /// What the other relays' greetings reveal.
+    /// The problems that the other relays' greetings reveal.
     public func findings(at now: Instant) -> PeerFindings { neighbours.findings(at: now) }
 
     /// The node's record has `completion`, which this relay or `ringbridge reopen` has written.
@@ -90,32 +91,32 @@ public struct RelayEngine: Sendable {
     /// When `advance` must be called next.
     public var nextDeadline: Instant? { neighbours.nextDeadline }
 
-    /// Makes itself known to the other relays.
+    /// Announces this relay to the other relays.
     public mutating func start(at now: Instant, into effects: inout RelayEffects) {
         started = now
-        // The ring has a token timeout to show itself.
+        // Give the inherited ring one token timeout to show that it still exists.
         if configuration.inheritsDaemon { ring.noteToken(at: now) }
         neighbours.start(at: now, into: &effects)
     }
 
-    /// Tells the other relays that this one stops, and that no daemon is left beside it.
+    /// Notifies the other relays that this one is stopping, and that its daemon is gone.
     public mutating func leave(at now: Instant, into effects: inout RelayEffects) {
         neighbours.leave(at: now, into: &effects)
     }
 
-    /// Lets every timer that is due at `now` expire.
+    /// Fires the timers that are due at `now`.
     public mutating func advance(to now: Instant, into effects: inout RelayEffects) {
         neighbours.advance(to: now, into: &effects)
     }
 
-    /// Greets the other relays now if that is due by `limit`, so that nobody need wake up for it.
+    /// Greets the other relays early if a greeting is due by `limit`, to save a wakeup.
     package mutating func greetAhead(until limit: Instant, at now: Instant, into effects: inout RelayEffects) {
         neighbours.greetAhead(until: limit, at: now, into: &effects)
     }
 
     // MARK: Packets
 
-    /// Takes a datagram in the old nodes' format, out of its security envelope, that came to the node's old address and port.
+    /// Handles a decrypted datagram in the old nodes' format that arrived at the node's old address and port.
     public mutating func receiveOld(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -129,7 +130,7 @@ public struct RelayEngine: Sendable {
         guard RingTest.identify(datagram) == nil else { return passOn(test: datagram, from: node, over: network, into: &effects) }
         let form = RingForm(of: datagram)
         if source.port == configuration.relayPort {
-            // The relay there does not know yet that this node is upgraded.
+            // The sender's relay does not know yet that this node is upgraded.
             neighbours.hearRelay(of: node, at: now)
         } else if neighbours.standing(of: node) != .old || neighbours.oldForm != form {
             guard !neighbours.isVerified(node) else { return refuse(.notOld, from: node, into: &effects) }
@@ -144,12 +145,14 @@ public struct RelayEngine: Sendable {
         upgrade(datagram, from: node, at: now, into: &effects)
     }
 
-    /// Whether `datagram` has the format that relays use between them. Without an envelope nothing else tells that at the old port.
+    /// Whether `datagram` has the format used between relays. Without a security envelope, nothing else shows that on
+    /// the old port.
     public static func isBetweenRelays(_ datagram: UnsafeRawBufferPointer) -> Bool {
         RelayGreeting.begins(datagram) || Corosync3.byteOrder(of: datagram) != nil
     }
 
-    /// Takes a datagram of the relay at `source`, out of the upgraded nodes' envelope, that came to one of this relay's two ports.
+    /// Handles a datagram from the relay at `source`, decrypted from the upgraded nodes' envelope, that arrived at
+    /// either of this relay's ports.
     public mutating func receiveFromRelay(
         _ datagram: UnsafeRawBufferPointer,
         from source: IPAddress,
@@ -170,7 +173,8 @@ public struct RelayEngine: Sendable {
         hand(datagram, from: node, at: now, into: &effects)
     }
 
-    /// Takes a datagram of the relay of `node`, out of the upgraded nodes' envelope, that came to the daemon's port on `link`.
+    /// Handles a datagram from the relay of `node`, decrypted from the upgraded nodes' envelope, that arrived at the
+    /// daemon's port on `link`.
     public mutating func receiveProbe(
         _ datagram: UnsafeRawBufferPointer,
         from node: UInt32,
@@ -200,7 +204,7 @@ public struct RelayEngine: Sendable {
         }
     }
 
-    /// Takes a datagram that the daemon beside the relay sent to `node`.
+    /// Handles a datagram that the local daemon sent to `node`.
     public mutating func receiveFromDaemon(
         _ datagram: UnsafeRawBufferPointer,
         to node: UInt32,
@@ -211,7 +215,7 @@ public struct RelayEngine: Sendable {
         send(datagram, to: node, at: now, into: &effects)
     }
 
-    /// Everything that waited to be read has been handed in: tokens may go on.
+    /// Forwards the held tokens. Call it once all sockets are drained.
     public mutating func finishTurn(at now: Instant, into effects: inout RelayEffects) {
         guard !tokens.isEmpty else { return }
         var held = HeldTokens()
@@ -236,16 +240,17 @@ public struct RelayEngine: Sendable {
         swap(&held, &tokens)
     }
 
-    /// False for the double of a packet that has come over the other network.
+    /// False for a duplicate of a packet that arrived over the other network.
     private mutating func isFirstCopy(_ datagram: UnsafeRawBufferPointer, of node: UInt32, over network: Int, at now: Instant) -> Bool {
         guard configuration.hasTwoNetworks else { return true }
         return doubles[node, default: DoubledPackets()].admits(datagram, over: network, at: now)
     }
 
-    /// A test of a network that an old node holds to be faulty goes the way of the token (docs/protocol/totem-redundant-ring.md#faulty-networks).
+    /// Forwards an old node's test of a faulty network along the token's route
+    /// (docs/protocol/totem-redundant-ring.md#faulty-networks).
     private func passOn(test datagram: UnsafeRawBufferPointer, from node: UInt32, over network: Int, into effects: inout RelayEffects) {
         guard let (_, byteOrder) = RingTest.identify(datagram), let test = try? RingTest(reading: datagram, byteOrder: byteOrder),
-            // One that the node beside the relay began before it was upgraded would go round for ever.
+            // A test that the local node started before its upgrade would circulate for ever.
             UInt32(bitPattern: test.activator) != configuration.node, let successor
         else { return }
         let isOld = neighbours.route(to: successor) != .relayPort
@@ -267,15 +272,15 @@ public struct RelayEngine: Sendable {
         effects.report(.refused(node: node, error))
     }
 
-    // MARK: The three ways
+    // MARK: Forwarding
 
-    /// From an old node to the daemon.
+    /// Forwards a packet from an old node to the daemon.
     private mutating func upgrade(_ datagram: UnsafeRawBufferPointer, from node: UInt32, at now: Instant, into effects: inout RelayEffects)
     {
         do throws(TranslationError) {
             let isNumbered = RingForm(of: datagram) == .numbered
             guard let range = try isNumbered ? keepForAll(datagram, into: &effects) : translator.upgrade(datagram, into: &effects) else {
-                // Its next copy is wanted, over whichever network.
+                // Accept its next copy, over either network.
                 doubles[node]?.wantAgain()
                 return counters.withheld += 1
             }
@@ -286,8 +291,8 @@ public struct RelayEngine: Sendable {
         }
     }
 
-    /// Puts a packet of corosync 3 over udpu into the store. Its header may name any node as the receiver (docs/protocol/totem.md#common-header),
-    /// and over knet a daemon drops what is not for itself.
+    /// Copies a packet of corosync 3 over udpu into the store, clearing its target. The header may name any node as the
+    /// receiver (docs/protocol/totem.md#common-header), and over knet a daemon drops packets that name another node.
     private func keepForAll(_ datagram: UnsafeRawBufferPointer, into effects: inout RelayEffects) throws(TranslationError) -> ByteRange {
         do throws(WireError) {
             let byteOrder = Corosync3.byteOrder(of: datagram) ?? .little
@@ -300,13 +305,13 @@ public struct RelayEngine: Sendable {
         }
     }
 
-    /// From the relay of an upgraded node to the daemon.
+    /// Forwards a packet from the relay of an upgraded node to the daemon.
     private mutating func hand(_ datagram: UnsafeRawBufferPointer, from node: UInt32, at now: Instant, into effects: inout RelayEffects) {
         counters.passedOn += 1
         deliver(effects.keep(datagram), from: node, at: now, into: &effects)
     }
 
-    /// From the daemon to another node.
+    /// Forwards a packet from the daemon to another node.
     private mutating func send(_ datagram: UnsafeRawBufferPointer, to node: UInt32, at now: Instant, into effects: inout RelayEffects) {
         if case .start(let token, let source) = weigh(datagram, of: configuration.node, at: now) {
             start(token, from: source, into: &effects)
@@ -353,16 +358,16 @@ public struct RelayEngine: Sendable {
         }
     }
 
-    /// Gives the daemon a packet of corosync 3, which lies in the store, in the name of `node`.
+    /// Sends the daemon a corosync 3 packet from the store, as if from `node`.
     private mutating func deliver(_ range: ByteRange, from node: UInt32, at now: Instant, into effects: inout RelayEffects) {
         guard !configuration.hasTwoNetworks || !effects.withBytes(range, isStray) else { return counters.withheld += 1 }
         switch effects.withBytes(range, { weigh($0, of: node, at: now) }) {
         case .passOn: effects.transmit(range, to: .daemon(inNameOf: node))
         case .withholdConsensus:
-            // Without the daemon's own node in it the list changes nothing in the daemon's, and is never equal to it.
+            // Without the daemon's own node, the list adds nothing to the daemon's list and never equals it.
             join.processors.removeAll { $0.nodeID == configuration.node }
             counters.restrainedJoins += 1
-            // It is shorter than what was read.
+            // This cannot fail: the JOIN is shorter than the original.
             guard let restrained = try? effects.keep(&join) else { return }
             effects.transmit(restrained, to: .daemon(inNameOf: node))
         case .start(let token, let source):
@@ -371,9 +376,10 @@ public struct RelayEngine: Sendable {
         }
     }
 
-    /// Whether a commit token is on its first round and for another node. corosync 2 sends it once for each network while it sets the next
-    /// node, at first still to that of the ring before (corosync 2.4.6, exec/totemudpu.c:1221 and exec/totemsrp.c:2257); who took it would
-    /// keep the ring from forming until the consensus times out.
+    /// Whether a commit token is on its first rotation and meant for another node. corosync 2 sends it once per network
+    /// while it sets the token target, at first still to the previous ring's successor (corosync 2.4.6,
+    /// exec/totemudpu.c:1221 and exec/totemsrp.c:2257). Accepting it would keep the ring from forming until the
+    /// consensus timeout.
     private func isStray(_ datagram: UnsafeRawBufferPointer) -> Bool {
         guard let (kind, byteOrder) = try? TotemPacket<Corosync3>.identify(datagram), kind == .commitToken,
             let token = try? CommitToken<Corosync3>(reading: datagram, byteOrder: byteOrder)
@@ -384,7 +390,7 @@ public struct RelayEngine: Sendable {
 
     // MARK: Election
 
-    /// What a packet of `node` means for who starts the next ring. A JOIN stays in `join`.
+    /// Passes a packet of `node` to the election of the next ring's representative. Leaves a JOIN in `join`.
     private mutating func weigh(_ datagram: UnsafeRawBufferPointer, of node: UInt32, at now: Instant) -> Election.Verdict {
         guard let (kind, byteOrder) = try? TotemPacket<Corosync3>.identify(datagram) else { return .passOn }
         var reader = WireReader(datagram, byteOrder: byteOrder)
@@ -400,14 +406,14 @@ public struct RelayEngine: Sendable {
             if ring.wantsSample(at: now), (try? self.token.visit(&reader)) != nil { ring.sample(self.token, at: now) }
             return .passOn
         case .join:
-            // Nodes with corosync 3 all elect the same.
+            // All corosync 3 nodes elect the same representative.
             guard neighbours.oldForm != .numbered, (try? join.visit(&reader)) != nil else { return .passOn }
             return election.weigh(join, of: node, at: now) { neighbours.standing(of: $0) == .old }
         case .mcast, .mergeDetect, .holdCancel: return .passOn
         }
     }
 
-    /// Gives the daemon a token that has it form a ring, as if `source` had passed it on.
+    /// Injects a commit token that makes the daemon form a ring, as if `source` had forwarded it.
     private mutating func start(_ token: CommitToken<Corosync3>, from source: UInt32, into effects: inout RelayEffects) {
         var token = token
         guard let range = try? effects.keep(&token) else { return }

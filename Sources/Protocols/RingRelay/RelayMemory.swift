@@ -1,4 +1,4 @@
-/// What a relay can learn only when a ring forms, and therefore hands on to its successor.
+/// State that a relay can learn only when a ring forms, and therefore passes on to the next relay process.
 public struct RelayMemory: Codable, Sendable, Hashable {
     /// A ring and its members. They count only if a token of that ring still passes.
     struct Ring: Codable, Sendable, Hashable {

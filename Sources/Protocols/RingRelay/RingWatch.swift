@@ -1,9 +1,9 @@
 import EngineKit
 import TotemWire
 
-/// What the tokens that pass a relay say of the ring. A ring of one sends none, so all of it expires.
+/// The ring's state, inferred from the tokens that pass a relay. A ring of one sends no tokens, so the state expires.
 public struct RingWatch: Sendable {
-    /// The state of the ring that the daemon beside the relay is in.
+    /// The state of the local daemon's ring.
     public enum State: Sendable, Hashable {
         /// No token has arrived for a token timeout: the daemon is alone, hung or not running.
         case withoutToken
@@ -12,7 +12,7 @@ public struct RingWatch: Sendable {
         /// The token circulates, but `waiting` has lacked the same message for two token timeouts.
         case stalled(members: [UInt32]?, waiting: UInt32)
 
-        /// Who is in the ring, if that is known.
+        /// The members, if known.
         public var members: [UInt32]? {
             switch self {
             case .withoutToken: nil
@@ -21,7 +21,7 @@ public struct RingWatch: Sendable {
         }
     }
 
-    /// Reading every token would cost more than it tells.
+    /// Parsing every token would cost more than it is worth.
     private static let samplePeriod = Interval.milliseconds(250)
 
     /// How many rings have formed since the relay started.
@@ -32,7 +32,7 @@ public struct RingWatch: Sendable {
     private var remembered: RelayMemory.Ring?
     private var lastToken: Instant?
     private var nextSample = Instant.zero
-    /// The message up to which all have received, while later ones exist.
+    /// The message up to which all members have received everything, while later messages exist.
     private var gap: (ring: RingID, after: UInt32, waiting: UInt32, since: Instant)?
 
     init(remembering ring: RelayMemory.Ring? = nil) { remembered = ring }

@@ -1,6 +1,6 @@
 import EngineKit
 
-/// How long the token takes to come back to the daemon beside the relay.
+/// Measures the token rotation time at the local daemon.
 struct TokenRotation: Sendable {
     private(set) var histogram = DurationHistogram()
     /// When the token came last; nil while no ring has one.

@@ -4,10 +4,10 @@ import EngineKit
 import TotemNode
 import WireFormat
 
-/// What a bridge wants done: datagrams to send in a proxy's name, and `BridgeEvent`s, in order.
+/// A bridge's output, in order: datagrams to send on behalf of proxies, and `BridgeEvent`s.
 public typealias BridgeEffects = Effects<BridgeDestination, BridgeEvent>
 
-/// Who sends a datagram, and where to.
+/// The sender and destination of a datagram.
 public enum BridgeDestination: Sendable, Hashable {
     /// The legacy proxy of node `proxy` sends; from that node's legacy address.
     case legacy(proxy: UInt32, to: CmanDestination)
@@ -26,27 +26,28 @@ public enum BridgeArrival: Sendable, Hashable {
     case proxy(UInt32, side: SideID, interface: Int = 0)
 }
 
-/// What a bridge tells whoever runs it.
+/// An event that a bridge reports to its caller.
 public enum BridgeEvent: Sendable, Hashable {
-    /// Take the address that `node` has on `side`: probe, then announce. Answer with `BridgeEngine.addressHeld` or `addressRefused`,
-    /// at once or later.
+    /// Acquire the address of `node` on `side`: probe, then announce. Answer with `BridgeEngine.addressHeld` or
+    /// `addressRefused`, at once or later.
     case acquireAddress(node: UInt32, side: SideID)
-    /// Give that address up, whether it is held or being acquired; close its sockets.
+    /// Release the address, whether it is held or still being acquired, and close its sockets.
     case releaseAddress(node: UInt32, side: SideID)
     /// Store the ring sequence number of a Totem proxy before carrying out any later effect; it comes back as
     /// `BridgeEngineConfiguration.Totem.storedRingSequences`.
     case storeRingSequence(proxy: UInt32, UInt64)
-    /// Store the sequence number last taken from native legacy member `sender` before carrying out any later effect; it comes back
-    /// as `BridgeEngineConfiguration.reliableSequences`.
+    /// Store the last sequence number accepted from native legacy member `sender` before carrying out any later effect;
+    /// it comes back as `BridgeEngineConfiguration.reliableSequences`.
     case storeReliableSequence(sender: UInt32, UInt16)
     /// Store this in place of the join that was stored last, before carrying out any later effect; it comes back as
     /// `BridgeEngineConfiguration.unfinishedJoin`.
     case storeJoin(UnfinishedJoin)
-    /// Something an operator must know.
+    /// A condition that needs the operator's attention.
     case alarm(BridgeAlarm)
-    /// Something worth a line in the log.
+    /// An event to log.
     case note(BridgeNote)
-    /// The administrator of node `by` has told the ring's members to read corosync.conf again; answer with `BridgeEngine.reconfigure`.
+    /// The administrator of node `by` has asked the ring's members to reload corosync.conf. Answer with
+    /// `BridgeEngine.reconfigure`.
     case reloadOrdered(by: UInt32)
     /// A proxy refused a packet; counted in `BridgeEngine.refusedPackets`.
     case refusedPacket(side: SideID, proxy: UInt32, reason: String)

@@ -5,19 +5,21 @@ import WireFormat
 
 /// A whole bridge without I/O: the legacy side, the Totem side and the core between them, as one value.
 ///
-/// How to run one:
-/// 1. `init`, then `start` once. Datagrams that arrive earlier are not handed in.
-/// 2. After every call carry out what `effects` holds, in order, and empty it. A `transmit` names the proxy that sends and where to
-///    in its protocol's terms; `BridgeDestination` says from which address. Other proxies of this bridge get what is for them like any
-///    other host, through the kernel or in memory, but never from within the call that sent it.
-/// 3. Hand every datagram to `receive`, once, with the socket that it came in on. Datagrams of the group sockets need no filter:
-///    the engine gives each to every proxy of the side except the one it comes from. Never hand a datagram that came in on a
-///    proxy's own socket to any other proxy.
-/// 4. Call `advance` no later than `nextDeadline`.
-/// 5. `BridgeEvent.acquireAddress` is answered by `addressHeld` or `addressRefused`. A proxy exists from then until
-///    `releaseAddress`, which needs no answer. Should a foreign host claim a held address, say `addressLost`.
-/// 6. `stop` withdraws all proxies in order; `BridgeEvent.stopped` tells when the last one is gone (bounded by
-///    `BridgeLimits.drain`, and by one turn for each legacy proxy).
+/// To run one:
+///
+/// - Call `init`, then `start` once. Do not pass in datagrams that arrive earlier.
+/// - After every call, carry out `effects` in order and empty it. A `transmit` names the sending proxy and the
+///   destination in its protocol's terms; `BridgeDestination` gives the source address. Other proxies of this bridge
+///   receive their datagrams like any other host, through the kernel or in memory, but never from within the call that
+///   sent them.
+/// - Pass every datagram to `receive` once, with the socket on which it arrived. Datagrams of the group sockets need no
+///   filter: the engine gives each to every proxy of the side except its sender. Never pass a datagram from one proxy's
+///   socket to another proxy.
+/// - Call `advance` no later than `nextDeadline`.
+/// - Answer `BridgeEvent.acquireAddress` with `addressHeld` or `addressRefused`. A proxy exists from then until
+///   `releaseAddress`, which needs no answer. If a foreign host claims a held address, call `addressLost`.
+/// - `stop` withdraws all proxies cleanly. `BridgeEvent.stopped` follows when the last one is gone (bounded by
+///   `BridgeLimits.drain`, and by one turn for each legacy proxy).
 ///
 /// Time never goes backwards, and the same calls give the same effects.
 public struct BridgeEngine: Sendable {
@@ -43,16 +45,16 @@ public struct BridgeEngine: Sendable {
         bridge = Bridge(configuration: core)
     }
 
-    /// Begins. Nothing is sent before a native member is heard.
+    /// Starts the bridge. Nothing is sent before a native member is heard.
     ///
-    /// Should the process before have been killed while a proxy joined, the addresses of `heirs` are asked for at once: a member may wait for an
-    /// answer from there, and some seconds later too late for ever.
+    /// If the previous process was killed while a proxy was joining, the addresses of `heirs` are requested at once: a
+    /// member may be waiting for an answer from them, and a few seconds later it would wait for ever.
     public mutating func start(at now: Instant, into effects: inout BridgeEffects) {
         for side in SideID.allCases { sides[side][0].beginSuccession(at: now, into: &effects) }
         settle(at: now, into: &effects)
     }
 
-    /// Takes a datagram. The bytes need to stay valid during the call only.
+    /// Handles a datagram. The bytes need to stay valid only during the call.
     public mutating func receive(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -69,7 +71,7 @@ public struct BridgeEngine: Sendable {
         settle(at: now, into: &effects)
     }
 
-    /// Lets every timer that is due at `now` expire.
+    /// Fires the timers that are due at `now`.
     public mutating func advance(to now: Instant, into effects: inout BridgeEffects) {
         bridge.advance(to: now, into: &actions)
         for side in SideID.allCases { sides[side][0].advance(to: now, into: &effects) }
@@ -85,7 +87,7 @@ public struct BridgeEngine: Sendable {
         return earliest
     }
 
-    /// Nodes whose proxies were killed with the process before, and are still waited for.
+    /// Nodes whose proxies were killed with the previous process, and for which members are still waiting.
     public var heirs: PerSide<[UInt32]> { PerSide(legacy: sides.legacy[0].heirs, totem: sides.totem[0].heirs) }
 
     /// The address that `node` has on `side` is held and announced, and its sockets are open; answers `acquireAddress`.
@@ -94,7 +96,8 @@ public struct BridgeEngine: Sendable {
         settle(at: now, into: &effects)
     }
 
-    /// The address cannot be taken; answers `acquireAddress`. `holder` says who has it (a link-layer address) or what went wrong.
+    /// Answers `acquireAddress`: the address cannot be acquired. `holder` is the link-layer address of its owner, or
+    /// the error.
     public mutating func addressRefused(
         _ node: UInt32,
         on side: SideID,
@@ -125,7 +128,7 @@ public struct BridgeEngine: Sendable {
         settle(at: now, into: &effects)
     }
 
-    /// The files of the ring were read again and have these settings now; answers `reloadOrdered`. Stored ring sequence numbers are not looked at.
+    /// Applies the ring's reloaded settings; answers `reloadOrdered`. Stored ring sequence numbers are ignored.
     public mutating func reconfigure(
         _ settings: BridgeEngineConfiguration.Totem,
         at now: Instant,
@@ -135,7 +138,7 @@ public struct BridgeEngine: Sendable {
         settle(at: now, into: &effects)
     }
 
-    /// Withdraws every proxy, in order.
+    /// Withdraws every proxy cleanly.
     public mutating func stop(at now: Instant, into effects: inout BridgeEffects) {
         for side in SideID.allCases { sides[side][0].endSuccession(at: now) }
         bridge.stop(at: now, into: &actions)
@@ -145,7 +148,7 @@ public struct BridgeEngine: Sendable {
     /// Whether `stop` was called and no proxy is left.
     public var isStopped: Bool { bridge.isStopped && SideID.allCases.allSatisfy { sides[$0][0].heirs.isEmpty } }
 
-    /// What there is to see at `now`.
+    /// The status at `now`.
     public func status(at now: Instant) -> BridgeStatus { bridge.status(at: now) }
 
     /// Members of the ring of Totem proxy `node`, ascending, the proxy included; nil while the ring changes. With `udpu` a datagram for
@@ -154,23 +157,23 @@ public struct BridgeEngine: Sendable {
         sides.totem[0].ringMembers(of: node)
     }
 
-    /// When `node`, a native member of `side`, started, in nanoseconds since 1970; nil where the side does not tell.
+    /// The boot time of native member `node` of `side`, in nanoseconds since 1970; nil if the side does not report it.
     public func bootTime(of node: UInt32, on side: SideID) -> UInt64? { sides[side][0].bootTime(of: node) }
 
-    /// Packets that proxies refused, by side; each was told as `BridgeEvent.refusedPacket`.
+    /// Packets that proxies refused, by side. Each was reported as `BridgeEvent.refusedPacket`.
     public var refusedPackets: PerSide<UInt64> { PerSide(legacy: sides.legacy[0].refusedPackets, totem: sides.totem[0].refusedPackets) }
 
     /// The engines of the legacy proxies, for the simulator's control runs.
     package var legacyEngines: [CmanNode] { (sides.legacy[0] as? LegacySide)?.proxies.map(\.node) ?? [] }
 
-    /// How long the token took to come back to the Totem proxies, each of which counts.
+    /// The token rotation times of all Totem proxies together.
     package var tokenRotations: DurationHistogram { sides.totem[0].tokenRotations }
 
     /// Carries actions to the sides and their reports back to the core until nothing is left.
     private mutating func settle(at now: Instant, into effects: inout BridgeEffects) {
         repeat {
             for side in SideID.allCases { freeAddresses(of: side, at: now, into: &effects) }
-            // What an action leads to is appended behind it.
+            // An action may append further actions.
             var position = 0
             while position < actions.count {
                 carryOut(actions[position], at: now, into: &effects)
@@ -185,7 +188,7 @@ public struct BridgeEngine: Sendable {
         }
     }
 
-    /// Gives the bridge the addresses that heirs leave, as far as it wants them.
+    /// Passes the addresses that heirs have freed to the bridge, if it wants them.
     private mutating func freeAddresses(of side: SideID, at now: Instant, into effects: inout BridgeEffects) {
         for (node, address) in sides[side][0].takeFreeAddresses(at: now) {
             if !address.isWanted {

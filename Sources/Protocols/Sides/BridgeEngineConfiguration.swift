@@ -5,7 +5,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// Everything a bridge between a legacy cluster and a ring has to be told.
+/// The configuration of a bridge between a legacy cluster and a ring.
 public struct BridgeEngineConfiguration: Sendable, Hashable {
     /// A node of the cluster and its addresses on both sides.
     public struct Node: Sendable, Hashable {
@@ -20,7 +20,6 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
         /// Its address on the Totem ring.
         public var totemAddress: IPAddress
 
-        /// A node with all its values.
         public init(id: UInt32, name: String, votes: UInt32 = 1, legacyAddresses: [Endpoint], totemAddress: IPAddress) {
             self.id = id
             self.name = name
@@ -30,7 +29,7 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
         }
     }
 
-    /// What is particular to the legacy side.
+    /// The settings of the legacy side.
     public struct Legacy: Sendable, Hashable {
         /// Version of cluster.conf.
         public var configVersion: UInt32 = 1
@@ -51,7 +50,7 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
     public struct Cman: Sendable, Hashable {
         /// Votes, expected votes and version.
         public var file: CmanOnTotemFile
-        /// The number of the cluster; nil where it is made of its name.
+        /// The cluster id; nil if it is derived from the name.
         public var clusterID: UInt16?
         /// The votes that members count for a quorum disk.
         public var quorumDiskVotes: UInt32 = 0
@@ -62,11 +61,11 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
         public init(file: CmanOnTotemFile) { self.file = file }
     }
 
-    /// What is particular to the Totem side.
+    /// The settings of the Totem side.
     public struct Totem: Sendable, Hashable {
-        /// Whose protocol the ring speaks.
+        /// The generation whose protocol the ring speaks.
         public var generation: TotemGeneration
-        /// cman above the ring; nil where programs meet in CPG groups, and votequorum counts votes.
+        /// cman above the ring; nil if programs use CPG groups and votequorum counts the votes.
         public var cman: Cman?
         /// Timers and limits of the ring.
         public var timers: TotemTimers
@@ -77,7 +76,7 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
         /// `quorum.expected_votes` of corosync.conf; nil expects the same as the legacy side. They differ in two-node mode, where
         /// cluster.conf expects 1.
         public var expectedVotes: UInt32?
-        /// How corosync.conf has votes counted.
+        /// The votequorum options of corosync.conf.
         public var quorumOptions = VoteQuorumOptions()
         /// Addresses of the nodes that only corosync.conf has, by id: they are in the ring, and never have a proxy.
         public var furtherNodes: [UInt32: IPAddress] = [:]
@@ -107,10 +106,10 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
     public var totem: Totem
     /// Ports and groups.
     public var ports = PortMap()
-    /// Times and bounds of the bridge.
+    /// The bridge's timeouts and size limits.
     public var limits = BridgeLimits()
-    /// The last sequence number that an earlier process of this bridge took from each native legacy member
-    /// (see `BridgeEvent.storeReliableSequence`).
+    /// The last sequence number that an earlier process of this bridge accepted from each native legacy member (see
+    /// `BridgeEvent.storeReliableSequence`).
     public var reliableSequences: [UInt32: UInt16] = [:]
     /// The last join of a legacy proxy that an earlier process stored (see `BridgeEvent.storeJoin`); nil for none.
     public var unfinishedJoin: UnfinishedJoin?
@@ -128,7 +127,7 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
         nodes.reduce(into: totem.furtherNodes) { $0[$1.id] = $1.totemAddress }
     }
 
-    /// The id of the node that Totem calls `ringID`.
+    /// The id of the node whose Totem id is `ringID`.
     func node(onRing ringID: UInt32) -> UInt32 {
         guard totem.generation == .totem2005 else { return ringID }
         return nodes.first { $0.totemAddress.ipv4Number == ringID }?.id ?? ringID
@@ -136,6 +135,6 @@ public struct BridgeEngineConfiguration: Sendable, Hashable {
 }
 
 extension BridgeEngineConfiguration.Totem {
-    /// What Totem calls the node with `id`: in 2005 its address as a number, because nodes had no ids there.
+    /// The Totem id of node `id`. In 2005 Totem had no node ids, so it is the address as a number.
     func ringID(of id: UInt32, at address: IPAddress) -> UInt32 { generation == .totem2005 ? address.ipv4Number ?? id : id }
 }

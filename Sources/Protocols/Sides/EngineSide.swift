@@ -2,7 +2,7 @@ import EngineKit
 
 /// A side whose proxies each run an engine of their own.
 protocol EngineSide: SideAdapter {
-    /// What every proxy runs.
+    /// The engine that each proxy runs.
     associatedtype Engine: NodeEngine
 
     /// Reused for every call of an engine.
@@ -14,12 +14,12 @@ protocol EngineSide: SideAdapter {
     /// Where a datagram of a proxy goes.
     func destination(_ destination: Engine.Destination, of index: Int) -> BridgeDestination
 
-    /// Deals with what the engine of a proxy reports.
+    /// Handles an event of a proxy's engine.
     mutating func take(_ event: Engine.Event, of index: Int, at now: Instant, into effects: inout BridgeEffects)
 }
 
 extension EngineSide {
-    /// Calls the engine of a proxy and deals with what comes of it.
+    /// Calls the engine of a proxy, and handles its effects.
     mutating func run(
         _ index: Int,
         at now: Instant,
@@ -27,7 +27,7 @@ extension EngineSide {
         _ body: (inout Engine, inout Effects<Engine.Destination, Engine.Event>) -> Void
     ) {
         call(index, body)
-        // What an event leads to is appended behind it.
+        // An event may append further effects.
         var position = 0
         while position < engineEffects.effects.count {
             switch engineEffects.effects[position] {

@@ -1,4 +1,4 @@
-/// Which CPG group stands for which cman port, and how payloads travel in it (docs/upgrade/bridge.md#messages).
+/// Maps cman ports to CPG groups, and defines the payload format in each (docs/upgrade/bridge.md#messages).
 public struct PortMap: Sendable, Hashable {
     /// How a payload travels in a group.
     public enum Mapping: String, Sendable, Hashable, CaseIterable {
@@ -42,14 +42,14 @@ public struct PortMap: Sendable, Hashable {
     /// Every port that is carried across.
     public var ports: Set<UInt8> { mapsOtherPorts ? Set(Self.mappablePorts) : Set(entries.keys) }
 
-    /// The group that stands for `port`; nil when it is not carried across.
+    /// The group that `port` is mapped to; nil if it is not forwarded.
     public func entry(for port: UInt8) -> Entry? {
         if let entry = entries[port] { return entry }
         guard mapsOtherPorts, Self.mappablePorts.contains(port) else { return nil }
         return Entry(group: "\(Self.defaultPrefix)\(port)", mapping: .cman)
     }
 
-    /// The port that `group` stands for; nil when it stands for none.
+    /// The port that `group` is mapped to, if any.
     public func port(for group: String) -> UInt8? {
         if let port = portsByGroup[group] { return port }
         guard mapsOtherPorts, group.hasPrefix(Self.defaultPrefix), let port = UInt8(group.dropFirst(Self.defaultPrefix.count)),

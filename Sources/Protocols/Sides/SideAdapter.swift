@@ -2,12 +2,12 @@ import Bridging
 import EngineKit
 import WireFormat
 
-/// What `BridgeEngine` needs of a side. Nobody asks which side it is, only what it can do.
+/// The interface of a side for `BridgeEngine`, which tests for abilities, never for a particular side.
 protocol SideAdapter: SideSuccession {
-    /// What the side can do, and what the core has to know of its protocol.
+    /// The side's abilities, and the properties of its protocol that the core depends on.
     var traits: SideTraits { get }
 
-    /// Takes a datagram that came in on the socket of `proxy`, or on the group socket when that is nil.
+    /// Handles a datagram that arrived on the socket of `proxy`, or on the group socket if that is nil.
     mutating func receive(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -17,16 +17,16 @@ protocol SideAdapter: SideSuccession {
         into effects: inout BridgeEffects
     )
 
-    /// Does what the bridge asks.
+    /// Carries out an order of the bridge.
     mutating func carryOut(_ order: SideOrder, at now: Instant, into effects: inout BridgeEffects)
 
-    /// Lets every timer expire that is due.
+    /// Fires the timers that are due.
     mutating func advance(to now: Instant, into effects: inout BridgeEffects)
 
     /// When `advance` must be called next.
     var nextDeadline: Instant? { get }
 
-    /// What there is to report; whoever carries the reports to the bridge empties it.
+    /// Pending reports. The caller empties this when it passes them to the bridge.
     var reports: [SideReport] { get set }
 
     /// Packets that proxies refused.
@@ -35,16 +35,16 @@ protocol SideAdapter: SideSuccession {
     /// Members of the ring of proxy `node`, ascending; nil while it changes, and on a side without a ring.
     func ringMembers(of node: UInt32) -> [UInt32]?
 
-    /// When member `node` started, in nanoseconds since 1970; nil where the side does not tell.
+    /// The boot time of member `node`, in nanoseconds since 1970; nil if the side does not report it.
     func bootTime(of node: UInt32) -> UInt64?
 
-    /// How long tokens took to come back to the proxies; nothing on a side without a ring.
+    /// The proxies' token rotation times; empty on a side without a ring.
     var tokenRotations: DurationHistogram { get }
 
-    /// Another host has the address of a proxy, which can say no more.
+    /// Another host has the address of a proxy, which must stop sending.
     mutating func addressLost(_ node: UInt32)
 
-    /// The files of the ring have `settings` now.
+    /// Applies the ring's reloaded `settings`.
     mutating func reconfigure(_ settings: BridgeEngineConfiguration.Totem, at now: Instant, into effects: inout BridgeEffects)
 }
 
@@ -61,7 +61,7 @@ extension SideAdapter {
 }
 
 extension BridgeEngineConfiguration {
-    /// The sides that the bridge joins, each in an array of one: an `any` of its own would be copied whole before it is asked anything.
+    /// The two sides, each in an array of one, because a stored `any` would be copied whole before every access.
     func sides(seed: UInt64) -> PerSide<[any SideAdapter]> {
         let ring: any SideAdapter =
             if let cman = totem.cman {

@@ -1,12 +1,12 @@
 import EngineKit
 
-/// What a side does for the proxies of a process that was killed while one of them joined. A side whose protocol lets nobody wait for the dead
-/// does nothing.
+/// Recovery for the proxies of a process that was killed during a join. A side does nothing if its protocol never waits
+/// for dead members.
 protocol SideSuccession: Sendable {
-    /// Asks for the addresses of proxies for which the process before left something to answer.
+    /// Requests the addresses of the proxies that the previous process left with unanswered messages.
     mutating func beginSuccession(at now: Instant, into effects: inout BridgeEffects)
 
-    /// Heirs that have had nothing to answer yet are not waited for.
+    /// Stops waiting for heirs that have had nothing to answer yet.
     mutating func endSuccession(at now: Instant)
 
     /// The nodes whose addresses are kept for heirs, ascending.
@@ -15,13 +15,14 @@ protocol SideSuccession: Sendable {
     /// Notes whether the bridge wants the address of `node`; false when no heir has it or gets it.
     mutating func reserves(_ node: UInt32, isWanted: Bool) -> Bool
 
-    /// The address of `node` is held; false when it is for no heir.
+    /// Gives the acquired address of `node` to its heir. Returns false if it has no heir.
     mutating func giveToHeir(_ node: UInt32) -> Bool
 
-    /// The address of `node` cannot be had: there is no heir. Returns what was to become of the address, nil when it was for none.
+    /// Cancels the heir of `node`, whose address cannot be acquired. Returns the address's state, or nil if there was
+    /// no heir.
     mutating func disinherit(_ node: UInt32, at now: Instant) -> Succession.Address?
 
-    /// Addresses that heirs need no more.
+    /// Removes and returns the addresses that heirs no longer need.
     mutating func takeFreeAddresses(at now: Instant) -> [(node: UInt32, address: Succession.Address)]
 }
 

@@ -1,16 +1,17 @@
 import TotemWire
 import WireFormat
 
-/// The processors that are or were configured: how messages name each of them, and in which order the token passes them.
+/// The processors that are or were configured, with their wire identifiers and token order.
 ///
-/// Inside the engine a processor is its node id. On the wire it is what its dialect says, and in lists a daemon repeats what it heard byte
-/// for byte, garbage included (docs/protocol/totem.md#totem_ip_address); so does this.
+/// Inside the engine a processor is its node id. On the wire the dialect defines its identifier, and in lists a daemon
+/// repeats what it received byte for byte, garbage included (docs/protocol/totem.md#totem_ip_address). This
+/// implementation does the same.
 struct Identities<Dialect: TotemDialect>: Sendable {
     private struct Entry: Sendable {
         var node: UInt32
         var identity: TotemIdentity
         var address: Dialect.Address
-        /// Whether it may take part. Who may not any more can still be named by others, who have not yet noticed.
+        /// Whether it may take part. A removed processor can still be named by members that have not noticed yet.
         var isConfigured = true
     }
 
@@ -57,13 +58,13 @@ struct Identities<Dialect: TotemDialect>: Sendable {
         return false
     }
 
-    /// How messages name node `node`, which is known.
+    /// The wire identifier of `node`, which must be known.
     subscript(node: UInt32) -> Dialect.Address {
         for entry in entries where entry.node == node { return entry.address }
         return Dialect.Address(nodeID: node, at: [])
     }
 
-    /// A processor has named itself `address`: that is how it is named from now on.
+    /// Adopts the `address` that a processor uses for itself as its wire identifier.
     mutating func remember(_ address: Dialect.Address) {
         for index in entries.indices where entries[index].identity == address.identity && entries[index].node == address.nodeID {
             entries[index].address = address

@@ -3,7 +3,8 @@ import TotemWire
 import WireFormat
 
 extension TotemNode {
-    /// Reads a datagram, refuses what no processor of this ring can have sent, and hands the rest to the handler of its kind.
+    /// Parses a datagram, refuses it if no processor of this ring can have sent it, and otherwise dispatches it by
+    /// kind.
     mutating func handle(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -18,7 +19,7 @@ extension TotemNode {
             let (kind, _) = try TotemPacket<Dialect>.identify(datagram)
             switch kind {
             case .token:
-                // The token is read into memory that is used again and again: its path allocates nothing.
+                // The token is read into reused memory, so that its path allocates nothing.
                 var reader = WireReader(datagram, byteOrder: byteOrder)
                 try token.visit(&reader)
                 guard datagram.count <= Dialect.tokenSizeLimit else {
@@ -30,7 +31,7 @@ extension TotemNode {
                 receiveToken(at: now, into: &effects)
             case .mcast:
                 let message = try Message(reading: datagram, byteOrder: byteOrder)
-                // Whoever has a message may send it again, so both names may well be this processor's own.
+                // Any member that has a message may retransmit it, so both ids may be this processor's own.
                 guard let sender = node(of: message.systemFrom, source, into: &effects),
                     isConfigured(message.header.sender ?? sender, source, into: &effects)
                 else { return }
@@ -77,14 +78,14 @@ extension TotemNode {
         effects.report(.refused(refusal))
     }
 
-    /// A message names a processor at which no node is configured.
+    /// Refuses a message that names a processor at an address without a configured node.
     private mutating func refuseStranger(_ address: Dialect.Address, _ source: Endpoint, into effects: inout Output) {
         let isKnown = identities.contains(address.nodeID)
         refuse(isKnown ? .unknownAddress(of: address.nodeID, from: source) : .unknownNode(address.nodeID, from: source), into: &effects)
     }
 
-    /// The node that sent a message in which it is named `address`. In 2005 most messages name nobody, and the UDP source tells
-    /// (docs/protocol/totem.md#who-receives-what).
+    /// The node that sent a message in which it is named `address`. In 2005 most messages name no sender, and the UDP
+    /// source identifies it (docs/protocol/totem.md#who-receives-what).
     private mutating func node(of address: Dialect.Address, _ source: Endpoint, into effects: inout Output) -> UInt32? {
         if let node = identities.node(of: address) { return isConfigured(node, source, into: &effects) ? node : nil }
         refuseStranger(address, source, into: &effects)

@@ -1,7 +1,7 @@
 import EngineKit
 
 extension TotemRefusal: CustomStringConvertible {
-    /// Whose packet was refused, and why, for a log.
+    /// The sender and the reason, for the log.
     public var description: String {
         switch self {
         case .malformed(let error, let source): "a malformed packet from \(source): \(error)"

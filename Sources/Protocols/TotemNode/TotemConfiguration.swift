@@ -2,15 +2,15 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// Everything a Totem processor has to be told.
+/// The configuration of a Totem processor.
 public struct TotemConfiguration: Sendable, Hashable {
     /// This processor's node id; never 0.
     public var nodeID: UInt32
     /// Ids of every configured node, this one included, ascending (the nodelist).
     public var nodes: [UInt32]
-    /// The address of each node on ring 0, and on ring 1 if there is one. Before corosync 3 processors are told apart and put in order by
-    /// the first (docs/protocol/totem-ring.md#representative), and a node without one cannot take part; in 2005 the node id is the address
-    /// as a number and nothing is needed here, nor is it for corosync 3.
+    /// The address of each node on ring 0, and on ring 1 if there is one. Before corosync 3, processors are identified
+    /// and ordered by the first (docs/protocol/totem-ring.md#representative), and a node without one cannot take part.
+    /// Not needed in 2005, where the node id is the address as a number, or for corosync 3.
     public var addresses: [UInt32: [IPAddress]] = [:]
     /// Timers and limits.
     public var timers: TotemTimers
@@ -45,7 +45,7 @@ public struct TotemConfiguration: Sendable, Hashable {
         return switch generation {
         // TOTEMSRP_PACKET_SIZE_MAX, whatever the MTU is.
         case .totem2005: 1404
-        // A header of IPv6 is not thought of.
+        // openais does not allow for an IPv6 header.
         case .openais080: packetSize - 98 - 28 - envelope
         case .corosync1: packetSize - 98 - around
         case .corosync2: packetSize - 2 * 99 - around

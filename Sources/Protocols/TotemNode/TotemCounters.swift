@@ -1,4 +1,4 @@
-/// What a processor has counted since it was made.
+/// A processor's statistics since its creation.
 public struct TotemCounters: Sendable, Hashable {
     /// Tokens accepted.
     public var tokens: UInt64 = 0
@@ -6,13 +6,13 @@ public struct TotemCounters: Sendable, Hashable {
     public var tokensDiscarded: UInt64 = 0
     /// Messages that this processor put on the ring.
     public var messagesSent: UInt64 = 0
-    /// Messages taken from the ring, copies not counted.
+    /// Messages received from the ring, not counting duplicates.
     public var messagesReceived: UInt64 = 0
-    /// Messages that were already there, or that do not belong to what is going on.
+    /// Messages that were duplicates, or did not belong to the current ring or state.
     public var messagesDiscarded: UInt64 = 0
-    /// Messages sent again because someone asked for them.
+    /// Messages retransmitted on request.
     public var retransmissions: UInt64 = 0
-    /// Messages asked for.
+    /// Messages whose retransmission was requested.
     public var retransmissionRequests: UInt64 = 0
     /// Messages handed to the application.
     public var messagesDelivered: UInt64 = 0

@@ -18,8 +18,8 @@ public struct TotemRingID: Sendable, Hashable, CustomStringConvertible {
     public var representative: UInt32
     /// Its sequence number.
     public var sequence: UInt64
-    /// From openais 0.80 to corosync 2 the representative's address as the ring's messages have it: whoever names the ring repeats it byte
-    /// for byte. Nil in the other dialects.
+    /// From openais 0.80 to corosync 2: the representative's address as the ring's messages carry it, which must be
+    /// repeated byte for byte. Nil in the other dialects.
     public var representativeAddress: TotemIPAddress?
 
     /// The ring `representative`.`sequence`.
@@ -63,7 +63,6 @@ public struct TotemMembership: Sendable, Hashable {
     /// Members that are gone since the last regular configuration.
     public var left: [UInt32]
 
-    /// A configuration with all its values.
     public init(isTransitional: Bool, ring: TotemRingID, members: [UInt32], joined: [UInt32], left: [UInt32]) {
         self.isTransitional = isTransitional
         self.ring = ring
@@ -78,7 +77,6 @@ public enum TotemState: String, Sendable, Hashable, CaseIterable {
     case idle, gather, commit, recovery, operational, left
 }
 
-/// What a Totem processor reports.
 public enum TotemEvent: Sendable {
     /// The processor's state changed.
     case state(TotemState)
@@ -96,7 +94,7 @@ public enum TotemEvent: Sendable {
     case refused(TotemRefusal)
 }
 
-/// What a Totem processor's methods write their effects into.
+/// The datagrams and events that a Totem processor produces.
 public typealias TotemEffects = Effects<TotemDestination, TotemEvent>
 
 /// Why a packet was refused.

@@ -3,28 +3,26 @@ import TotemWire
 import WireFormat
 
 /// One processor of the Totem single ring protocol, with process groups on top, as the generation of `Dialect` runs it
-/// (docs/protocol/totem-ring.md, which also says where the functions stand that comments name). What differs between the generations in
-/// behaviour stands in `TotemRules`, what differs in layout in `Dialect`.
+/// (docs/protocol/totem-ring.md, which also gives the source locations of the functions that the comments name).
+/// `TotemRules` holds the generations' differences in behaviour, and `Dialect` those in layout.
 ///
-/// Copies of the processor's own JOINs and hold cancels, and tokens that it passes to itself when it is alone in its ring, are
-/// handled inside; nothing that a processor sends may be handed back to it.
+/// Copies of the processor's own JOINs and hold cancels, and tokens that it passes to itself when it is alone in its
+/// ring, are handled internally; nothing that a processor sends may be passed back to it.
 public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
     public typealias Destination = TotemDestination
     public typealias Event = TotemEvent
 
-    /// What its methods write their effects into.
     public typealias Output = TotemEffects
 
-    /// What the processor was told.
     public private(set) var configuration: TotemConfiguration
 
     /// State of the membership machine.
     public internal(set) var state: TotemState = .idle
 
-    /// What has happened so far, in numbers.
     public internal(set) var counters = TotemCounters()
 
-    /// How long tokens took to come back, from one accepted to the next of the same ring; with the time for which an idle ring holds them.
+    /// Token rotation times, between consecutive accepted tokens of one ring, including the time for which an idle ring
+    /// holds the token.
     package internal(set) var rotations = DurationHistogram()
 
     /// Members of the last regular configuration, in the order of the ring; empty before the first.
@@ -33,21 +31,22 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
     /// The ring whose commit token this processor saw last. While `state` is operational it is the ring of `members`.
     public var ring: TotemRingID { TotemRingID(ringID) }
 
-    /// Whether the services have not yet synchronised in this ring: what is sent now goes in front of what waited from before.
+    /// Whether the services have not yet synchronised in this ring. Messages sent now go ahead of those queued earlier.
     public var isWaitingForSynchronisation: Bool { awaitsTransAck }
 
     /// Whether messages of this processor wait for the token.
     public var hasWaitingMessages: Bool { backlog > 0 || !packer.isEmpty }
 
-    /// Whether delivery pauses after each packet until the services have synchronised. The daemons synchronise at a certain place in the
-    /// total order, and which set of open messages a packet belongs to depends on it (docs/protocol/process-groups.md#reassembly); whoever
-    /// runs the services needs to call `completeSynchronisation` in that place.
+    /// Whether delivery pauses after each packet until the services have synchronised. The daemons synchronise at a
+    /// specific position in the total order, which determines the reassembly set of each packet
+    /// (docs/protocol/process-groups.md#reassembly). The caller that runs the services must call
+    /// `completeSynchronisation` at that position.
     public var pausesWhileSynchronising = false
 
-    /// Whether delivery has paused; `resumeDelivery` goes on with it.
+    /// Whether delivery is paused until `resumeDelivery`.
     var isDeliveryPaused = false
 
-    /// What this generation does in its own way.
+    /// The behaviour specific to this generation.
     let rules: TotemRules
 
     // Identity and rings.
@@ -83,7 +82,7 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
     var regularQueue: SortQueue
     var recoveryQueue: SortQueue
     var outgoing: PacketQueue
-    /// What is sent between a new ring and the end of synchronisation (new_message_queue_trans).
+    /// Messages sent between a new ring and the end of synchronisation (new_message_queue_trans).
     var transitionalOutgoing: PacketQueue
     /// Messages of the old ring that are sent again in recovery (retrans_message_queue).
     var recoveryOutgoing = PacketQueue(limit: SortQueue.windowSize)
@@ -96,16 +95,17 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
     var assemblies = Assemblies(Dialect.generation)
     var groupHeaders = GroupHeaderCache()
 
-    // Timers and what waits for them.
+    // Timers and deferred work.
     var deadlines = Deadlines<TotemTimer>()
     /// When the pause timer ran last.
     var pauseCheck = Instant.zero
     var ownCopies: [OwnCopy] = []
     var ownToken: [UInt8] = []
 
-    /// Whether it does what `TotemRules` leaves out, for replays of recorded daemons: the timer of a held token runs on when the ring is
-    /// left, and then sends a token of the new one again (docs/protocol/totem-ring.md#gather); and until corosync 1 a ring ends when
-    /// somebody from elsewhere holds a member to have failed.
+    /// Whether to reproduce defects that `TotemRules` leaves out, for replays of captured daemons. The timer of a held
+    /// token keeps running when the ring is left, and then retransmits a token of the new ring
+    /// (docs/protocol/totem-ring.md#gather). Until corosync 1, a ring ends when a processor of another ring lists a
+    /// member as failed.
     package var repeatsWeaknesses = false
 
     /// When this processor hears its next hold cancel itself; for replays of recorded daemons.
@@ -116,12 +116,13 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
 
     /// Bytes in front of an mcast's payload.
     let messageHeaderSize: Int
-    /// The byte order of what this processor sends; tests have rings of hosts of both.
+    /// The byte order in which this processor sends. Tests mix both in one ring.
     package var byteOrder = ByteOrder.host
     /// Number before the first message of a ring (SEQNO_START_MSG); tests begin close to the roll-over.
     package var messageSequenceStart: UInt32 = 0
 
-    /// A processor that has not started. `seed` is every engine's; with `send_join` 0, as here, Totem draws no random number.
+    /// A processor that has not started. `seed` is part of every engine's interface, but with `send_join` 0, as here,
+    /// Totem needs no random numbers.
     public init(configuration: TotemConfiguration, seed: UInt64 = 0) {
         self.configuration = configuration
         rules = TotemRules(Dialect.generation)
@@ -145,18 +146,18 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
     /// Sets the timer of merge detection, which in a recorded daemon ran out at this time, or did not run.
     package mutating func expectMergeDetection(at time: Instant?) { deadlines[.mergeDetect] = time }
 
-    /// Lets the timer of the held token run out at `time`, as in a recorded daemon, or not at all; false when it does not run.
+    /// Makes the hold timer expire at `time`, as in a captured daemon, or never. Returns false if it is not running.
     package mutating func expectRelease(at time: Instant?) -> Bool {
         guard deadlines[.hold] != nil else { return false }
         deadlines[.hold] = time
         return true
     }
 
-    /// Takes a token with whatever number next.
+    /// Accepts the next token whatever its number.
     package mutating func forgetTokenNumber() { passing.tokenSequence = .max }
 
-    /// Lets the consensus timer run out at `time`, as in a recorded daemon that says who failed, when there are more than this processor
-    /// knows of, and the timer is due by then.
+    /// Makes the consensus timer expire at `time`, when a captured daemon lists more failed processors than this one
+    /// knows of and the timer is due by then.
     package mutating func expectConsensus(at time: Instant, failed count: Int) {
         guard state == .gather, count > gathering.failed.count, let deadline = deadlines[.consensus], deadline <= time else { return }
         deadlines[.consensus] = .zero
@@ -165,14 +166,14 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
     /// When the timer of merge detection runs out.
     package var mergeDetectionDeadline: Instant? { deadlines[.mergeDetect] }
 
-    /// Takes the names that processors of a recording have, with whatever stands behind their addresses.
+    /// Adopts the identifiers of the processors in a capture, including the garbage after their addresses.
     package mutating func remember(_ names: [any TotemAddress]) {
         for case let name as Dialect.Address in names { identities.remember(name) }
         ringID = Dialect.ring(of: ownAddress, sequence: ringID.sequence)
     }
 
-    /// Takes the nodes, their addresses and the timers of a configuration that has changed. New nodes can join from now on; those that are
-    /// gone are not heard any more, as the daemons do it (docs/protocol/totem-services.md#reload). Everything else stays as it was.
+    /// Applies the nodes, addresses and timers of a changed configuration. New nodes can join from now on, and removed
+    /// nodes are ignored, as in the daemons (docs/protocol/totem-services.md#reload). All other settings are unchanged.
     public mutating func reconfigure(_ new: TotemConfiguration) {
         configuration.nodes = new.nodes
         configuration.addresses = new.addresses
@@ -182,13 +183,13 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
 
     var nodeID: UInt32 { configuration.nodeID }
 
-    /// How messages name this processor.
+    /// This processor's wire identifier.
     var ownAddress: Dialect.Address { identities[nodeID] }
 
     /// Whether this processor is the representative of its ring, the first member in the order of the ring.
     var isRepresentative: Bool { newMembers.first == nodeID }
 
-    /// Begins to look for others.
+    /// Starts the membership protocol.
     public mutating func start(at now: Instant, into effects: inout Output) {
         guard state == .idle else { return }
         regularQueue.removeAll(newHead: messageSequenceStart, from: &packets)
@@ -200,7 +201,7 @@ public struct TotemNode<Dialect: TotemDialect>: NodeEngine {
         handleOwnCopies(at: now, into: &effects)
     }
 
-    /// Says goodbye and stops; the others form a ring without waiting for the loss of the token.
+    /// Sends LEAVE and stops, so that the other members form a ring without waiting for the token timeout.
     public mutating func leave(at now: Instant, into effects: inout Output) {
         guard state != .idle, state != .left else { return }
         sendLeave(into: &effects)

@@ -2,11 +2,11 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// A `TotemNode` whose dialect is known only when the program runs; its members say there what they do.
+/// A `TotemNode` whose dialect is known only at run time. The members are documented on `TotemNode`.
 ///
-/// Whoever holds a processor this way is compiled once and not for every dialect. It must not cost the packets anything: what they cause is
-/// compiled for each dialect in this module (`@specialized`), because in code for any dialect a layout is walked through witness tables, some
-/// twenty times slower. `make bench` notices.
+/// Code that holds a processor this way is compiled once, not for every dialect. That must not slow down packets, so
+/// their code paths are compiled for each dialect in this module (`@specialized`): generic code walks a layout through
+/// witness tables, some twenty times slower. `make bench` detects a regression.
 package protocol TotemProcessor: NodeEngine where Destination == TotemDestination, Event == TotemEvent {
     var state: TotemState { get }
     var ring: TotemRingID { get }
@@ -36,7 +36,7 @@ package protocol TotemProcessor: NodeEngine where Destination == TotemDestinatio
         into effects: inout TotemEffects
     ) throws(TotemSendError)
 
-    // What replays of recorded daemons set and ask.
+    // For replays of captured daemons.
     var messageCounter: Int32 { get set }
     var messageSequenceStart: UInt32 { get set }
     var highestMessageSequence: UInt32 { get }
@@ -59,7 +59,7 @@ extension TotemNode: TotemProcessor {}
 /// When a processor hears its next hold cancel itself.
 package enum OwnHoldCancel: Sendable {
     case atOnce
-    /// Behind the next packet, which waited already.
+    /// After the next packet, which was already queued.
     case afterPacket
     /// Not at all: openais 0.80 drops everything but messages that it finds waiting when a token comes (docs/protocol/totem.md#own-copies).
     case never

@@ -1,15 +1,15 @@
 import TotemWire
 
-/// What the generations of Totem do differently, beside the layout of their messages: the one place where the variants of the state machine
-/// stand. They are described in docs/protocol/totem-ring.md.
+/// The differences between the generations of Totem, other than message layout. This is the only place that defines the
+/// variants of the state machine; docs/protocol/totem-ring.md describes them.
 ///
-/// What made the daemons weaker and others do not depend on is not repeated: a second initial token for every copy of the commit token
-/// (openais 0.80), members of other rings in a transitional configuration (until openais 0.80), counters of an earlier recovery that go on
-/// counting, recovery messages that are handed to the application (2005), and, until corosync 1, an operational ring that ends when a JOIN
-/// holds the receiver to have failed: two rings that remember a third processor, which is gone, then end each other for ever (corosync's
-/// commit cfbb021e).
+/// Defects of the daemons that other members do not depend on are not reproduced: a second initial token for every copy
+/// of the commit token (openais 0.80), members of other rings in a transitional configuration (until openais 0.80),
+/// counters of an earlier recovery that go on counting, recovery messages that are delivered to the application (2005),
+/// and, until corosync 1, an operational ring that ends when a JOIN lists the receiver as failed. With the last, two
+/// rings that remember a third, departed processor end each other for ever (corosync's commit cfbb021e).
 struct TotemRules: Sendable, Hashable {
-    /// How a processor that stops says so.
+    /// How a stopping processor announces its departure.
     enum Leave: Sendable, Hashable {
         /// Not at all: the others notice the loss of the token. A JOIN that looks like a LEAVE counts as a JOIN.
         case silent
@@ -28,7 +28,7 @@ struct TotemRules: Sendable, Hashable {
         }
     }
 
-    /// Where a retransmitted token differs from the one that was sent, and when a token is asked for again.
+    /// When the retransmission of a missing message is requested.
     enum Patience: Sendable, Hashable {
         /// A missing message is asked for at once, up to the highest that was heard of.
         case none
@@ -36,9 +36,9 @@ struct TotemRules: Sendable, Hashable {
         case visits
     }
 
-    // MARK: Start and end
+    // MARK: Startup and shutdown
 
-    /// How a processor that stops says so (docs/protocol/totem-ring.md#leave).
+    /// How a stopping processor announces its departure (docs/protocol/totem-ring.md#leave).
     var leave: Leave
     /// A starting processor counts its stored ring number up by one (docs/protocol/totem-ring.md#start).
     var countsRingAtStart: Bool
@@ -47,21 +47,22 @@ struct TotemRules: Sendable, Hashable {
 
     // MARK: Gathering
 
-    /// A JOIN that reaches an operational ring ends it even when it says nothing new, as that of a member that restarts quickly. openais
-    /// 0.80 returned early.
+    /// A JOIN that reaches an operational ring ends it even if it has no news, like that of a member that restarts
+    /// quickly. openais 0.80 returned early.
     var anyJoinEndsRing: Bool
     /// An operational ring ignores a JOIN from a member that has not heard of the ring (docs/protocol/totem-ring.md#receiving-a-join).
     var ignoresOutdatedJoins: Bool
-    /// Whoever sends a JOIN is believed about who failed, and not only the members of the last ring.
+    /// The fail list of any JOIN is trusted, not only those from members of the last ring.
     var believesStrangers: Bool
     /// JOINs are ignored after a pause of the process (docs/protocol/totem-ring.md#gather).
     var flushesJoins: Bool
 
     // MARK: Commit token
 
-    /// `memb_index` is the index of the one that wrote last, and each hop counts it up; otherwise of the entry to be filled.
+    /// `memb_index` is the index of the last writer, and each hop increments it. Otherwise it is that of the entry to
+    /// be filled.
     var indexNamesLastWriter: Bool
-    /// A commit token is sent again until the ring goes on (docs/protocol/totem-ring.md#commit).
+    /// A commit token is retransmitted until the ring makes progress (docs/protocol/totem-ring.md#commit).
     var repeatsCommitToken: Bool
     /// The first commit token of a ring is sent when a network has its new target, and so once for each network, numbered apart
     /// (docs/protocol/totem-ring.md#commit).
@@ -71,16 +72,17 @@ struct TotemRules: Sendable, Hashable {
 
     /// Tokens of a ring that is being left are still passed on while gathering (docs/protocol/totem-ring.md#token).
     var passesTokensWhileGathering: Bool
-    /// What is packed goes with any token, a copy or one of another ring too.
+    /// Any token flushes the packed messages, even a duplicate or one of another ring.
     var packsForEveryToken: Bool
     /// A copy of the token restarts the timers of loss and retransmission.
     var copiesRestartTimers: Bool
     /// The copy of a token for the retransmit timer is taken before the sender's node id is put in, so a token that is sent again names the
     /// one before its sender; so does a commit token in its second round (docs/protocol/totem-ring.md#token).
     var repeatedTokenNamesPredecessor: Bool
-    /// So a token that comes from another processor may name the receiver. It may in a ring of corosync 1 too, which takes openais 0.80 in.
+    /// A token from another processor may therefore name the receiver. This also applies in a corosync 1 ring, which
+    /// admits openais 0.80.
     var tokenMayNameReceiver: Bool
-    /// A member whose aru is stuck is declared to have failed by the others; otherwise it says so itself
+    /// The other members declare a member failed whose aru is stuck. Otherwise it declares so itself
     /// (docs/protocol/totem-ring.md#failure-to-receive).
     var accusesOthers: Bool
     /// When a missing message is asked for (docs/protocol/totem-ring.md#retransmission).
@@ -88,14 +90,15 @@ struct TotemRules: Sendable, Hashable {
     /// `fcc` and `backlog` limit what is sent; otherwise a window of 128 messages behind the last `aru` and 30 a visit do
     /// (docs/protocol/totem-ring.md#flow-control).
     var hasFlowControl: Bool
-    /// What a processor sends while it is alone in its ring stays with it (docs/protocol/totem.md#a-member-alone).
+    /// A processor that is alone in its ring does not transmit its messages (docs/protocol/totem.md#a-member-alone).
     var isSilentAlone: Bool
     /// A message from another processor stops the repetition of the token (docs/protocol/totem-ring.md#token).
     var messagesStopRepetition: Bool
 
     // MARK: Recovery
 
-    /// What others lack is sent again by whoever has it; otherwise only if the commit token says that somebody lacks something.
+    /// Every member retransmits the messages that others may lack. Otherwise it does so only if the commit token shows
+    /// that a member lacks some.
     var alwaysRecovers: Bool
     /// The outer message of recovery is a copy of the inner one's header, so that its source is the original sender
     /// (docs/protocol/totem-ring.md#recovery).
@@ -105,13 +108,13 @@ struct TotemRules: Sendable, Hashable {
 
     // MARK: Process groups
 
-    /// What is sent until the services have synchronised goes out before what waited, and is put together apart from it
-    /// (docs/protocol/totem-ring.md#entering-operational).
+    /// Messages sent before the services have synchronised go ahead of those queued earlier, and are reassembled
+    /// separately (docs/protocol/totem-ring.md#entering-operational).
     var waitsForSynchronisation: Bool
     /// Messages begin with the names of the groups that they are for (docs/protocol/process-groups.md#groups).
     var hasGroups: Bool
-    /// The rest of a message that fills no packet waits for what follows; later only if the whole piece fills none
-    /// (docs/protocol/process-groups.md#sending).
+    /// The remainder of a message that does not fill a packet waits for later messages. Later generations wait only if
+    /// the whole piece does not fill one (docs/protocol/process-groups.md#sending).
     var packsRests: Bool
     /// A packet that is full is sent with the greatest length, whatever is in it (docs/protocol/process-groups.md#packet).
     var fillsPackets: Bool

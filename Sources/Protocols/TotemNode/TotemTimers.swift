@@ -75,7 +75,7 @@ public struct TotemTimers: Sendable, Hashable {
     /// `token_retransmits_before_loss_const` of cman of RHEL 5.
     public static let cmanRetransmitsBeforeLoss = 20
 
-    /// What cman of RHEL 5 sets below it (docs/protocol/cman-on-totem.md#settings-for-the-ring).
+    /// The timers that cman of RHEL 5 sets for Totem (docs/protocol/cman-on-totem.md#settings-for-the-ring).
     public static var cman: TotemTimers {
         var timers = TotemTimers(token: .milliseconds(10_000), retransmitsBeforeLoss: cmanRetransmitsBeforeLoss)
         timers.join = .milliseconds(60)
@@ -83,7 +83,7 @@ public struct TotemTimers: Sendable, Hashable {
         return timers
     }
 
-    /// After how long without the token a ring that is not idle has lost it; nil while that is not looked at, or would be no sooner than
+    /// The heartbeat timeout, after which a busy ring has lost its token. Nil if it is disabled, or not shorter than
     /// the token timeout.
     var heartbeat: Interval? {
         guard heartbeatFailuresAllowed > 0 else { return nil }

@@ -1,2 +1,2 @@
-// The simulated network has a module of its own; whoever imports this one has it too.
+// The simulated network is a separate module, re-exported for the users of this one.
 @_exported import VirtualNetworking

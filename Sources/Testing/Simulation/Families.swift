@@ -1,6 +1,5 @@
-/// Every family of runs there is.
+/// Every family of simulation runs.
 public enum Families {
-    /// All of them.
     public static var all: [any Scenario] {
         RingFamilies.all + LegacyFamilies.all + LegacyFamilies.mixed + LegacyFamilies.historicalOnly + [LegacyFamilies.soak]
             + BridgedFamilies.all + RelayedFamilies.all

@@ -3,13 +3,13 @@ import VirtualNetworking
 
 /// A family of runs: which cluster, which workload, which faults. A seed picks one run of the family.
 public protocol Scenario: Sendable, CustomStringConvertible {
-    /// What the workload tells the engines to do.
+    /// The workload's commands to the engines.
     associatedtype Command: Sendable & CustomStringConvertible
 
     /// Its name in reports and in the list of regression seeds.
     var name: String { get }
 
-    /// What the run of `seed` does from outside.
+    /// The external inputs of the run of `seed`.
     func script(seed: UInt64) -> Script<Command>
 
     /// Runs `script` with everything else drawn from `seed`, then waits for convergence and checks the invariants.
@@ -25,10 +25,10 @@ extension Scenario {
         run(seed: seed, script: script(seed: seed), tap: nil)
     }
 
-    /// Runs `seed`; when it fails, says how to rerun it and what the shortest script is that fails in the same way.
+    /// Runs `seed`. If it fails, returns how to rerun it, and the shortest script that fails in the same way.
     /// - Parameters:
-    ///   - attempts: how many runs shortening may cost.
-    ///   - deliveries: is raised by the number of datagrams that reached a host.
+    ///   - attempts: the maximum number of runs to spend on shortening.
+    ///   - deliveries: incremented by the number of datagrams that reached a host.
     public func failure(seed: UInt64, attempts: Int, deliveries: inout Int) -> SimulationFailure? {
         let script = script(seed: seed)
         let result = run(seed: seed, script: script, tap: nil)
@@ -55,13 +55,13 @@ public struct SimulationFailure: Error, Sendable, CustomStringConvertible {
     public var scenario: String
     /// Its seed.
     public var seed: UInt64
-    /// What the whole run broke.
+    /// The violations of the full run.
     public var violations: [Violation]
-    /// The shortest script that still breaks the first of them.
+    /// The shortest script that still causes the first violation.
     public var script: String
-    /// What that shortest run broke.
+    /// The violations of the shortest run.
     public var shortestViolations: [Violation]
-    /// What the engines reported in the shortest run.
+    /// The engines' events in the shortest run.
     public var trace: [String]
 
     /// How many lines of the trace are printed.

@@ -3,13 +3,12 @@ import EngineKit
 import VirtualNetworking
 import WireFormat
 
-/// Writes the datagrams of a run into a capture file, as a machine would have recorded them that sees all of the network before
-/// anything is lost: `ringbridge decode` reads it.
+/// Writes all datagrams of a run to a capture file, before any are lost. `ringbridge decode` reads it.
 public final class SimulationCapture {
     /// When virtual time begins in the capture: 2026-01-01 00:00 UTC, in nanoseconds since 1970.
     public static let epoch: Int64 = 1_767_225_600_000_000_000
 
-    /// What went wrong while writing; nothing more is written then.
+    /// The first write error. Nothing is written after it.
     public private(set) var failure: CaptureError?
 
     private let writer: CaptureWriter
@@ -19,7 +18,7 @@ public final class SimulationCapture {
         writer = try CaptureWriter(path: path)
     }
 
-    /// What `VirtualNetwork.tap` or `Scenario.run` takes.
+    /// The tap to pass to `VirtualNetwork.tap` or `Scenario.run`.
     public var tap: VirtualNetwork.Tap {
         { [self] time, source, destination, datagram in
             guard failure == nil else { return }

@@ -1,6 +1,6 @@
-/// A running hash (FNV-1a, 64 bits) over what happened: two runs with the same digest had the same history.
+/// A running hash (FNV-1a, 64 bits) over a run's events: two runs with the same digest had the same history.
 ///
-/// The standard library's `Hasher` is seeded anew in every process and would not repeat.
+/// The standard library's `Hasher` has a different seed in every process, and so is not reproducible.
 public struct Digest: Hashable, Sendable, CustomStringConvertible {
     /// The hash so far.
     public private(set) var value: UInt64 = 0xCBF2_9CE4_8422_2325

@@ -1,10 +1,10 @@
 import EngineKit
 import WireFormat
 
-/// Engines of one kind that talk to each other over a network that is not there, in a time that passes when it is told to.
+/// Engines of one kind that communicate over a virtual network, in virtual time.
 ///
-/// This is what a test of an engine starts with. It says who is there and how a destination of the protocol reaches them; then it gives
-/// commands, disturbs the network, and lets time pass until something has come true:
+/// This is the starting point for testing an engine. A test defines the hosts and how the protocol's destinations map
+/// to them. It then gives commands, injects faults, and advances time until a condition holds:
 ///
 ///     let everyone = Endpoint(IPAddress(ipv4: 0x0A00_00FF), 6809)
 ///     let cluster = EngineCluster<Beacon>(on: VirtualNetwork(seed: 1), groups: [everyone]) { _, _, _ in [everyone] }
@@ -23,7 +23,7 @@ import WireFormat
 /// The same seed gives the same run, always. Hosts count from 0 in the order in which they were added. Clusters of different engines can
 /// share one network; then `hosts[0].number` is the number that the network knows a host by, and running one of them runs all.
 public final class EngineCluster<Engine: NodeEngine> {
-    /// What engines want done.
+    /// The engines' effects.
     public typealias Output = Effects<Engine.Destination, Engine.Event>
 
     /// The endpoints and groups that a destination means when `engine`, on a host, sends there.
@@ -33,9 +33,10 @@ public final class EngineCluster<Engine: NodeEngine> {
     public let network: VirtualNetwork
     /// The hosts.
     public private(set) var hosts: [EngineHost<EngineCluster>] = []
-    /// Sees what the engine of a host reports. Payloads lie in the output.
+    /// Called with each event of a host's engine. Payloads lie in the output.
     public var observer: (_ host: Int, Engine.Event, borrowing Output) -> Void = { _, _, _ in }
-    /// The program around an engine: called with a host when all that its engine wanted is done, to give it further commands.
+    /// The program around an engine. Called once a host's effects have been carried out, to give the engine further
+    /// commands.
     public var program: (_ host: Int, inout Engine, Instant, inout Output) -> Void = { _, _, _, _ in }
 
     private let groups: [Endpoint]
@@ -44,8 +45,8 @@ public final class EngineCluster<Engine: NodeEngine> {
 
     /// A cluster without hosts.
     /// - Parameters:
-    ///   - groups: where all hosts hear, one for each of the networks between them.
-    ///   - route: what the destinations of the protocol mean.
+    ///   - groups: the group addresses that all hosts receive on, one for each network.
+    ///   - route: maps the protocol's destinations to endpoints.
     public init(on network: VirtualNetwork, groups: [Endpoint] = [], route: @escaping Route) {
         self.network = network
         self.groups = groups
@@ -54,7 +55,7 @@ public final class EngineCluster<Engine: NodeEngine> {
 
     // MARK: Hosts
 
-    /// Adds a host and tells its number in the cluster. It has an address on each of the networks, and no engine yet.
+    /// Adds a host and returns its number in the cluster. It has an address on each network, and no engine yet.
     public func addHost(at addresses: [Endpoint]) -> Int {
         let host = EngineHost(environment: self, network: network, number: network.hostCount)
         _ = network.attach(host)
@@ -73,21 +74,21 @@ public final class EngineCluster<Engine: NodeEngine> {
         for (index, address) in addresses[host].enumerated() { network.bind(address, to: hosts[host].number, network: index) }
     }
 
-    /// Starts a host with `engine`, in place of the one that it may have had, and lets the engine's timers run. The host takes its addresses
-    /// from whoever has them.
+    /// Starts a host with `engine`, replacing any earlier one, and runs the engine's timers. The host takes over its
+    /// addresses from their current holders.
     public func start(_ engine: Engine, on host: Int) {
         takeAddresses(host)
         hosts[host].start(engine)
         network.rearm(hosts[host].number)
     }
 
-    /// Ends the engine of a host without a word.
+    /// Crashes the engine of a host.
     public func crash(_ host: Int) { hosts[host].crash() }
 
-    /// Takes a host from the network with its engine as it is: its timers stand still, and what is sent to it is lost.
+    /// Takes a host off the network and keeps its engine's state. Its timers stop, and datagrams to it are lost.
     public func suspend(_ host: Int) { network.takeDown(hosts[host].number) }
 
-    /// Lets a suspended host go on: it finds the present time, and timers that are long due.
+    /// Resumes a suspended host at the current time, with its timers overdue.
     public func resume(_ host: Int) {
         network.bringUp(hosts[host].number)
         network.rearm(hosts[host].number)
@@ -95,7 +96,8 @@ public final class EngineCluster<Engine: NodeEngine> {
 
     // MARK: Commands and datagrams
 
-    /// Gives the engine of a host a command and carries out what it wants done, also when the command throws. Nil when the host has no engine.
+    /// Gives a host's engine a command and carries out its effects, even if the command throws. Nil if the host has no
+    /// engine.
     @discardableResult
     public func command<Result, Failure: Error>(
         _ host: Int,
@@ -111,7 +113,7 @@ public final class EngineCluster<Engine: NodeEngine> {
         return try result?.get()
     }
 
-    /// Hands a datagram to a host at once, whoever `source` is and whatever the network is like.
+    /// Delivers a datagram to a host at once, regardless of `source` and the state of the network.
     public func deliver(_ datagram: [UInt8], from source: Endpoint, to host: Int, viaGroup: Bool = false) {
         guard let destination = viaGroup ? groups.first : addresses[host].first else { return }
         datagram.withUnsafeBytes {
@@ -125,18 +127,17 @@ public final class EngineCluster<Engine: NodeEngine> {
     /// The present time.
     public var now: Instant { network.now }
 
-    /// Lets time pass.
+    /// Advances virtual time by `interval`.
     public func run(for interval: Interval) {
         network.run(until: network.now + interval) { _ in }
     }
 
-    /// Lets time pass until `condition` holds, `limit` at most; says whether it holds.
+    /// Runs until `condition` holds, for at most `limit`. Returns whether it holds.
     public func run(atMost limit: Interval, until condition: () -> Bool) -> Bool {
         network.run(atMost: limit, until: condition)
     }
 }
 
-/// What its hosts ask a cluster.
 extension EngineCluster: EngineEnvironment {
     public func transmit(
         _ datagram: UnsafeRawBufferPointer,

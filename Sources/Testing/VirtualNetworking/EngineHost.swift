@@ -1,7 +1,7 @@
 import EngineKit
 import WireFormat
 
-/// What surrounds the engines of a simulated cluster: it knows addresses, writes down events and draws no random number.
+/// The environment of a simulated cluster's engines. It knows addresses, records events and draws no random numbers.
 public protocol EngineEnvironment: AnyObject {
     /// The engine that runs on each host.
     associatedtype Engine: NodeEngine
@@ -14,7 +14,7 @@ public protocol EngineEnvironment: AnyObject {
         on host: EngineHost<Self>
     )
 
-    /// Writes down what `engine` reported.
+    /// Records an event of `engine`.
     func observe(
         _ event: Engine.Event,
         in effects: borrowing Effects<Engine.Destination, Engine.Event>,
@@ -22,7 +22,7 @@ public protocol EngineEnvironment: AnyObject {
         on host: EngineHost<Self>
     )
 
-    /// Called when all that `engine` wanted done is done, after every call.
+    /// Called after every call of `engine`, once its effects have been carried out.
     func settle(_ engine: inout Engine, on host: EngineHost<Self>)
 
     /// Called after `settle`: the program around `engine` gives it commands that follow from what it reported.
@@ -53,7 +53,7 @@ public final class EngineHost<Environment: EngineEnvironment>: SimulatedHost {
 
     private unowned let environment: Environment
 
-    /// It holds its hosts.
+    /// Unowned, because the network owns its hosts.
     private unowned let network: VirtualNetwork
 
     private var effects = Effects<Environment.Engine.Destination, Environment.Engine.Event>(capacity: 4096)
@@ -74,13 +74,13 @@ public final class EngineHost<Environment: EngineEnvironment>: SimulatedHost {
         network.bringUp(number)
     }
 
-    /// Ends the engine without a word.
+    /// Crashes the engine.
     public func crash() {
         engine = nil
         network.takeDown(number)
     }
 
-    /// Gives the engine a command and carries out what it wants done. Nil while the host is down or paused.
+    /// Gives the engine a command and carries out its effects. Nil while the host is down or paused.
     @discardableResult
     public func command<Result>(
         _ body: (inout Environment.Engine, Instant, inout Effects<Environment.Engine.Destination, Environment.Engine.Event>) -> Result

@@ -1,10 +1,9 @@
 import EngineKit
 
-/// What is going to happen, in order of time; what is due at the same time happens in the order in which it was scheduled.
+/// Scheduled events in time order. Simultaneous events keep the order in which they were scheduled.
 ///
-/// A binary heap over one array: scheduling and taking cost O(log n) and allocate nothing once the array has grown.
+/// A binary heap over one array: insertion and removal cost O(log n), and allocate nothing once the array has grown.
 package struct EventQueue {
-    /// Something that is going to happen.
     package enum Event {
         /// A packet reaches a host.
         case arrival(packet: PacketPool.Slot, host: Int)
@@ -28,7 +27,6 @@ package struct EventQueue {
 
     private var scheduled: UInt64 = 0
 
-    /// Nothing is going to happen.
     package init() {}
 
     /// When the next event happens.

@@ -1,20 +1,19 @@
 import EngineKit
 
-/// What a link does to the datagrams that pass it in one direction.
+/// The behaviour of a link in one direction.
 public struct LinkProfile: Sendable, Hashable {
-    /// Part of the datagrams that are lost, 0...1.
+    /// The fraction of datagrams that are lost, 0...1.
     public var loss: Double
-    /// Part of the datagrams that arrive twice, 0...1.
+    /// The fraction of datagrams that arrive twice, 0...1.
     public var duplication: Double
-    /// The shortest time under way.
+    /// The minimum delay.
     public var delay: Interval
-    /// What is added at the most, drawn anew for each datagram; datagrams overtake each other when it is long.
+    /// The maximum extra delay, drawn for each datagram. A large value reorders datagrams.
     public var jitter: Interval
-    /// Part of the datagrams of which some bytes, or the end, are other than they were sent, 0...1: what UDP's checksum is for, and
-    /// what hosts without one let through.
+    /// The fraction of datagrams that are corrupted or truncated, 0...1. UDP's checksum catches these, but hosts
+    /// without one let them through.
     public var damage: Double
 
-    /// A link with all its values.
     public init(
         loss: Double = 0,
         duplication: Double = 0,

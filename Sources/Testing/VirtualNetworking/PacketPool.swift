@@ -1,12 +1,12 @@
 import EngineKit
 import WireFormat
 
-/// Datagrams under way. A broadcast is stored once for all its receivers, and storage is used again.
+/// Datagrams in flight. A broadcast is stored once for all its receivers, and storage is reused.
 package struct PacketPool {
     /// Where a datagram lies.
     package typealias Slot = Int
 
-    /// A datagram and who still waits for it.
+    /// A datagram and its reference count.
     package struct Packet {
         package var bytes: [UInt8]
         package var source: Endpoint
@@ -19,14 +19,13 @@ package struct PacketPool {
 
     private var free: [Slot] = []
 
-    /// Nothing is under way.
     package init() {}
 
     package subscript(slot: Slot) -> Packet {
         _read { yield packets[slot] }
     }
 
-    /// Stores a copy of a datagram, which nobody waits for yet.
+    /// Stores a copy of a datagram, with no references yet.
     package mutating func store(_ bytes: UnsafeRawBufferPointer, from source: Endpoint, to destination: Endpoint, viaGroup: Bool) -> Slot {
         guard let slot = free.popLast() else {
             packets.append(Packet(bytes: Array(bytes), source: source, destination: destination, viaGroup: viaGroup, references: 0))
@@ -40,8 +39,8 @@ package struct PacketPool {
         return slot
     }
 
-    /// Stores a copy of a datagram of which up to four bytes are changed, often to small numbers, which mean something in most fields;
-    /// or whose end is missing.
+    /// Stores a corrupted copy of a datagram. It is truncated, or up to four bytes are changed, often to small numbers,
+    /// which are meaningful in most fields.
     package mutating func damage(_ slot: Slot, random: inout RandomSource) -> Slot {
         let original = packets[slot]
         let copy = original.bytes.withUnsafeBytes {
@@ -60,13 +59,13 @@ package struct PacketPool {
         packets[slot].references += 1
     }
 
-    /// One receiver less; the storage is free again after the last one.
+    /// Drops one reference, and frees the storage after the last.
     package mutating func release(_ slot: Slot) {
         packets[slot].references -= 1
         recycle(slot)
     }
 
-    /// Frees the storage when nobody waits for it.
+    /// Frees the storage if it has no references.
     package mutating func recycle(_ slot: Slot) {
         if packets[slot].references == 0 { free.append(slot) }
     }

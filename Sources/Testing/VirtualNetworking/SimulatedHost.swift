@@ -6,7 +6,7 @@ public protocol SimulatedHost: AnyObject {
     /// When `advance` must be called next; nil while no timer runs.
     var nextDeadline: Instant? { get }
 
-    /// Takes a datagram that was sent to `destination`, an endpoint of this host or a group it belongs to.
+    /// Handles a datagram that was sent to `destination`, an endpoint of this host or a group it belongs to.
     func receive(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -15,6 +15,6 @@ public protocol SimulatedHost: AnyObject {
         on network: VirtualNetwork
     )
 
-    /// Lets timers that are due expire.
+    /// Fires the timers that are due.
     func advance(on network: VirtualNetwork)
 }

@@ -8,7 +8,7 @@ public final class VirtualNetwork {
     /// How many datagrams a paused host's sockets keep; a kernel's default buffer holds about as many small ones.
     public static let pausedBacklogLimit = 256
 
-    /// Time under way from a host to itself, which nothing disturbs.
+    /// The delay from a host to itself, which no fault affects.
     private static let loopbackDelay = Interval.microseconds(10)
 
     /// How often a host may be woken at one and the same time before it counts as stuck.
@@ -26,20 +26,20 @@ public final class VirtualNetwork {
 
     /// The present time.
     public private(set) var now: Instant
-    /// Everything that hosts received, in order.
+    /// A hash of everything that hosts received, in order.
     public private(set) var digest = Digest()
     /// Datagrams that reached a host.
     public private(set) var deliveries = 0
-    /// Set when virtual time stood still: this host wanted to be called again and again without getting anywhere.
+    /// Set when virtual time stalled because this host kept asking to be woken without making progress.
     public private(set) var stalledHost: Int?
-    /// Sees every datagram that a host puts on the network, before any of it is lost.
+    /// Called with every datagram that a host sends, before any loss.
     public var tap: Tap?
 
-    /// Says of every datagram whether it passes from one host to another; nil when there is no rule. It is asked once for each receiver,
+    /// Decides whether a datagram passes from one host to another; nil for no rule. Called once for each receiver,
     /// before loss and delay are drawn.
     public var rule: Rule?
 
-    /// Sees a datagram: time, source, destination, bytes.
+    /// Receives a datagram's time, source, destination and bytes.
     public typealias Tap = (Instant, Endpoint, Endpoint, UnsafeRawBufferPointer) -> Void
 
     /// Judges a datagram: the host it comes from, the host it goes to, bytes.
@@ -61,7 +61,7 @@ public final class VirtualNetwork {
     /// Which hosts have no connection to a network.
     private var disconnected: [Int: Set<Int>] = [:]
 
-    /// Who hears a group, in the order in which they joined.
+    /// A member of a group. Members are kept in the order in which they joined.
     private struct GroupMember {
         var host: Int
         /// Whether it hears itself.
@@ -74,7 +74,7 @@ public final class VirtualNetwork {
         var to: Int
     }
 
-    /// A network without hosts, whose clock stands at `start`.
+    /// A network without hosts, whose clock reads `start`.
     public init(seed: UInt64, start: Instant = Instant(nanoseconds: 1_000_000_000)) {
         random = RandomSource(seed: seed)
         now = start
@@ -85,19 +85,19 @@ public final class VirtualNetwork {
     /// Number of hosts that were attached.
     public var hostCount: Int { stations.count }
 
-    /// Attaches a host and tells its number.
+    /// Attaches a host and returns its number.
     public func attach(_ host: any SimulatedHost) -> Int {
         stations.append(Station(host: host))
         return stations.count - 1
     }
 
-    /// Gives `endpoint`, on one of several networks, to `host`, whoever had it before.
+    /// Assigns `endpoint`, on one of several networks, to `host`, replacing any previous holder.
     public func bind(_ endpoint: Endpoint, to host: Int, network: Int = 0) {
         holders[endpoint] = host
         networks[endpoint] = network
     }
 
-    /// Takes `endpoint` from `host`; nothing happens when it belongs to another.
+    /// Releases `endpoint` if `host` holds it.
     public func release(_ endpoint: Endpoint, of host: Int) {
         if holders[endpoint] == host { holders[endpoint] = nil }
     }
@@ -108,7 +108,7 @@ public final class VirtualNetwork {
     /// Which of several networks an address or a group is on.
     public func number(ofNetworkWith endpoint: Endpoint) -> Int { networks[endpoint] ?? 0 }
 
-    /// Makes `host` hear what others send to `group` on one of several networks; with `loopback` also what it sends itself.
+    /// Joins `host` to `group` on one of several networks. With `loopback` it also receives its own datagrams.
     public func join(_ group: Endpoint, host: Int, network: Int = 0, loopback: Bool = false) {
         networks[group] = network
         guard groups[group]?.contains(where: { $0.host == host }) != true else { return }
@@ -121,7 +121,7 @@ public final class VirtualNetwork {
     /// Whether `host` is stopped for the moment.
     public func isPaused(_ host: Int) -> Bool { stations[host].isPaused }
 
-    /// Stops `host` for good: what is under way to it is lost.
+    /// Takes `host` down. Datagrams in flight to it are lost.
     public func takeDown(_ host: Int) {
         stations[host].isUp = false
         stations[host].isPaused = false
@@ -134,13 +134,13 @@ public final class VirtualNetwork {
         stations[host].wake = nil
     }
 
-    /// Stops `host` as SIGSTOP does: its timers stand still and its sockets fill.
+    /// Pauses `host` as SIGSTOP does: its timers stop and its sockets fill.
     public func pause(_ host: Int) {
         if stations[host].isUp { stations[host].isPaused = true }
     }
 
-    /// Lets a paused host go on: it finds the present time, timers that are long due, and what its sockets kept.
-    /// Which of the two it looks at first is drawn.
+    /// Resumes a paused host at the current time. Whether it handles its overdue timers or its queued datagrams first
+    /// is random.
     public func resume(_ host: Int) {
         guard stations[host].isPaused else { return }
         stations[host].isPaused = false
@@ -174,7 +174,7 @@ public final class VirtualNetwork {
         networkProfiles[network] = profile
     }
 
-    /// Lets nothing pass from one host to another, or lets it pass again.
+    /// Blocks or unblocks the traffic from one host to another.
     public func setBlocked(_ isBlocked: Bool, from: Int, to: Int) {
         if isBlocked {
             blocked.insert(Link(from: from, to: to))
@@ -183,14 +183,14 @@ public final class VirtualNetwork {
         }
     }
 
-    /// Lets nothing pass between `hosts` and the others.
+    /// Blocks all traffic between `hosts` and the other hosts.
     public func isolate(_ hosts: Set<Int>) {
         for one in stations.indices {
             for other in stations.indices where hosts.contains(one) != hosts.contains(other) { setBlocked(true, from: one, to: other) }
         }
     }
 
-    /// Lets nothing pass on one of several networks.
+    /// Blocks all traffic on one of several networks.
     public func cut(network: Int) {
         cut.insert(network)
     }
@@ -200,7 +200,7 @@ public final class VirtualNetwork {
         disconnected[network, default: []].formUnion(hosts)
     }
 
-    /// Lets everything pass everywhere, without loss; only `rule` stays.
+    /// Removes all partitions and loss; only `rule` stays.
     public func heal() {
         blocked.removeAll()
         cut.removeAll()
@@ -272,13 +272,13 @@ public final class VirtualNetwork {
         queue.schedule(.wake(host: host), at: wake)
     }
 
-    /// Lets everything happen that is due until `end`, and sets the clock to `end`.
+    /// Processes all events that are due by `end`, and sets the clock to `end`.
     public func run(until end: Instant, perform: (Int) -> Void) {
         while happens(until: end, perform: perform) {}
         now = max(now, end)
     }
 
-    /// Lets one thing after the other happen until `condition` holds, for `limit` at most; says whether it holds.
+    /// Processes events one at a time until `condition` holds, for at most `limit`. Returns whether it holds.
     public func run(atMost limit: Interval, until condition: () -> Bool, perform: (Int) -> Void = { _ in }) -> Bool {
         let end = now + limit
         while !condition() {
@@ -290,7 +290,7 @@ public final class VirtualNetwork {
         return true
     }
 
-    /// Lets the next thing happen; false when nothing is due until `end`.
+    /// Processes the next event. Returns false if none is due by `end`.
     private func happens(until end: Instant, perform: (Int) -> Void) -> Bool {
         guard stalledHost == nil, let time = queue.nextTime, time <= end, let (_, event) = queue.takeNext() else { return false }
         now = time
@@ -327,7 +327,7 @@ public final class VirtualNetwork {
     }
 
     private func wake(_ host: Int) {
-        // Wakes that were overtaken by an earlier one, or that belong to a life before a crash, are recognised by their time.
+        // Wakeups that an earlier one has superseded, or that predate a crash, are recognised by their time.
         guard stations[host].wake == now else { return }
         stations[host].wake = nil
         guard stations[host].isUp, !stations[host].isPaused, let deadline = stations[host].host.nextDeadline else { return }

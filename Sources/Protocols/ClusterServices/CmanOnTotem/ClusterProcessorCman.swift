@@ -2,15 +2,16 @@ import EngineKit
 import TotemNode
 import TotemWire
 
-/// cman on Totem (`ProcessorConfiguration.cman`). Without it nothing happens and nobody listens.
+/// cman on Totem (`ProcessorConfiguration.cman`). Without cman these calls do nothing, and no port has a listener.
 extension ClusterProcessor {
     /// Quorum as cman sees it; nil without cman.
     public var cmanQuorum: CmanOnTotemQuorum? { services.cmanQuorum }
 
-    /// The nodes that are members as far as cman goes, ascending.
+    /// cman's members, ascending.
     public var cmanMembers: [UInt32] { services.cmanMembers }
 
-    /// The nodes that are in the ring, but came back with state of their own and are no members (`AISONLY`), ascending.
+    /// The nodes that are in the ring but are not members, because they came back with existing state (`AISONLY`),
+    /// ascending.
     public var cmanDisallowed: [UInt32] { services.cmanDisallowed }
 
     /// A program of this node listens to `port`; false when one does already, or the port is cman's own, 0.
@@ -29,7 +30,7 @@ extension ClusterProcessor {
         return true
     }
 
-    /// Whether a program of `node` listens to `port`. Who has not told its ports is asked.
+    /// Whether a program on `node` listens on `port`. Queries the node if it has not reported its ports.
     public mutating func isListening(
         _ node: UInt32,
         port: UInt8,
@@ -58,8 +59,8 @@ extension ClusterProcessor {
         carryOut(at: now, into: &effects)
     }
 
-    /// A program registers barrier `name` for `nodes` nodes, 0 for all members; false when that is refused: there is one with another
-    /// number, or the name does not do.
+    /// Registers barrier `name` for `nodes` nodes, or for all members if that is 0. Returns false if the name is
+    /// invalid, or is registered with a different count.
     @discardableResult
     public mutating func register(barrier name: String, nodes: Int) -> Bool { services.register(barrier: name, nodes: nodes) }
 
@@ -71,8 +72,7 @@ extension ClusterProcessor {
         return true
     }
 
-    /// Says in the name of this node that it waits at barrier `name`, or that everybody does, whatever it has counted itself: for who stands in
-    /// for a node.
+    /// Sends WAIT or COMPLETE for barrier `name`, regardless of this node's own count. For proxies.
     package mutating func say(
         _ operation: CmanOnTotemBarrier.Operation,
         barrier name: String,
@@ -83,20 +83,20 @@ extension ClusterProcessor {
         carryOut(at: now, into: &effects)
     }
 
-    /// The oldest sighting that was announced and not taken (`CmanOnTotemConfiguration.standsIn`).
+    /// Removes and returns the oldest announced sighting (`CmanOnTotemConfiguration.standsIn`).
     package mutating func takeSighting() -> CmanSighting? { services.takeCmanSighting() }
 
-    /// Tells a processor that stands in for a node which members are no native ones.
+    /// Sets the members that a proxy's processor treats as proxies rather than native members.
     package mutating func setCmanProxies(_ nodes: Set<UInt32>) { services.cman?.proxies = nodes }
 
-    /// A time of joining that a processor which stands in for a node has not told yet, in seconds since 1970; 0 without cman,
-    /// and with the first one.
+    /// A join time that this proxy's processor has not announced yet, in seconds since 1970. 0 without cman, and with
+    /// the first cman.
     package var cmanJoinTime: UInt64 { services.cmanJoinTime }
 
     /// The ports that programs of member `node` listen to, ascending; nil while they are not known.
     package func cmanPorts(of node: UInt32) -> [UInt8]? { services.cmanPorts(of: node) }
 
-    /// An administrator wants `node` gone; false when it is no member.
+    /// Kills `node` for an administrator. Returns false if it is not a member.
     @discardableResult
     public mutating func cmanKill(_ node: UInt32, at now: Instant, into effects: inout ProcessorEffects) -> Bool {
         guard services.cmanKill(node) else { return false }
@@ -128,11 +128,12 @@ extension ClusterProcessor {
         return true
     }
 
-    /// The `config_version` that others have while this node's is older. It is then to look every second whether its file has changed.
+    /// The `config_version` of the other members, while this node's is older. The caller must then check the file for
+    /// changes every second.
     public var cmanWantedVersion: UInt32? { services.cmanWantedVersion }
 
-    /// The configuration file was read again, as is to be done when `CmanOnTotemEvent.newerConfiguration` is reported; with `announcing` the
-    /// others are told to read theirs. False when it has no newer version.
+    /// Applies a reloaded configuration file; call it after `CmanOnTotemEvent.newerConfiguration`. With `announcing`,
+    /// asks the other members to reload theirs. Returns false if the version is not newer.
     @discardableResult
     public mutating func reread(
         _ file: CmanOnTotemFile,

@@ -7,16 +7,16 @@ struct CmanOnTotemBarrierState: Sendable {
     var expected: Int
     /// How many WAITs were seen.
     var waiting = 0
-    /// Whether this node has said that it waits.
+    /// Whether this node has sent WAIT.
     var isWaiting = false
     /// Whether enough nodes wait and COMPLETE was sent.
     var isFull = false
 }
 
-/// Barriers (docs/protocol/cman-on-totem.md#barriers): every node that has one registered counts the WAITs it sees; those that count enough
-/// say that it is complete, and the first to say so ends it everywhere.
+/// Barriers (docs/protocol/cman-on-totem.md#barriers). Every node that has registered a barrier counts its WAITs, and
+/// sends COMPLETE when there are enough. The first COMPLETE ends the barrier everywhere.
 extension CmanOnTotemService {
-    /// Most barriers that programs of this node may have registered.
+    /// The maximum number of barriers that local programs may register.
     static let barrierLimit = 1024
     /// MSG_TOTEM_SAFE, which no Totem acts on (docs/protocol/cman-on-totem.md#header).
     private static let safeFlag: UInt32 = 0x0200_0000
@@ -53,8 +53,8 @@ extension CmanOnTotemService {
         }
     }
 
-    /// A program registers barrier `name` for `nodes` nodes, 0 for all members; false when there is one with another number, the name has no
-    /// byte or more than 32, or there are too many.
+    /// Registers barrier `name` for `nodes` nodes, or for all members if that is 0. Returns false if the name is
+    /// registered with a different count, is empty or longer than 32 bytes, or if there are too many barriers.
     package mutating func register(barrier name: String, nodes count: Int) -> Bool {
         let name = Array(name.utf8)
         guard !name.isEmpty, name.count <= 32, count >= 0 else { return false }
@@ -74,7 +74,7 @@ extension CmanOnTotemService {
         return true
     }
 
-    /// Says in the name of this node that it waits at barrier `name`, or that everybody does, whatever it has counted itself.
+    /// Sends WAIT or COMPLETE for barrier `name`, regardless of this node's own count.
     package func say(_ operation: CmanOnTotemBarrier.Operation, barrier name: String, into outbox: inout Outbox) {
         say(operation, Array(name.utf8), into: &outbox)
     }

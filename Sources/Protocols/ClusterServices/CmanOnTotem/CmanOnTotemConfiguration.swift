@@ -1,14 +1,14 @@
-/// What cman on Totem reads from cluster.conf (docs/protocol/cman-on-totem.md#settings-for-the-ring).
+/// The settings that cman on Totem reads from cluster.conf (docs/protocol/cman-on-totem.md#settings-for-the-ring).
 public struct CmanOnTotemConfiguration: Sendable, Hashable {
-    /// Which cman it is.
+    /// The cman release.
     public enum Release: Sendable, Hashable {
-        /// That of RHEL 5, protocol 6.1.0, on openais 0.80. Votes are read from each node's own file.
+        /// RHEL 5: protocol 6.1.0, on openais 0.80. Each node reads the votes from its own file.
         case cman2
-        /// That of RHEL 6, protocol 6.2.0, on corosync 1. Every member tells its votes.
+        /// RHEL 6: protocol 6.2.0, on corosync 1. Every member announces its votes.
         case cman3
     }
 
-    /// Which cman it is; a ring may mix both while it is upgraded.
+    /// The cman release. A ring may mix both during an upgrade.
     public var release: Release
     /// Name of the cluster, 1 to 15 bytes.
     public var clusterName: String
@@ -22,13 +22,13 @@ public struct CmanOnTotemConfiguration: Sendable, Hashable {
     public var twoNode = false
     /// Version of the configuration file; all members must have the same.
     public var configVersion: UInt32 = 1
-    /// When this node joined, in seconds since 1970: the same in all of its life, another one after each start.
+    /// When this node joined, in seconds since 1970. Constant while the daemon runs, and different after each restart.
     public var joinTime: UInt64
     /// Whether nodes that come back with state of their own are disallowed: always in RHEL 5, in RHEL 6 with `cman/@disallowed`.
     public var disallows: Bool
-    /// Whether this processor only stands in for a node that runs elsewhere. Then it is told messages for others and for every port, and what
-    /// others say of barriers and votes (`CmanSighting`). It never disallows anybody, and has a new time of joining whenever it
-    /// has lost every native member: it has no state, so that none of them needs to refuse it.
+    /// Whether this processor is a proxy for a node that runs elsewhere. It then receives messages for all nodes and
+    /// ports, and other members' barrier and vote messages (`CmanSighting`). It never disallows a node. Whenever it has
+    /// lost every native member it adopts a new join time: it has no state, so no member needs to reject it.
     public var standsIn = false
 
     /// A node of cluster `clusterName` with the `votes` of its nodes, that joined at `joinTime`.
@@ -42,7 +42,8 @@ public struct CmanOnTotemConfiguration: Sendable, Hashable {
         disallows = release == .cman2
     }
 
-    /// The number that is made of a cluster's name unless one is configured (docs/protocol/totem.md#multicast-address).
+    /// The cluster id that cman derives from the name unless one is configured
+    /// (docs/protocol/totem.md#multicast-address).
     public static func clusterID(of name: String) -> UInt16 {
         name.utf8.reduce(0) { ($0 << 1) &+ UInt16($1) }
     }

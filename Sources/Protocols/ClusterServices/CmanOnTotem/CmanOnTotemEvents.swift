@@ -1,14 +1,14 @@
 import WireFormat
 
-/// What cman on Totem reports.
+/// An event of cman on Totem.
 public enum CmanOnTotemEvent: Sendable {
     /// A node has become a member.
     case memberUp(UInt32)
     /// A member is gone, for the reason of its LEAVE, or 0.
     case memberDown(UInt32, reason: UInt16)
-    /// A member has said that it leaves; it is gone when the ring is without it.
+    /// A member has sent LEAVE. It is gone once a ring forms without it.
     case leaving(UInt32, reason: UInt16)
-    /// A node came back with the state that it had before, and is no member until it starts again (`AISONLY`).
+    /// A node came back with existing state, and is not a member until it restarts (`AISONLY`).
     case disallowed(UInt32)
     /// Quorum changed.
     case quorum(CmanOnTotemQuorum)
@@ -16,7 +16,7 @@ public enum CmanOnTotemEvent: Sendable {
     case portOpened(node: UInt32, port: UInt8)
     /// A program of a node no longer listens to a port.
     case portClosed(node: UInt32, port: UInt8)
-    /// A node has told all the ports that its programs listen to.
+    /// A node has reported all its open ports.
     case ports(node: UInt32, [UInt8])
     /// A message for port `targetPort`, to which this node listens, in total order. `target` is 0 when it is for everyone. `payload` lies in
     /// the store of the effects.
@@ -27,7 +27,7 @@ public enum CmanOnTotemEvent: Sendable {
     case barrier(String)
     /// This node's own LEAVE has come back in its place in the order: a daemon exits.
     case left
-    /// Members have a newer configuration file: this node's is to be read again, at once (`ClusterProcessor.reread`).
+    /// Other members have a newer configuration file, so reload the local one at once (`ClusterProcessor.reread`).
     case newerConfiguration(UInt32, of: UInt32)
     /// A node was fenced.
     case fenced(UInt32)
@@ -41,12 +41,10 @@ public struct CmanOnTotemQuorum: Sendable, Hashable {
     public var totalVotes: UInt32
     /// Votes expected: the highest that a member expects.
     public var expectedVotes: UInt32
-    /// Whether the cluster may work.
     public var isQuorate: Bool
     /// Votes of each member.
     public var votes: [UInt32: UInt32]
 
-    /// Quorum with all its numbers.
     public init(quorum: UInt32, totalVotes: UInt32, expectedVotes: UInt32, isQuorate: Bool, votes: [UInt32: UInt32]) {
         self.quorum = quorum
         self.totalVotes = totalVotes
@@ -60,8 +58,7 @@ public struct CmanOnTotemQuorum: Sendable, Hashable {
 public enum CmanOnTotemListening: Sendable, Hashable {
     case yes
     case no
-    /// It is not known yet; the node has been asked and will tell (`CmanOnTotemEvent.ports`).
+    /// Not known yet. The node has been queried, and will answer (`CmanOnTotemEvent.ports`).
     case asked
-    /// The node is no member.
     case notMember
 }

@@ -1,18 +1,17 @@
 import EngineKit
 import TotemWire
 
-/// What the daemons read of cluster.conf again when it has a new version.
+/// The settings that the daemons reload from a new version of cluster.conf.
 public struct CmanOnTotemFile: Sendable, Hashable {
     /// `config_version`.
     public var version: UInt32
     /// Votes of every configured node.
     public var votes: [UInt32: UInt32]
-    /// `expected_votes`; nil where the file does not say.
+    /// `expected_votes`; nil if the file does not set it.
     public var expectedVotes: UInt32?
     /// `two_node`.
     public var twoNode: Bool
 
-    /// A file with all that it says.
     public init(version: UInt32, votes: [UInt32: UInt32], expectedVotes: UInt32? = nil, twoNode: Bool = false) {
         self.version = version
         self.votes = votes
@@ -21,14 +20,15 @@ public struct CmanOnTotemFile: Sendable, Hashable {
     }
 }
 
-/// A cluster.conf that changes while the cluster runs (docs/protocol/cman-on-totem.md#clusterconf-changes). Who hears of a newer version
-/// reads its own file at once; while that is still the old one it looks again every second, and gets no quorum that it does not have.
+/// Changes to cluster.conf while the cluster runs (docs/protocol/cman-on-totem.md#clusterconf-changes). A node that
+/// learns of a newer version reloads its own file at once. While the file is still old, the node retries every second,
+/// and cannot gain quorum.
 extension CmanOnTotemService {
-    /// Whether this node's file is older than what others have, and is to be read again.
+    /// Whether this node's file is older than the other members', and must be reloaded.
     var isOutdated: Bool { wantedVersion > configuration.configVersion }
 
-    /// The configuration file was read again: because a `.newerConfiguration` was reported, because `isOutdated`, or, with `announcing`,
-    /// because an administrator wants everybody to. False when it has nothing new.
+    /// Applies a file that was reloaded after `.newerConfiguration`, while `isOutdated` or, with `announcing`, because
+    /// an administrator asked all members to reload. Returns false if it has nothing new.
     package mutating func reread(
         _ file: CmanOnTotemFile,
         announcing: Bool,
@@ -42,7 +42,7 @@ extension CmanOnTotemService {
             say(.reconfigure(CmanOnTotemReconfigure(.configVersion, value: file.version, node: Int32(clamping: id))), into: &outbox)
         }
         switch configuration.release {
-        // For a TRANSITION it calculates in any case, and else not at all.
+        // cman2 always recalculates for a TRANSITION, and never otherwise.
         case .cman2 where wasOutdated: recalculate(allowDecrease: false, into: &outbox, &effects)
         case .cman3 where isNewer: recalculate(allowDecrease: true, into: &outbox, &effects)
         case .cman2, .cman3: reportQuorum(into: &effects)

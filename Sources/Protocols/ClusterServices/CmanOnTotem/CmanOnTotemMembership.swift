@@ -2,7 +2,7 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// Who is a member, and who must not be (docs/protocol/cman-on-totem.md#membership).
+/// Admission and exclusion of members (docs/protocol/cman-on-totem.md#membership).
 extension CmanOnTotemService {
     /// Why a node's TRANSITION does not make it a member.
     private func mismatch(_ transition: CmanOnTotemTransition) -> CmanOnTotemMismatch? {
@@ -12,11 +12,11 @@ extension CmanOnTotemService {
         guard transition.clusterID == configuration.clusterID else { return .clusterID }
         guard transition.majorVersion == 6 else { return .version(transition.majorVersion) }
         let (theirs, ours) = (transition.configVersion, configuration.configVersion)
-        // cman3 takes those in who have an older file (docs/protocol/cman-on-totem.md#clusterconf-changes).
+        // cman3 admits nodes that have an older file (docs/protocol/cman-on-totem.md#clusterconf-changes).
         return theirs > ours || theirs < ours && configuration.release == .cman2 ? .configVersion(theirs) : nil
     }
 
-    /// Takes what node `sender` says of itself.
+    /// Handles the TRANSITION in which `sender` describes itself.
     mutating func receive(
         _ transition: CmanOnTotemTransition,
         from sender: UInt32,
@@ -24,7 +24,7 @@ extension CmanOnTotemService {
         _ effects: inout ProcessorEffects
     ) {
         if case .configVersion(let version) = mismatch(transition), version > configuration.configVersion {
-            // The last one of each counts; whoever repeats himself takes no memory.
+            // Keep only the latest of each sender, so that repeats use no memory.
             unreadTransitions.removeAll { $0.sender == sender }
             unreadTransitions.append((sender, transition))
             wantedVersion = max(wantedVersion, version)
@@ -34,7 +34,7 @@ extension CmanOnTotemService {
         }
     }
 
-    /// Lets node `sender` be a member, or not.
+    /// Decides whether `sender` becomes a member.
     mutating func judge(
         _ transition: CmanOnTotemTransition,
         from sender: UInt32,
@@ -65,7 +65,8 @@ extension CmanOnTotemService {
             nodes[sender]?.state = .member
             effects.report(.cman(.memberUp(sender)))
         }
-        // While any node is disallowed nobody can make sense of the others (docs/protocol/cman-on-totem.md#disallowed-nodes).
+        // While any node is disallowed, the state of the other nodes cannot be trusted
+        // (docs/protocol/cman-on-totem.md#disallowed-nodes).
         if seesDisallowed, sender != id, nodes[sender]?.state != .disallowed {
             nodes[sender]?.state = .disallowed
             effects.report(.cman(.disallowed(sender)))
@@ -86,13 +87,13 @@ extension CmanOnTotemService {
         return true
     }
 
-    /// Whether a node comes back that has been down here and still has the state from before.
+    /// Whether a node that this one saw go down has come back with its earlier state.
     private func hasOwnState(_ transition: CmanOnTotemTransition, _ flags: CmanOnTotemNodeFlags, _ sender: UInt32) -> Bool {
         guard configuration.disallows, !configuration.standsIn, let node = nodes[sender] else { return false }
         let wasDown = node.flags.contains(.beenDown)
         let isFirstOfOther = configuration.release == .cman3 && transition.firstTransition != 0 && sender != id
         if flags.contains(.dirty), wasDown || isFirstOfOther { return true }
-        // Nodes before 6.1 do not say whether they have state; a restart shows in the time of joining.
+        // Nodes before 6.1 do not report whether they have state, but a restart changes their join time.
         let isJudgedByTime = configuration.release == .cman2 || transition.minorVersion == 0
         return isJudgedByTime && wasDown && node.joinTime == transition.joinTime
     }
@@ -109,7 +110,7 @@ extension CmanOnTotemService {
         say(.killNode(CmanOnTotemKill(node: Int32(clamping: node), reason: reason, of: generation)), to: node, into: &outbox)
     }
 
-    /// Takes the word of node `sender` that it leaves.
+    /// Handles a LEAVE from `sender`.
     mutating func receive(_ leave: CmanOnTotemLeave, from sender: UInt32, into effects: inout ProcessorEffects) {
         guard sender != id else {
             effects.report(.cman(.left))
@@ -127,7 +128,7 @@ extension CmanOnTotemService {
         say(.leave(CmanOnTotemLeave(reason: reason)), into: &outbox)
     }
 
-    /// An administrator wants `node` gone; false when it is no member.
+    /// Kills `node` for an administrator. Returns false if it is not a member.
     mutating func kill(_ node: UInt32, into outbox: inout Outbox) -> Bool {
         guard nodes[node]?.state == .member || nodes[node]?.state == .disallowed else { return false }
         nodes[node]?.leaveReason = 1
@@ -141,7 +142,7 @@ extension CmanOnTotemService {
         if isDirty { nodes[id]?.flags.insert(.dirty) } else { nodes[id]?.flags.remove(.dirty) }
     }
 
-    /// The ring is without `node`.
+    /// Removes `node`, which has left the ring.
     mutating func remove(_ node: UInt32, into effects: inout ProcessorEffects, _ outbox: inout Outbox) {
         guard let known = nodes[node] else { return }
         if !known.flags.contains(.fencedWhileUp) { nodes[node]?.flags.remove(.fenced) }
@@ -150,7 +151,7 @@ extension CmanOnTotemService {
         nodes[node]?.state = .dead
         nodes[node]?.leaveReason = 0
         guard known.state == .member || known.state == .leaving else { return }
-        // What its programs listen to is asked for again.
+        // Its ports must be queried again.
         nodes[node]?.ports = CmanOnTotemPortStatus()
         effects.report(.cman(.memberDown(node, reason: known.leaveReason)))
         let isRemoved = known.state == .leaving && known.leaveReason & 0xF == 3
@@ -159,7 +160,8 @@ extension CmanOnTotemService {
 
     // MARK: Fencing
 
-    /// A node that has started again does not know that it was fenced; who knows tells it (docs/protocol/cman-on-totem.md#fencestatus).
+    /// A restarted node does not know that it was fenced, so the nodes that know inform it
+    /// (docs/protocol/cman-on-totem.md#fencestatus).
     private mutating func exchangeFenceStatus(_ transition: CmanOnTotemTransition, with sender: UInt32, into outbox: inout Outbox) {
         guard let node = nodes[sender], !node.fenceAgent.isEmpty else { return }
         if !transition.fenceAgent.isEmpty, transition.fenceAgent != node.fenceAgent {
@@ -174,7 +176,7 @@ extension CmanOnTotemService {
         say(.fenceStatus(status), to: sender, into: &outbox)
     }
 
-    /// Takes the word of node `sender` that a node was fenced.
+    /// Handles a report from `sender` that a node was fenced.
     mutating func receive(_ status: CmanOnTotemFenceStatus, from sender: UInt32, into effects: inout ProcessorEffects) {
         guard let fenced = UInt32(exactly: status.nodeID), let node = nodes[fenced] else { return }
         nodes[fenced]?.fenceTime = status.seconds

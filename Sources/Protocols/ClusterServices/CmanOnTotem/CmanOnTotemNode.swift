@@ -1,12 +1,12 @@
 import TotemWire
 
-/// What cman on Totem knows of a node.
+/// cman's record of a node.
 struct CmanOnTotemNode: Sendable {
     /// State of a node (docs/protocol/cman-on-totem.md#node-states).
     enum State: Sendable {
         case dead
         case member
-        /// It has said that it leaves, or was killed from here; its votes no longer count.
+        /// It has sent LEAVE, or this node has killed it. Its votes no longer count.
         case leaving
         /// It is in the ring, but came back with state of its own.
         case disallowed
@@ -16,11 +16,11 @@ struct CmanOnTotemNode: Sendable {
     var votes: UInt32 = 0
     var expectedVotes: UInt32 = 0
     var flags: CmanOnTotemNodeFlags = []
-    /// When it joined, in seconds since 1970; nil until it has said so.
+    /// Its join time, in seconds since 1970; nil until it has announced one.
     var joinTime: UInt64?
     /// The reason of its LEAVE.
     var leaveReason: UInt16 = 0
-    /// The ports that its programs listen to; bit 0 says that they are known.
+    /// Its open ports. Bit 0 is set once they are known.
     var ports = CmanOnTotemPortStatus()
     /// When and by whom it was last fenced.
     var fenceTime: UInt64 = 0

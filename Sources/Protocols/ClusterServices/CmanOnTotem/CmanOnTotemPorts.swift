@@ -1,7 +1,7 @@
 import EngineKit
 import TotemWire
 
-/// Ports and who listens to them (docs/protocol/cman-on-totem.md#portenq-and-portstatus).
+/// Ports and their listeners (docs/protocol/cman-on-totem.md#portenq-and-portstatus).
 extension CmanOnTotemService {
     mutating func receiveOpened(_ port: UInt8, of sender: UInt32, into effects: inout ProcessorEffects) {
         nodes[sender]?.ports.insert(port)
@@ -9,7 +9,7 @@ extension CmanOnTotemService {
     }
 
     mutating func receiveClosed(_ port: UInt8, of sender: UInt32, into effects: inout ProcessorEffects) {
-        // Bit 0 says that the others are known; no program can listen to port 0.
+        // Bit 0 marks the other bits as valid; no program can listen on port 0.
         if port != 0 { nodes[sender]?.ports.remove(port) }
         effects.report(.cman(.portClosed(node: sender, port: port)))
     }
@@ -38,13 +38,13 @@ extension CmanOnTotemService {
         return true
     }
 
-    /// The ports that programs of member `node` listen to, ascending; nil until it has told them.
+    /// The open ports of member `node`, ascending; nil until it has reported them.
     package func ports(of node: UInt32) -> [UInt8]? {
         guard let known = nodes[node], known.state == .member, known.knowsPorts else { return nil }
         return known.ports.ports.filter { $0 != 0 }
     }
 
-    /// Whether a program of `node` listens to `port`. Who has not told its ports is asked.
+    /// Whether a program on `node` listens on `port`. Queries the node if it has not reported its ports.
     package func isListening(_ node: UInt32, port: UInt8, into outbox: inout Outbox) -> CmanOnTotemListening {
         guard let known = nodes[node], known.state == .member else { return .notMember }
         guard node == id || known.knowsPorts else {

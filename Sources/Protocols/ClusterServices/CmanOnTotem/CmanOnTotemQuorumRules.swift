@@ -8,7 +8,7 @@ extension CmanOnTotemService {
         nodes.values.reduce(deviceVotes) { $1.state == .member ? $0 &+ $1.votes : $0 }
     }
 
-    /// Quorum as it stands now.
+    /// The current quorum.
     package var current: CmanOnTotemQuorum {
         let members = nodes.filter { $0.value.state == .member }
         return CmanOnTotemQuorum(
@@ -20,7 +20,7 @@ extension CmanOnTotemService {
         )
     }
 
-    /// The votes that are needed; `expectedVotes` 0 takes the highest of the members.
+    /// The votes needed for quorum. If `expectedVotes` is 0, uses the highest value among the members.
     private func calculate(allowDecrease: Bool, expectedVotes: UInt32) -> UInt32 {
         let members = nodes.values.filter { $0.state == .member }
         let expected = expectedVotes > 0 ? expectedVotes : members.map(\.expectedVotes).max() ?? 0
@@ -29,7 +29,8 @@ extension CmanOnTotemService {
         return configuration.twoNode && members.count <= 2 ? 1 : needed
     }
 
-    /// Calculates quorum anew. Nodes that are disallowed are killed when it is regained (docs/protocol/cman-on-totem.md#disallowed-nodes).
+    /// Recalculates quorum. Disallowed nodes are killed when it is regained
+    /// (docs/protocol/cman-on-totem.md#disallowed-nodes).
     mutating func recalculate(
         allowDecrease: Bool,
         byCurrentNodes: Bool = false,
@@ -39,7 +40,7 @@ extension CmanOnTotemService {
         let count = nodes.values.reduce(0) { $1.state == .member || $1.state == .leaving ? $0 + 1 : $0 }
         let expected: UInt32 = byCurrentNodes ? UInt32(count) : 0
         quorum = calculate(allowDecrease: allowDecrease, expectedVotes: expected)
-        // cman2 does not keep what it calculated with (docs/protocol/cman-on-totem.md#quorum).
+        // cman2 does not store the expected votes that it calculated with (docs/protocol/cman-on-totem.md#quorum).
         if expected > 0, configuration.release == .cman3 { capExpectedVotes { _ in expected } }
         let wasQuorate = isQuorate
         isQuorate = quorum <= presentVotes && !isOutdated
@@ -49,7 +50,7 @@ extension CmanOnTotemService {
         reportQuorum(into: &effects)
     }
 
-    /// Tells of quorum if any of its numbers has changed.
+    /// Reports the quorum if any of its values has changed.
     mutating func reportQuorum(into effects: inout ProcessorEffects) {
         let quorum = current
         guard quorum != lastReport else { return }
@@ -61,7 +62,7 @@ extension CmanOnTotemService {
         for (id, node) in nodes where node.state == .member { nodes[id]?.expectedVotes = body(node.expectedVotes) }
     }
 
-    /// Takes a change that an administrator made on node `sender`.
+    /// Applies a change that an administrator made on `sender`.
     mutating func receive(
         _ order: CmanOnTotemReconfigure,
         from sender: UInt32,
@@ -80,7 +81,7 @@ extension CmanOnTotemService {
             recalculate(allowDecrease: true, into: &outbox, &effects)
         case .configVersion:
             guard order.value > configuration.configVersion else { return }
-            // cman2 is content with whatever it finds in the file.
+            // cman2 accepts whatever version it finds in the file.
             if configuration.release == .cman3 { wantedVersion = max(wantedVersion, order.value) }
             effects.report(.cman(.newerConfiguration(order.value, of: sender)))
         case .ccs, nil:

@@ -3,10 +3,10 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// cman on Totem as every member of RHEL 5 and RHEL 6 runs it, in Totem group `CMAN` (docs/protocol/cman-on-totem.md). It does not depend
-/// on the synchronisation of the services: what it says is sent at once.
+/// cman on Totem as every member of RHEL 5 and RHEL 6 runs it, in Totem group `CMAN` (docs/protocol/cman-on-totem.md).
+/// Its messages are sent at once, without waiting for the services to synchronise.
 package struct CmanOnTotemService: Sendable {
-    /// More nodes cannot be in a ring.
+    /// The maximum size of a ring.
     static let nodeLimit = 384
 
     let id: UInt32
@@ -16,7 +16,7 @@ package struct CmanOnTotemService: Sendable {
     var nodes: [UInt32: CmanOnTotemNode] = [:]
     var quorum: UInt32 = 0
     var isQuorate = false
-    /// The version that this node's configuration file should have by what it heard.
+    /// The configuration version that other members have announced.
     var wantedVersion: UInt32 = 0
     /// TRANSITIONs with a newer version, which wait until this node has read its file again.
     var unreadTransitions: [(sender: UInt32, transition: CmanOnTotemTransition)] = []
@@ -24,17 +24,17 @@ package struct CmanOnTotemService: Sendable {
     /// Votes of this node's quorum device while it is alive.
     var deviceVotes: UInt32 = 0
     var barriers: [[UInt8]: CmanOnTotemBarrierState] = [:]
-    /// For who stands in for a node.
+    /// Used only by proxies.
     var sightings: CmanSightings
-    /// For who stands in for a node: all that its process stands in for.
+    /// Used only by proxies: all proxies of this process.
     var proxies: Set<UInt32> = []
-    /// The time of joining that it tells, until it has lost every native member.
+    /// The join time that this node announces until it has lost every native member.
     private var toldJoinTime: UInt64?
     private var isFirst = true
-    /// Who was not in the last transitional configuration.
+    /// The nodes that left in the last transitional configuration.
     private var missing: [UInt32] = []
 
-    /// cman of node `id` on Totem of `generation`, which is alone as yet.
+    /// cman for node `id` on Totem of `generation`, initially without other members.
     package init(
         node id: UInt32,
         of generation: TotemGeneration,
@@ -47,7 +47,8 @@ package struct CmanOnTotemService: Sendable {
         self.reportsUnheard = reportsUnheard
         sightings = CmanSightings(areWanted: configuration.standsIn)
         for (node, votes) in configuration.votes {
-            // A node that was read from the file, as cman3 says of itself ever after (docs/protocol/cman-on-totem.md#transition).
+            // cman3 marks nodes that it read from the file, and keeps sending this flag for itself
+            // (docs/protocol/cman-on-totem.md#transition).
             let flags: CmanOnTotemNodeFlags = configuration.release == .cman3 ? .reread : []
             nodes[node] = CmanOnTotemNode(votes: votes, expectedVotes: configuration.expectedVotes, flags: flags)
         }
@@ -61,18 +62,19 @@ package struct CmanOnTotemService: Sendable {
     /// The nodes that came back with state of their own, ascending.
     package var disallowed: [UInt32] { nodes.filter { $0.value.state == .disallowed }.keys.sorted() }
 
-    /// Whether there are any.
+    /// Whether any node is disallowed.
     var seesDisallowed: Bool { nodes.values.contains { $0.state == .disallowed } }
 
     // MARK: The ring
 
-    /// A configuration of the ring: who left is gone at once, who joined becomes a member by its TRANSITION
-    /// (docs/protocol/cman-on-totem.md#membership).
+    /// Handles a configuration change. Nodes that left are removed at once; nodes that joined become members through
+    /// their TRANSITION (docs/protocol/cman-on-totem.md#membership).
     mutating func receive(_ membership: TotemMembership, into outbox: inout Outbox, _ effects: inout ProcessorEffects) {
         switch (configuration.release, membership.isTransitional) {
         case (.cman3, true): for node in membership.left { remove(node, into: &effects, &outbox) }
-        // openais 0.80 does not tell that a member has left that is back before the ring noticed
-        // (docs/protocol/totem-ring.md#entering-operational). Who had said that it leaves is leaving still, and its votes do not count.
+        // openais 0.80 does not report the departure of a member that is back before the ring noticed
+        // (docs/protocol/totem-ring.md#entering-operational). A node that had sent LEAVE then stays in the leaving
+        // state, and its votes do not count.
         case (.cman2, true): missing = membership.left
         case (.cman2, false): for node in missing where !membership.members.contains(node) { remove(node, into: &effects, &outbox) }
         case (.cman3, false): break
@@ -93,7 +95,7 @@ package struct CmanOnTotemService: Sendable {
         }
     }
 
-    /// What this node says of itself.
+    /// This node's TRANSITION message.
     private var transition: CmanOnTotemTransition {
         let us = nodes[id] ?? CmanOnTotemNode()
         var transition = CmanOnTotemTransition(of: generation)
@@ -124,7 +126,7 @@ package struct CmanOnTotemService: Sendable {
     ) throws(WireError) {
         let service = try ServiceMessage(reading: bytes, in: .cman, of: generation, byteOrder: byteOrder)
         guard case .cman(let message) = service.body else { return }
-        // The daemons believe the header; ids of cman and Totem are the same, so that another one is a lie
+        // The daemons trust the header. cman and Totem use the same node ids, so a different id is forged
         // (docs/protocol/cman-on-totem.md#settings-for-the-ring).
         guard UInt32(exactly: message.header.srcid) == sender else {
             effects.report(.refused(.wrongSource(claimed: message.header.srcid, from: sender)))

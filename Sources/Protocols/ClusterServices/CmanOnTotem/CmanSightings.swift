@@ -1,20 +1,20 @@
 import EngineKit
 import TotemWire
 
-/// What a processor that stands in for a node has to know of the others, besides what a program would be told. Each is announced in its place in
-/// the order by `CmanOnTotemEvent.unheard` of port 0, cman's own.
+/// An event that only a proxy's processor needs, and that cman does not report to programs. Each is announced at its
+/// place in the total order by `CmanOnTotemEvent.unheard` on port 0, cman's own.
 package enum CmanSighting: Sendable, Hashable {
-    /// An administrator on node `by` has told everybody to expect so many votes.
+    /// An administrator on node `by` has changed the expected votes.
     case expectedVotes(UInt32, by: UInt32)
-    /// What a program of `node` says at a barrier.
+    /// A barrier message from a program on `node`.
     case barrier(String, CmanOnTotemBarrier.Operation, node: UInt32)
-    /// Node `by` tells this processor to exit, and why, as far as it says so.
+    /// Node `by` orders this processor to exit, with the reason if it gave one.
     case killed(CmanOnTotemKill.Reason?, by: UInt32)
 }
 
-/// Sightings that wait to be taken, oldest first.
+/// A queue of sightings, oldest first.
 struct CmanSightings: Sendable {
-    /// Whether anybody takes them.
+    /// Whether sightings are recorded at all.
     let areWanted: Bool
     private var waiting: [CmanSighting] = []
 

@@ -1,8 +1,8 @@
 import TotemWire
 import WireFormat
 
-/// Commands of cman on Totem, whichever it is. Without cman nothing happens, and nobody listens. Quorum device and state (DIRTY) are not of the
-/// first cman.
+/// Commands for either cman on Totem. Without cman they do nothing, and no port has a listener. The first cman has
+/// neither a quorum device nor the DIRTY flag.
 extension ServiceStack {
     /// Quorum as cman sees it; nil without cman.
     package var cmanQuorum: CmanOnTotemQuorum? { cman?.current ?? firstCman?.current }
@@ -10,14 +10,14 @@ extension ServiceStack {
     /// cman's members, ascending.
     package var cmanMembers: [UInt32] { cman?.members ?? firstCman?.members ?? [] }
 
-    /// Nodes that cman holds for disallowed, ascending.
+    /// Nodes that cman has disallowed, ascending.
     package var cmanDisallowed: [UInt32] { cman?.disallowed ?? [] }
 
     /// Longest message of a program, in bytes (MAX_CLUSTER_MESSAGE).
     package static var largestCmanMessage: Int { 1500 }
 
-    /// Lets cman say something for a program. On corosync 1 that waits for the synchronisation, during which it would overtake what was
-    /// said before (docs/protocol/totem-ring.md#entering-operational).
+    /// Lets cman send on behalf of a program. On corosync 1 this waits for synchronisation, during which the message
+    /// would overtake earlier ones (docs/protocol/totem-ring.md#entering-operational).
     private mutating func forProgram<Result>(_ body: (inout CmanOnTotemService?, inout Outbox) -> Result) -> Result {
         let waits = generation == .corosync1 && !(isSynchronised && clientMessages.isEmpty)
         return waits ? body(&cman, &clientMessages) : body(&cman, &serviceMessages)

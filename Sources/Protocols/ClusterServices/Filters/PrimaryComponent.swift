@@ -7,11 +7,11 @@ import WireFormat
 /// with their weaknesses.
 struct PrimaryComponent: Sendable {
     private enum Phase: Sendable {
-        /// There is no ring, or it is decided.
+        /// There is no ring, or the decision is made.
         case idle
-        /// Waits for what every member remembers.
+        /// Waiting for every member's state.
         case exchanging
-        /// Waits for every member to say that this ring is primary.
+        /// Waiting for every member to confirm that this ring is primary.
         case attempting
     }
 
@@ -19,7 +19,7 @@ struct PrimaryComponent: Sendable {
     private var phase = Phase.idle
     private var members: [UInt32] = []
     private var awaited: Set<UInt32> = []
-    /// The last primary ring of each member that has told it.
+    /// The last primary ring of each member that has reported one.
     private var told: [UInt32: YKDMessage.Session] = [:]
     private var highestSession: Int32 = 0
     private var state = YKDMessage.State()
@@ -44,7 +44,7 @@ struct PrimaryComponent: Sendable {
     mutating func start(members: [UInt32]) {
         guard members.count <= YKDMessage.processorLimit else { return decide(false) }
         func address(_ id: UInt32) -> IPAddress { addresses[id]?.first ?? IPAddress(ipv4: id) }
-        // As the daemons list them: of two sessions with one number the first counts.
+        // Use the daemons' order, because the first of two sessions with the same number counts.
         self.members = members.sorted { address($0) < address($1) }
         told.removeAll()
         highestSession = 0
@@ -60,7 +60,7 @@ struct PrimaryComponent: Sendable {
         outbox.add(message, to: .ykd)
     }
 
-    /// Takes a message of group `ykd`; true when it makes the ring primary.
+    /// Handles a message of group `ykd`. Returns true if it makes the ring primary.
     mutating func receive(_ bytes: UnsafeRawBufferPointer, byteOrder: ByteOrder, from sender: UInt32) throws(WireError) -> Bool {
         var message = YKDMessage()
         if bytes.count > MemoryLayout.size(ofValue: message.id) { message.state = YKDMessage.State() }

@@ -2,11 +2,12 @@ import EngineKit
 import TotemNode
 import WireFormat
 
-/// Stands between a `ClusterProcessor` and a client that wants the ring's messages only in a quorate membership (docs/reference/clients.md).
+/// A filter between a `ClusterProcessor` and a client that wants the ring's messages only in a quorate membership
+/// (docs/reference/clients.md).
 ///
-/// While a ring changes nobody knows whether the next one is quorate. Messages of that time wait for the answer, and changes of membership
-/// wait behind them, so that the client sees everything in the ring's order. All other events pass at once. The filter must see every event
-/// since the processor's start.
+/// During a membership change it is unknown whether the next ring will be quorate. Messages are held until that is
+/// known, and membership changes queue behind them, so that the client sees everything in the ring's order. All other
+/// events pass at once. The filter must see every event since the processor's start.
 public struct QuorumFilter: Sendable {
     /// Which memberships count as quorate.
     public enum Rule: String, Sendable, Hashable, CaseIterable {
@@ -16,7 +17,7 @@ public struct QuorumFilter: Sendable {
         case ykd
     }
 
-    /// What a client gets.
+    /// The filter's output to the client.
     public enum Output: Sendable {
         /// An event; its payload lies in the effects that come with it.
         case event(ProcessorEvent)
@@ -26,18 +27,18 @@ public struct QuorumFilter: Sendable {
         case open(Bool)
     }
 
-    /// Takes an output, and the effects in which its payload lies; these are valid during the call.
+    /// Receives an output and the effects that hold its payload, which are valid only during the call.
     public typealias Client = (Output, borrowing ProcessorEffects) -> Void
 
     private enum Phase: Sendable {
         case decided
-        /// The last messages of the old ring come.
+        /// The last messages of the old ring are being delivered.
         case transitional
-        /// There is a new ring, whose members have not told their votes yet.
+        /// There is a new ring, whose members have not sent their votes yet.
         case undecided
     }
 
-    /// Whether the last membership of which that is known was quorate.
+    /// Whether the last membership with a known outcome was quorate.
     public private(set) var isOpen = false
 
     private let rule: Rule
@@ -65,7 +66,7 @@ public struct QuorumFilter: Sendable {
         case .message(_, let process, _): take(event, from: process.node, effects, client)
         case .cman(.data(let node, _, _, _, _)): take(event, from: node, effects, client)
         case .membership(let membership):
-            // Of a ring that ends undecided it is never known.
+            // A ring that ends undecided never gets a decision.
             if phase == .undecided { decide(false, client) }
             phase = membership.isTransitional ? .transitional : .undecided
             keepInOrder(event, effects, client)

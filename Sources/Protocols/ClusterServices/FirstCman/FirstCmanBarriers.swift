@@ -1,8 +1,9 @@
 import EngineKit
 import TotemWire
 
-/// Barriers of the first cman (docs/protocol/cman-on-totem.md#the-first-cman). A daemon counts its own messages twice, when it sends them and when
-/// they come back, and so lets a barrier end too early. This counts each once; it goes on with everybody when a daemon says that it is complete.
+/// Barriers of the first cman (docs/protocol/cman-on-totem.md#the-first-cman). A daemon counts its own messages twice,
+/// when it sends them and when they come back, and so completes a barrier too early. This implementation counts each
+/// once, but follows a daemon that sends COMPLETE.
 extension FirstCmanService {
     mutating func receive(
         _ message: CmanOnTotemBarrier,
@@ -26,7 +27,7 @@ extension FirstCmanService {
             }
             barriers[name] = barrier
         case .complete where barrier.isWaiting:
-            // Daemons count those who say so, and wait for this node's word.
+            // The daemons count COMPLETE messages, and wait for this node's.
             if !barrier.isFull { say(.complete, name, into: &outbox) }
             barriers[name] = nil
             effects.report(.cman(.barrier(String(decoding: name, as: UTF8.self))))
@@ -35,8 +36,9 @@ extension FirstCmanService {
         }
     }
 
-    /// A program registers barrier `name` for `count` nodes, 0 for all members; false when there is one with another number, the name has no byte or
-    /// more than 32, this node is no member, or there are too many.
+    /// Registers barrier `name` for `count` nodes, or for all members if that is 0. Returns false if the name is
+    /// registered with a different count, is empty or longer than 32 bytes, if this node is not a member, or if there
+    /// are too many barriers.
     mutating func register(barrier name: String, nodes count: Int) -> Bool {
         let name = Array(name.utf8)
         guard us.state == .member, !name.isEmpty, name.count <= 32, count >= 0 else { return false }
@@ -56,7 +58,7 @@ extension FirstCmanService {
         return true
     }
 
-    /// Says in the name of this node that it waits at barrier `name`, or that everybody does, whatever it has counted itself.
+    /// Sends WAIT or COMPLETE for barrier `name`, regardless of this node's own count.
     func say(_ operation: CmanOnTotemBarrier.Operation, barrier name: String, into outbox: inout Outbox) {
         say(operation, Array(name.utf8), into: &outbox)
     }

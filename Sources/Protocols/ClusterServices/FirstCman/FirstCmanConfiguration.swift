@@ -1,4 +1,4 @@
-/// What the first cman on Totem, of August 2005, is told (docs/protocol/cman-on-totem.md#the-first-cman).
+/// The configuration of the first cman on Totem, of August 2005 (docs/protocol/cman-on-totem.md#the-first-cman).
 public struct FirstCmanConfiguration: Sendable, Hashable {
     /// Name of the cluster, 1 to 15 bytes.
     public var clusterName: String
@@ -16,7 +16,8 @@ public struct FirstCmanConfiguration: Sendable, Hashable {
     public var twoNode = false
     /// Version of the configuration file; all members must have the same.
     public var configVersion: UInt32 = 1
-    /// Whether this processor only stands in for a node that runs elsewhere, and is told what `CmanOnTotemConfiguration.standsIn` says.
+    /// Whether this processor is a proxy for a node that runs elsewhere. See `CmanOnTotemConfiguration.standsIn` for
+    /// what it then receives.
     public var standsIn = false
 
     /// Node `nodeName` of cluster `clusterName`, which wants `nodeID` and has `votes` of `expectedVotes`.

@@ -18,7 +18,7 @@ extension FirstCmanService {
         let isForUs = target == 0 || target == -1 || UInt32(exactly: target) == us.id
         guard isForUs || configuration.standsIn else { return }
         let source = UInt32(clamping: message.header.srcid)
-        // Nobody but a node that is joining may speak for an id that belongs to another address.
+        // Only a joining node may use an id that belongs to another address.
         if let known = index(ofID: source), nodes[known].address != sender {
             effects.report(.refused(.wrongSource(claimed: message.header.srcid, from: sender)))
             return
@@ -115,19 +115,20 @@ extension FirstCmanService {
         return true
     }
 
-    /// Whether a program of node `id` listens to `port`: every member told its ports to those that came.
+    /// Whether a program on node `id` listens on `port`. No query is needed, because members send their ports to new
+    /// nodes.
     func isListening(_ id: UInt32, port: UInt8) -> CmanOnTotemListening {
         guard let index = index(ofID: id), nodes[index].state == .member else { return .notMember }
         return nodes[index].ports.contains(port) ? .yes : .no
     }
 
-    /// The ports that programs of member `id` listen to, ascending; nil while it is none.
+    /// The open ports of member `id`, ascending; nil if it is not a member.
     func ports(of id: UInt32) -> [UInt8]? {
         guard let index = index(ofID: id), nodes[index].state == .member else { return nil }
         return nodes[index].ports.ports.filter { $0 != 0 }
     }
 
-    /// An administrator wants node `id` gone; false when it is no member.
+    /// Kills node `id` for an administrator. Returns false if it is not a member.
     func kill(_ id: UInt32, into outbox: inout Outbox) -> Bool {
         guard let index = index(ofID: id), nodes[index].state == .member else { return false }
         say(
@@ -151,7 +152,7 @@ extension FirstCmanService {
         return true
     }
 
-    /// Asks every member to take `version` for that of the configuration; false unless it is higher.
+    /// Asks every member to adopt configuration version `version`. Returns false unless it is higher.
     func reconfigure(version: UInt32, into outbox: inout Outbox) -> Bool {
         guard version > configuration.configVersion else { return false }
         say(.reconfigure(CmanOnTotemReconfigure(.configVersion, value: version, node: Int32(clamping: us.id))), into: &outbox)

@@ -3,10 +3,10 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// The first cman on Totem as every member runs it (docs/protocol/cman-on-totem.md#the-first-cman). Totem knows nodes by their address
-/// only; a node asks to be taken in, and the member with the lowest id answers everyone with all it knows.
+/// The first cman on Totem as every member runs it (docs/protocol/cman-on-totem.md#the-first-cman). Totem identifies
+/// nodes only by address. A node asks to join, and the member with the lowest id answers by multicasting its full node
+/// list.
 package struct FirstCmanService: Sendable {
-    /// What is known of a node.
     struct Node: Sendable {
         /// NODESTATE_* (docs/protocol/cman-on-totem.md#node-states).
         enum State: UInt32, Sendable {
@@ -28,9 +28,9 @@ package struct FirstCmanService: Sendable {
         var name: [UInt8] = []
     }
 
-    /// After a JOINREQ that nobody answers for so long, a node is a cluster of its own.
+    /// A node whose JOINREQ is not answered within this time forms its own cluster.
     static let joinTimeout = Interval.milliseconds(1000)
-    /// PROCESSOR_COUNT_MAX of 2005 with room for nodes that went; those are forgotten first.
+    /// PROCESSOR_COUNT_MAX of 2005, plus room for departed nodes, which are evicted first.
     private static let nodeLimit = 64
 
     let address: UInt32
@@ -39,14 +39,14 @@ package struct FirstCmanService: Sendable {
     var nodes: [Node]
     var quorum: UInt32 = 0
     var isQuorate = false
-    /// For who stands in for a node.
+    /// Used only by proxies.
     var sightings: CmanSightings
     private var lastReport: CmanOnTotemQuorum?
     private var hasAskedOthers = false
-    /// What programs of this node have registered, by name.
+    /// The barriers that local programs have registered, by name.
     var barriers: [[UInt8]: CmanOnTotemBarrierState] = [:]
 
-    /// When this node is a cluster of its own unless somebody answers.
+    /// When this node forms its own cluster unless its JOINREQ is answered.
     package private(set) var nextDeadline: Instant?
 
     /// cman of the node at `address`, as a number.
@@ -121,7 +121,7 @@ package struct FirstCmanService: Sendable {
         return request
     }
 
-    /// Nobody answered: this node is a cluster of its own (join_timeout).
+    /// Forms a cluster of one if the JOINREQ was not answered (join_timeout).
     package mutating func advance(to now: Instant, into effects: inout ProcessorEffects) {
         guard let deadline = nextDeadline, deadline <= now else { return }
         nextDeadline = nil
@@ -143,7 +143,7 @@ package struct FirstCmanService: Sendable {
 
     // MARK: Joining
 
-    /// A node asks to be taken in (do_process_joinreq).
+    /// Handles a join request (do_process_joinreq).
     mutating func receive(
         _ request: CmanOnTotemJoinRequest,
         from sender: UInt32,
@@ -187,7 +187,7 @@ package struct FirstCmanService: Sendable {
         return nil
     }
 
-    /// A node is taken in (do_process_joinconf).
+    /// Handles a join confirmation (do_process_joinconf).
     mutating func receive(
         _ confirmation: CmanOnTotemJoinConfirmation,
         into outbox: inout Outbox,
@@ -195,7 +195,8 @@ package struct FirstCmanService: Sendable {
     ) {
         let granted = UInt32(clamping: confirmation.nodeID)
         guard us.state == .joining else {
-            // Somebody else's. After a split each part answers, and the nodes of the other parts count as joining too.
+            // The confirmation is for another node. After a split each partition answers, and the nodes of the other
+            // partitions count as joining too.
             let joining = nodes.indices.filter { nodes[$0].state == .joining }
             guard granted != 0, !members.contains(granted), let index = joining.first(where: { nodes[$0].id == granted }) ?? joining.first
             else { return }
@@ -205,7 +206,7 @@ package struct FirstCmanService: Sendable {
             recalculate(allowDecrease: false, into: &effects)
             return
         }
-        // A daemon that is given another id than it wanted aborts.
+        // A daemon aborts if it is not granted the id that it requested.
         guard configuration.nodeID == 0 || configuration.nodeID == granted else {
             effects.report(.refused(.mismatch(.nodeID(confirmation.nodeID), from: address)))
             return
@@ -213,7 +214,7 @@ package struct FirstCmanService: Sendable {
         us.id = granted
         for entry in confirmation.nodes { take(entry) }
         us.state = .member
-        // Its JOINREQ has made everybody forget what its programs listen to.
+        // Our JOINREQ has made the members forget our open ports.
         for port in us.ports.ports where port != 0 { say(.portOpened(CmanOnTotemPort(port)), into: &outbox) }
         for member in members { effects.report(.cman(.memberUp(member))) }
         recalculate(allowDecrease: false, into: &effects)
@@ -234,7 +235,7 @@ package struct FirstCmanService: Sendable {
 
     // MARK: Quorum
 
-    /// Quorum as it stands now.
+    /// The current quorum.
     package var current: CmanOnTotemQuorum {
         let members = nodes.filter { $0.state == .member }
         return CmanOnTotemQuorum(
@@ -288,7 +289,7 @@ package struct FirstCmanService: Sendable {
 }
 
 extension FirstCmanService.Node {
-    /// The node as JOINCONF tells it.
+    /// The node's entry in JOINCONF.
     var confirmed: CmanOnTotemJoinConfirmation.Node {
         var entry = CmanOnTotemJoinConfirmation.Node()
         entry.nodeID = Int32(clamping: id)

@@ -1,18 +1,19 @@
 import TotemWire
 import WireFormat
 
-/// CKPT, the checkpoint service of openais, as a member takes part that keeps no checkpoints (docs/protocol/openais-services.md#ckpt): it
-/// passes on the number that the next checkpoint gets. Checkpoints are synchronised by the member with the lowest node id of each old ring;
-/// where that is this one, those of the others are lost.
+/// CKPT, the checkpoint service of openais, for a member that stores no checkpoints
+/// (docs/protocol/openais-services.md#ckpt). It only passes on the next checkpoint number. The member with the lowest
+/// node id of each old ring synchronises the checkpoints; if that is this member, the other members' checkpoints are
+/// lost.
 struct CheckpointService: Sendable {
-    /// What is told at the next token.
+    /// The message to send at the next token.
     private enum Step: Sendable {
         case number, checkpoints, references
     }
 
     private let node: UInt32
     private var step = Step.number
-    /// Whether it is decided who speaks, since the last activation.
+    /// Whether the synchronising member has been chosen since the last activation.
     private var isDecided = false
     private var isFirst = true
     private var speaks = false
@@ -24,7 +25,8 @@ struct CheckpointService: Sendable {
         self.node = node
     }
 
-    /// A new ring of `members`. When the synchronisation before did not come so far, what was decided then still holds, as in the daemon.
+    /// Starts a new ring of `members`. If the previous synchronisation was aborted, its choice still holds, as in the
+    /// daemon.
     mutating func initialise(members: [UInt32]) {
         step = .number
         guard !isDecided else { return }
@@ -34,7 +36,7 @@ struct CheckpointService: Sendable {
         oldMembers = members
     }
 
-    /// What is said on `ring` while CKPT is synchronised, at each token; true when everything is said.
+    /// Sends CKPT's synchronisation messages for `ring`. Called at each token; returns true when all are sent.
     mutating func process(ring: SyncRing, into outbox: inout Outbox) -> Bool {
         switch step {
         case .number:
@@ -51,12 +53,12 @@ struct CheckpointService: Sendable {
         return false
     }
 
-    /// Every member has told its checkpoints.
+    /// Called once every member has sent its checkpoints.
     mutating func activate() {
         isDecided = false
     }
 
-    /// Takes a message of synchronisation: numbers of new checkpoints are higher than any that was told.
+    /// Handles a synchronisation message. New checkpoint numbers must exceed every number seen.
     mutating func receive(_ message: CKPTMessage) {
         switch message.function {
         case .syncCheckpoint, .syncCheckpointSection, .syncCheckpointRefcount:

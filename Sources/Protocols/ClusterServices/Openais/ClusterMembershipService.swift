@@ -2,9 +2,9 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// CLM, the cluster membership service of openais: every member describes itself on every ring (docs/protocol/openais-services.md#clm).
-/// corosync 1 does the same for the sake of openais, without CLM. An openais whose EVT does not find a member in CLM aborts, so that nobody
-/// may omit it.
+/// CLM, the cluster membership service of openais: every member describes itself on every ring
+/// (docs/protocol/openais-services.md#clm). corosync 1 has no CLM, but does the same for compatibility. No member may
+/// omit this, because openais aborts if EVT does not find a member in CLM.
 struct ClusterMembershipService: Sendable {
     private let node: UInt32
     private let address: IPAddress?
@@ -20,13 +20,13 @@ struct ClusterMembershipService: Sendable {
         isOpenais = generation == .openais080
     }
 
-    /// A new ring. The view in which a daemon began is the sequence number of its first ring divided by four
-    /// (docs/protocol/openais-services.md#clmnodejoin); corosync's stand-in always says 0.
+    /// Starts a new ring. A daemon's initial view is the sequence number of its first ring divided by four
+    /// (docs/protocol/openais-services.md#clmnodejoin); corosync's stub always sends 0.
     mutating func initialise(ringSequence: UInt64) {
         if isOpenais, initialView == 0 { initialView = ringSequence / 4 }
     }
 
-    /// What is said while CLM is synchronised.
+    /// Sends CLM's synchronisation message.
     func process(into outbox: inout Outbox) {
         outbox.add(CLMNodeJoin(nodeID: node, address: address, bootTime: bootTime, initialView: initialView))
     }

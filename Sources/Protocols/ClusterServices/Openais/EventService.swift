@@ -1,18 +1,19 @@
 import TotemWire
 import WireFormat
 
-/// EVT, the event service of openais, as a member takes part that publishes nothing and opens no channel
-/// (docs/protocol/openais-services.md#evt), and corosync 1's stand-in for it (docs/protocol/openais-services.md#evtchancmd).
+/// EVT, the event service of openais, for a member that publishes nothing and opens no channel
+/// (docs/protocol/openais-services.md#evt), and corosync 1's stub for it
+/// (docs/protocol/openais-services.md#evtchancmd).
 ///
-/// Every member tells the last message that it saw of each node it knows, says that it has told its channels, waits for all others to have
-/// said so, says that it is done, and waits again. This member repeats neither the channels that others have open nor the events that they
-/// retain: newcomers learn of them from the other members only.
+/// Every member sends the last message id that it saw from each known node, announces that it has sent its channels,
+/// waits for all members to do so, announces that it is done, and waits again. This member forwards neither the open
+/// channels nor the retained events of other members: new nodes learn of them only from those members.
 struct EventService: Sendable {
     private enum Phase: Sendable {
         case tellingLastMessages
         case tellingOpenCounts
         case awaitingOpenCounts
-        /// The oldest member of each old ring repeats the events that are retained, before it says that it is done
+        /// The oldest member of each old ring resends the retained events before it announces that it is done
         /// (docs/protocol/openais-services.md#evtchancmd).
         case tellingRetained
         case tellingDone
@@ -25,7 +26,7 @@ struct EventService: Sendable {
 
     private let node: UInt32
     private let generation: TotemGeneration
-    /// When the hosts of members started, as CLM tells it.
+    /// The members' boot times, from CLM.
     private(set) var bootTimes: [UInt32: UInt64] = [:]
     private var transitional: [UInt32] = []
     private var phase = Phase.complete
@@ -48,7 +49,7 @@ struct EventService: Sendable {
         phase = generation == .openais080 ? .tellingLastMessages : .tellingOpenCounts
     }
 
-    /// What is said while EVT is synchronised, at each token; true when everything is said.
+    /// Sends EVT's synchronisation messages. Called at each token; returns true when all are sent.
     mutating func process(into outbox: inout Outbox) -> Bool {
         switch phase {
         case .tellingLastMessages:
@@ -85,7 +86,7 @@ struct EventService: Sendable {
         room.withUnsafeBytes { outbox.add(command, payload: $0) }
     }
 
-    /// Takes a step of the synchronisation of member `sender`, or what it does to a channel, which does not concern this one.
+    /// Handles a synchronisation step of member `sender`. Channel operations are ignored.
     mutating func receive(_ command: EVTChannelCommand, from sender: UInt32) {
         switch EVTChannelCommand.Operation(rawValue: command.operation) {
         case .openCountDone: checkIn(sender, then: isOldest ? .tellingRetained : .tellingDone)
@@ -94,7 +95,8 @@ struct EventService: Sendable {
         }
     }
 
-    /// Both steps are counted alike, whichever a member says (docs/protocol/openais-services.md#evtchancmd), but a member counts once only.
+    /// Both steps are counted alike, whichever a member sends (docs/protocol/openais-services.md#evtchancmd), but each
+    /// member counts only once.
     private mutating func checkIn(_ sender: UInt32, then next: Phase) {
         awaited.remove(sender)
         guard awaited.isEmpty else { return }
@@ -102,20 +104,21 @@ struct EventService: Sendable {
         phase = next
     }
 
-    /// Whether this member's host runs longest of those that come from its old ring (docs/protocol/openais-services.md#evtchancmd).
+    /// Whether this host has the longest uptime among the members from its old ring
+    /// (docs/protocol/openais-services.md#evtchancmd).
     private var isOldest: Bool {
         guard generation == .openais080 else { return false }
         return transitional.min { (bootTimes[$0] ?? 0, $0) < (bootTimes[$1] ?? 0, $1) } == node
     }
 
-    /// Takes what a member says of its host.
+    /// Records a member's description of its host.
     mutating func receive(_ description: CLMNodeJoin, from sender: UInt32) {
         guard members.contains(sender) else { return }
         if bootTimes.count >= Self.nodeLimit { bootTimes = bootTimes.filter { members.contains($0.key) } }
         bootTimes[sender] = description.bootTimestamp
     }
 
-    /// Takes an event that node `sender` published.
+    /// Handles an event that `sender` published.
     mutating func receive(_ event: EVTEventData, from sender: UInt32) {
         guard let last = lastMessages[sender] else { return }
         lastMessages[sender] = max(last, event.messageID)

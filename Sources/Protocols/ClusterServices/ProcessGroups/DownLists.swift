@@ -1,6 +1,6 @@
 import TotemWire
 
-/// The lists of gone nodes that the members of corosync 1 tell each other, of which one is applied (docs/protocol/cpg.md#downlist).
+/// The downlists that corosync 1 members exchange, of which one is applied (docs/protocol/cpg.md#downlist).
 struct DownLists: Sendable {
     /// The list of a member.
     private struct List: Sendable {
@@ -8,7 +8,7 @@ struct DownLists: Sendable {
         var oldMembers: UInt32
         var left: [UInt32]
 
-        /// How many of the sender's old ring have come along. The daemon calculates without regard to overflow.
+        /// How many members of the sender's old ring remain. The daemon ignores overflow here.
         var remaining: UInt32 { oldMembers &- UInt32(left.count) }
 
         /// Whether this list is chosen rather than `other`.
@@ -37,7 +37,7 @@ struct DownLists: Sendable {
         isWaiting = false
     }
 
-    /// Takes the list of member `sender`; true when every member's has arrived.
+    /// Records the list of member `sender`. Returns true once every member's list has arrived.
     mutating func receive(_ message: CPGDownList, from sender: UInt32) -> Bool {
         guard isWaiting, members.contains(sender), !lists.contains(where: { $0.sender == sender }) else { return false }
         let left = Array(message.nodeids.prefix(Int(message.leftNodes)))
@@ -45,7 +45,7 @@ struct DownLists: Sendable {
         return lists.count == members.count
     }
 
-    /// The nodes that are gone by the list that is chosen; lists that name `node` itself are not.
+    /// The departed nodes according to the chosen list. Lists that name `node` itself are never chosen.
     mutating func choose(for node: UInt32) -> Set<UInt32> {
         isWaiting = false
         var best: List?

@@ -1,51 +1,51 @@
 import TotemWire
 import WireFormat
 
-/// Puts together messages that came in pieces (`cpg.partial-mcast`). The daemons leave that to their clients
+/// Reassembles fragmented messages (`cpg.partial-mcast`). The daemons leave that to their clients
 /// (docs/protocol/cpg.md#partial-mcast); here the processor is its own client.
 struct PartialMessages: Sendable {
-    /// Whose message it is.
+    /// Identifies a message's sender.
     private struct Key: Hashable, Sendable {
         var group: CPGName
         var process: CPGProcess
     }
 
     private struct Assembly: Sendable {
-        /// What is kept of the pieces so far.
+        /// The bytes kept so far.
         var bytes: [UInt8] = []
-        /// What they had.
+        /// The number of bytes received, including those not kept.
         var received = 0
         var total: Int
     }
 
-    /// What a piece brought about.
+    /// The result of receiving a fragment.
     enum Outcome: Sendable {
         /// More is to come.
         case incomplete
-        /// The message is whole: its bytes, or the first of them.
+        /// The message is complete: its bytes, or only the first `keptBytes`.
         case whole([UInt8])
-        /// The piece does not follow the ones before it; what was there is thrown away.
+        /// The fragment is out of sequence, and the partial message was discarded.
         case broken
-        /// Too many messages, or bytes of them, are under way at a time.
+        /// Too many messages or bytes are being reassembled at once.
         case tableFull
     }
 
-    /// Longest message that is put together, in bytes. The daemons know no limit, their clients that of their memory
-    /// (corosync 3.1.7, lib/cpg.c, cpg_dispatch).
+    /// The largest message to reassemble, in bytes. The daemons have no limit, and their clients are limited only by
+    /// memory (corosync 3.1.7, lib/cpg.c, cpg_dispatch).
     static let largestMessage = 16 << 20
-    /// Most messages under way at a time, and most bytes of them.
+    /// The limits on messages and bytes being reassembled at once.
     static let assemblyLimit = 64
     static let byteLimit = 64 << 20
 
-    /// Most bytes that are kept of a message, however long it is; nil keeps all.
+    /// The maximum number of bytes kept of a message; nil keeps all.
     let keptBytes: Int?
     private var assemblies: [Key: Assembly] = [:]
-    /// Bytes in them.
+    /// The total size of the assemblies.
     private var byteCount = 0
 
     init(keptBytes: Int? = nil) { self.keptBytes = keptBytes }
 
-    /// Takes `bytes`, the piece that `message` describes.
+    /// Adds `bytes`, the fragment that `message` describes.
     mutating func receive(_ message: CPGPartialMulticast, _ bytes: UnsafeRawBufferPointer, from node: UInt32) -> Outcome {
         let key = Key(group: message.groupName, process: CPGProcess(node: node, pid: message.pid))
         let part = CPGPartialMulticast.Part(rawValue: message.type)
@@ -75,7 +75,7 @@ struct PartialMessages: Sendable {
         return assembly
     }
 
-    /// Forgets the pieces of all processes of `nodes`, of those too that were in no group.
+    /// Discards the fragments of all processes on `nodes`, including processes that were in no group.
     mutating func remove(nodes: Set<UInt32>) {
         for key in assemblies.keys.filter({ nodes.contains($0.process.node) }) { _ = take(key) }
     }

@@ -1,24 +1,23 @@
 import TotemWire
 
-/// What the generations of CPG do differently (docs/protocol/cpg.md).
+/// The differences between the generations of CPG (docs/protocol/cpg.md).
 struct ProcessGroupRules: Sendable {
-    /// Whose list of gone nodes counts.
+    /// Which downlist is applied.
     enum DownLists: Sendable {
         /// Only the member with the lowest node id fills its list; every list is applied when it arrives (docs/protocol/cpg.md#downlist).
         case ofTheLowest
         /// One of all lists is chosen, and applied when they have arrived (docs/protocol/cpg.md#downlist).
         case chosen
-        /// Each member's own one (docs/protocol/cpg.md#downlist).
+        /// Each member applies its own list (docs/protocol/cpg.md#downlist).
         case own
     }
 
-    /// Whose list of gone nodes counts.
     var downLists: DownLists
-    /// Whether clients are told of each process of a gone node by itself, and otherwise of all in a group at once.
+    /// Whether clients get one event for each process of a departed node, rather than one for each group.
     var reportsGoneProcessesOneByOne: Bool
-    /// Whether clients are told of each process in a joinlist by itself, and otherwise of all in a group at once.
+    /// Whether clients get one event for each process in a joinlist, rather than one for each group.
     var reportsListedProcessesOneByOne: Bool
-    /// Whether joinlists wait until CPG is active, when processes that are in none are removed.
+    /// Whether joinlists are applied only at activation, when unlisted processes are removed.
     var keepsJoinLists: Bool
     /// Whether a message is delivered only when a process of its sender's node is known in the group.
     var deliversFromKnownNodesOnly: Bool

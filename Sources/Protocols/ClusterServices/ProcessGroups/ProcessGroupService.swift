@@ -15,7 +15,7 @@ package struct ProcessGroupService: Sendable {
     private var partialMessages: PartialMessages
     /// Own processes as the joinlist names them: by process id, then in the order of joining.
     private var ownProcesses: [CPGJoinList.Entry] = []
-    /// What clients of this node have asked for; a process is in it from `join` to `leave`.
+    /// The local clients' group memberships, from `join` until `leave`.
     private var clients: Set<CPGClient> = []
     private var members: [UInt32] = []
     /// Members at the last activation.
@@ -42,7 +42,7 @@ package struct ProcessGroupService: Sendable {
 
     // MARK: Synchronisation
 
-    /// A new ring of `members`, of whom `transitional` come with us from the ring before.
+    /// Starts a new ring of `members`. `transitional` are those that come from this node's previous ring.
     package mutating func initialise(transitional: [UInt32], members: [UInt32]) {
         joinLists.removeAll(keepingCapacity: true)
         self.members = members
@@ -58,7 +58,7 @@ package struct ProcessGroupService: Sendable {
         downList.oldMembers = UInt32(oldMembers.count)
     }
 
-    /// What is said while CPG is synchronised.
+    /// Sends CPG's synchronisation messages.
     package func process(into outbox: inout Outbox) {
         switch rules.downLists {
         case .ofTheLowest: outbox.add(CPGDownListOld(leftNodes: downList.leftNodes, nodeids: downList.nodeids))
@@ -67,7 +67,7 @@ package struct ProcessGroupService: Sendable {
         if !ownProcesses.isEmpty { outbox.add(CPGJoinList(entries: ownProcesses)) }
     }
 
-    /// Every member has told its processes.
+    /// Called once every member has sent its joinlist.
     package mutating func activate(into effects: inout ProcessorEffects) {
         oldMembers = members
         switch rules.downLists {
@@ -135,7 +135,7 @@ package struct ProcessGroupService: Sendable {
         }
     }
 
-    /// Removes processes that left while their node was apart from us (docs/protocol/cpg.md#synchronisation).
+    /// Removes processes that left while their node was in another partition (docs/protocol/cpg.md#synchronisation).
     private mutating func removeUnlistedProcesses(into effects: inout ProcessorEffects) {
         var listed: Set<CPGMember> = []
         for (sender, entry) in joinLists {
@@ -172,7 +172,8 @@ package struct ProcessGroupService: Sendable {
         removeProcesses(of: downLists.choose(for: node), into: &effects)
     }
 
-    /// The nodes that are gone, as the member with the lowest node id says; of the others the list is empty. corosync ignores it.
+    /// Handles the downlist of the member with the lowest node id; the other members' lists are empty. corosync ignores
+    /// this message.
     package mutating func receive(_ message: CPGDownListOld, from sender: UInt32, into effects: inout ProcessorEffects) {
         guard case .ofTheLowest = rules.downLists else { return }
         removeProcesses(of: Set(message.nodeids.prefix(Int(message.leftNodes))), into: &effects)
@@ -215,7 +216,7 @@ package struct ProcessGroupService: Sendable {
     ) {
         let process = CPGProcess(node: sender, pid: message.pid)
         guard let group = table[message.groupName], group.hasProcess(of: node) else {
-            // What nobody here gets counts once, when it is complete.
+            // A message without a local recipient is counted once, at its last fragment.
             if message.type == CPGPartialMulticast.Part.last.rawValue {
                 deliver(content, to: message.groupName, from: process, into: &effects)
             }

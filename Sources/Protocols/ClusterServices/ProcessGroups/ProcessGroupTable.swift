@@ -50,7 +50,7 @@ struct ProcessGroupTable: Sendable {
     /// All groups, by name as the daemons order them.
     var sorted: [Group] { groups.sorted { $0.name < $1.name } }
 
-    /// What became of a process that was to be added.
+    /// The result of adding a process.
     enum Insertion: Sendable {
         case added, known, refused
     }

@@ -1,30 +1,30 @@
 import TotemWire
 
-/// Synchronisation by barriers that only count (docs/protocol/totem-sync.md#counted-barriers): one before the first service, and one behind
-/// what each service says. A service becomes active when the barriers of all members have arrived. Members must have the same number of
-/// services, whatever the services are.
+/// Synchronisation by counted barriers (docs/protocol/totem-sync.md#counted-barriers): one before the first service,
+/// and one after each service's messages. A service is activated when the barriers of all members have arrived. Members
+/// must have the same number of services, whatever the services are.
 package struct BarrierRounds: Sendable {
-    /// Where the synchronisation stands. `index` is that of a service, -1 before the first.
+    /// The progress of synchronisation. `index` is that of a service, or -1 before the first.
     private enum Phase: Sendable {
         /// No ring, or all services are synchronised.
         case idle
-        /// Service `index` says what it has to say, as often as the token is passed on until it is done.
+        /// Service `index` sends its messages, at each token until it is done.
         case processing(index: Int)
-        /// The barrier behind service `index` goes out with the next token.
+        /// The barrier after service `index` goes out with the next token.
         case barrierDue(index: Int)
-        /// Waits for the barriers of every member behind service `index`.
+        /// Waiting for every member's barrier after service `index`.
         case waiting(index: Int)
     }
 
-    /// What is to be done now that the token has been passed on.
+    /// The action due after the token was forwarded.
     package enum Turn: Sendable, Equatable {
-        /// Let the service speak, and call `finishService` when it is done.
+        /// Let the service send its messages, and call `finishService` when it is done.
         case process(ClusterService)
         /// Send a barrier.
         case barrier
     }
 
-    /// What a barrier brought about.
+    /// The result of receiving a barrier.
     package enum Progress: Sendable, Equatable {
         /// Nothing yet.
         case waiting
@@ -50,7 +50,7 @@ package struct BarrierRounds: Sendable {
         ring = SyncRing(of: generation)
     }
 
-    /// Ends what goes on.
+    /// Aborts the synchronisation in progress.
     package mutating func abort() {
         phase = .idle
     }
@@ -63,7 +63,7 @@ package struct BarrierRounds: Sendable {
         phase = .barrierDue(index: -1)
     }
 
-    /// What is to be done now that the token has been passed on; nil when nothing is.
+    /// The action due after the token was forwarded, if any.
     package mutating func takeTurn() -> Turn? {
         switch phase {
         case .idle, .waiting: return nil
@@ -74,13 +74,14 @@ package struct BarrierRounds: Sendable {
         }
     }
 
-    /// The service whose turn it is has said everything.
+    /// Records that the current service has sent all its messages.
     package mutating func finishService() {
         if case .processing(let index) = phase { phase = .barrierDue(index: index) }
     }
 
-    /// Takes a barrier of member `node`. One that arrives while a service is still speaking counts for that service: the daemons forget who
-    /// has sent one only when all have (docs/protocol/totem-sync.md#counted-barriers).
+    /// Handles a barrier of member `node`. One that arrives while a service is still sending counts for that service,
+    /// because the daemons reset their record of senders only when it is complete
+    /// (docs/protocol/totem-sync.md#counted-barriers).
     package mutating func receive(_ barrier: SyncBarrier, from node: UInt32) -> Progress {
         let index: Int
         switch phase {

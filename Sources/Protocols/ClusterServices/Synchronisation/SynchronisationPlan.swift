@@ -6,7 +6,7 @@ import TotemWire
 struct SynchronisationPlan: Sendable {
     /// The services that barriers without numbers lead through, in order; nil where there are no such barriers.
     var rounds: [ClusterService]?
-    /// The services that this member names, ascending by number; nil where nobody names any.
+    /// The services that this member names, ascending by number; nil if the generation does not name services.
     var named: [ClusterService]?
     /// The Totem group in which services are named.
     var group = ServiceGroup.synchronisation
@@ -20,7 +20,7 @@ struct SynchronisationPlan: Sendable {
         case .openais080:
             rounds = Self.openaisRounds
         case .corosync1 where configuration.compatibility == .whitetank:
-            // The services of the second synchronisation are those that openais did not have: none that says anything
+            // The second synchronisation covers the services that openais lacked, none of which sends messages
             // (docs/protocol/totem-sync.md#named-services).
             rounds = Self.openaisRounds
             named = []
@@ -31,7 +31,7 @@ struct SynchronisationPlan: Sendable {
         case .corosync2:
             named = hasQuorum ? [.cmap, .cpg, .votequorum] : [.cmap, .cpg]
         case .corosync3:
-            // `quorum` since 3.1.0; it says nothing (docs/protocol/totem-sync.md#named-services).
+            // `quorum` takes part since 3.1.0, but sends nothing (docs/protocol/totem-sync.md#named-services).
             named = hasQuorum ? [.cmap, .cpg, .quorum, .votequorum] : [.cmap, .cpg, .quorum]
         }
     }

@@ -1,22 +1,23 @@
 import TotemWire
 
 /// Synchronisation of the services on a new ring since corosync 2, and in group `syncv2` of corosync 1
-/// (docs/protocol/totem-sync.md#named-services): every member names its services; then, for each service that anybody named, every member
-/// sends what the service has to say and a barrier, and the service becomes active when the barriers of all members have arrived.
+/// (docs/protocol/totem-sync.md#named-services). Every member names its services. Then, for each service that any
+/// member named, every member sends the service's messages and a barrier. The service is activated when the barriers of
+/// all members have arrived.
 package struct Synchroniser: Sendable {
-    /// Where the synchronisation stands.
+    /// The progress of synchronisation.
     private enum Phase: Sendable {
         /// No ring, or all services are synchronised.
         case idle
         /// Waits for the services of every member.
         case building
-        /// Service `index` says what it has to say, as often as the token is passed on until it is done.
+        /// Service `index` sends its messages, at each token until it is done.
         case processing(index: Int)
         /// Our barrier for service `index` is on its way; waits for those of every member.
         case waiting(index: Int)
     }
 
-    /// What a message brought about.
+    /// The result of receiving a message.
     package enum Progress: Sendable, Equatable {
         /// Nothing yet.
         case waiting
@@ -44,7 +45,8 @@ package struct Synchroniser: Sendable {
         ring = SyncRing(of: generation)
     }
 
-    /// Ends what goes on: messages of the ring that was synchronised no longer count (docs/protocol/totem-sync.md#named-services).
+    /// Aborts the synchronisation in progress. Later messages for its ring are ignored
+    /// (docs/protocol/totem-sync.md#named-services).
     package mutating func abort() {
         phase = .idle
     }
@@ -59,7 +61,7 @@ package struct Synchroniser: Sendable {
         return SyncServiceBuild(ring, services: services, of: generation)
     }
 
-    /// Takes the services of member `node`.
+    /// Records the services of member `node`.
     package mutating func receive(_ build: SyncServiceBuild, from node: UInt32) -> Progress {
         guard case .building = phase, build.ring.isSameRing(as: ring) else { return .waiting }
         for service in build.services where !services.contains(service) && services.count < Self.serviceLimit {
@@ -76,7 +78,7 @@ package struct Synchroniser: Sendable {
         return .waiting
     }
 
-    /// Takes a barrier of member `node`.
+    /// Records a barrier of member `node`.
     package mutating func receive(_ barrier: SyncBarrier, from node: UInt32) -> Progress {
         let index: Int
         switch phase {
@@ -95,13 +97,13 @@ package struct Synchroniser: Sendable {
         return .activate(service: service)
     }
 
-    /// The service that has something to say now that the token has been passed on.
+    /// The service that sends after the token was forwarded.
     package var current: Int32? {
         guard case .processing(let index) = phase else { return nil }
         return services[index]
     }
 
-    /// The service whose turn it is has said everything; the answer goes out behind it. Nil when no service has its turn.
+    /// Finishes the current service, and returns the barrier to send after its messages. Nil if no service is current.
     package mutating func finishService() -> SyncBarrier? {
         guard case .processing(let index) = phase else { return nil }
         phase = .waiting(index: index)

@@ -2,10 +2,10 @@ import EngineKit
 import TotemNode
 import TotemWire
 
-/// votequorum of corosync 1 as every member runs it (docs/protocol/votequorum.md#corosync-1). It takes no part in synchronisation: every
-/// member tells its votes at each configuration of the ring. Nodes with state of their own (`quorum.disallowed`) are not told apart.
+/// votequorum of corosync 1 as every member runs it (docs/protocol/votequorum.md#corosync-1). It takes no part in
+/// synchronisation: every member sends its votes at each configuration change. Nodes with existing state
+/// (`quorum.disallowed`) get no special treatment.
 struct Corosync1VoteQuorum: Sendable {
-    /// What is known of a node.
     private struct Node: Sendable {
         enum State: Sendable {
             case member, dead, leaving
@@ -27,7 +27,7 @@ struct Corosync1VoteQuorum: Sendable {
     private var ring = TotemRingID(representative: 0, sequence: 0)
     private var lastReport: VoteQuorum?
 
-    /// The votequorum of node `id`, which is alone as yet.
+    /// votequorum for node `id`, initially without other members.
     init(node id: UInt32, configuration: VoteQuorumConfiguration) {
         self.id = id
         self.configuration = configuration
@@ -35,7 +35,7 @@ struct Corosync1VoteQuorum: Sendable {
         recalculate(allowDecrease: false, byCurrentNodes: false)
     }
 
-    /// Quorum as it stands now.
+    /// The current quorum.
     var current: VoteQuorum {
         VoteQuorum(
             ring: ring,
@@ -49,12 +49,13 @@ struct Corosync1VoteQuorum: Sendable {
 
     // MARK: The ring
 
-    /// What a daemon says as soon as it starts.
+    /// Queues the messages that a daemon sends at startup.
     func start(into outbox: inout Outbox) {
         outbox.add(ownRecord)
     }
 
-    /// A configuration, transitional or regular, of which the daemon makes no difference (docs/protocol/votequorum.md#corosync-1).
+    /// Handles a configuration change. The daemon treats transitional and regular ones alike
+    /// (docs/protocol/votequorum.md#corosync-1).
     mutating func receive(_ membership: TotemMembership, into outbox: inout Outbox, _ effects: inout ProcessorEffects) {
         if membership.members.count > 1 { isFirst = false }
         var wasLeaving = false
@@ -70,7 +71,7 @@ struct Corosync1VoteQuorum: Sendable {
 
     // MARK: Messages
 
-    /// Takes the votes of node `sender`. One that sees disallowed nodes, which this one does not, makes a daemon exit.
+    /// Records the votes of `sender`. A daemon exits if the sender sees disallowed nodes that it does not see itself.
     mutating func receive(_ message: Corosync1NodeInfo, from sender: UInt32, into effects: inout ProcessorEffects) {
         let known = nodes[sender]
         guard known != nil || nodes.count < VoteQuorumService.nodeLimit else {
@@ -88,9 +89,9 @@ struct Corosync1VoteQuorum: Sendable {
         reportChange(into: &effects)
     }
 
-    /// Takes a change of votes that an administrator made on some node, or that a node is about to leave.
+    /// Handles an administrator's change of votes on any node, or a node's announcement that it is leaving.
     mutating func receive(_ message: Corosync1Reconfigure, into effects: inout ProcessorEffects) {
-        // 0 is the daemon's own name for itself (docs/protocol/votequorum.md#corosync-1).
+        // To the daemon, node id 0 means itself (docs/protocol/votequorum.md#corosync-1).
         let node = message.nodeid == 0 ? id : message.nodeid
         guard nodes[node] != nil else { return }
         switch Corosync1Reconfigure.Parameter(rawValue: message.param) {
@@ -111,7 +112,7 @@ struct Corosync1VoteQuorum: Sendable {
         reportChange(into: &effects)
     }
 
-    /// Takes the order that a node is to exit.
+    /// Handles a request to kill a node.
     func receive(_ message: Corosync1VoteQuorumKill, from sender: UInt32, into effects: inout ProcessorEffects) {
         if message.nodeid == id { effects.report(.killed(by: sender)) }
     }
@@ -164,8 +165,8 @@ struct Corosync1VoteQuorum: Sendable {
         nodes.values.reduce(0) { $1.state == .member ? $0 &+ $1.votes : $0 }
     }
 
-    /// The votes that are needed (`calculate_quorum`, docs/protocol/votequorum.md#corosync-1). `expectedVotes` 0 takes the highest of the
-    /// members.
+    /// The votes needed for quorum (`calculate_quorum`, docs/protocol/votequorum.md#corosync-1). If `expectedVotes` is
+    /// 0, uses the highest value among the members.
     private func calculate(allowDecrease: Bool, expectedVotes: UInt32) -> UInt32 {
         let members = nodes.values.filter { $0.state == .member }
         let expected = expectedVotes > 0 ? expectedVotes : members.map(\.expectedVotes).max() ?? 0

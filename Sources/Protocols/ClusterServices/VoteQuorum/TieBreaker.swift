@@ -1,8 +1,9 @@
-/// Which partition goes on when a cluster breaks in halves (`auto_tie_breaker`; docs/protocol/votequorum.md#quorum).
+/// Decides which partition keeps quorum after an even split (`auto_tie_breaker`; docs/protocol/votequorum.md#quorum).
 struct TieBreaker: Sendable {
-    /// Which one goes on; nil while none decides.
+    /// Nil while the tie breaker is off.
     var rule: VoteQuorumOptions.TieBreaker?
-    /// The lowest and the highest node id of the last quorate cluster; nil before there was one. Who has never had quorum cannot keep it.
+    /// The lowest and highest node id of the last quorate cluster; nil before there was one. A node that never had
+    /// quorum cannot win a tie.
     private var lowest: UInt32?
     private var highest: UInt32?
     private var members: [UInt32] = []
@@ -11,10 +12,9 @@ struct TieBreaker: Sendable {
     /// A tie breaker with `rule`; nil for none.
     init(_ rule: VoteQuorumOptions.TieBreaker?) { self.rule = rule }
 
-    /// Whether there is one.
     var isOn: Bool { rule != nil }
 
-    /// How many members the present ring has lost, or less than none when it has more than the one before.
+    /// How many members the current ring has lost; negative if it has grown.
     var goneCount: Int { previousMembers.count - members.count }
 
     /// A new ring of `members`.
@@ -32,14 +32,15 @@ struct TieBreaker: Sendable {
     /// Whether the lowest node of the last quorate cluster is among `present`.
     func hasLowest(among present: [UInt32]) -> Bool { lowest.map(present.contains) ?? false }
 
-    /// Whether the half with the nodes `present` goes on.
+    /// Whether the half that consists of `present` keeps quorum.
     func decides(for present: [UInt32]) -> Bool {
         switch rule {
         case nil: false
         case .lowest: hasLowest(among: present)
         case .highest: highest.map(present.contains) ?? false
         case .nodes(let nodes):
-            // The first of the list that is here, unless one before it was here too and may now be in the other half.
+            // The first listed node in this half wins, unless an earlier one was in the previous ring and may now be in
+            // the other half.
             nodes.firstIndex { members.contains($0) }.map { first in
                 !nodes[..<first].contains { previousMembers.contains($0) }
             } ?? false

@@ -1,9 +1,9 @@
 import EngineKit
 
-/// How votes are counted: what corosync.conf says of votequorum, the same for every member (votequorum.5). All but `twoNode` since
-/// corosync 2.
+/// The votequorum options of corosync.conf, which are the same on every member (votequorum.5). All but `twoNode`
+/// require corosync 2.
 public struct VoteQuorumOptions: Sendable, Hashable {
-    /// Which partition of a cluster that broke in halves goes on (`auto_tie_breaker_node`).
+    /// Which partition keeps quorum after an even split (`auto_tie_breaker_node`).
     public enum TieBreaker: Sendable, Hashable {
         /// The one with the lowest node id of the last quorate cluster.
         case lowest
@@ -43,8 +43,8 @@ public struct VoteQuorumConfiguration: Sendable, Hashable {
     public var options: VoteQuorumOptions
     /// The expected votes that were stored last (`ProcessorEvent.storeExpectedVotes`); 0 when there are none.
     public var storedExpectedVotes: UInt32 = 0
-    /// Whether the node only follows the quorum of the others, and never tells them that it is quorate. They would take
-    /// that as the end of `wait_for_all`, and adopt its expected votes.
+    /// Whether the node only follows the other members' quorum, and never announces that it is quorate. They would
+    /// treat that as the end of `wait_for_all`, and adopt its expected votes.
     package var isObserver = false
 
     /// A node with `votes` out of `expectedVotes`.

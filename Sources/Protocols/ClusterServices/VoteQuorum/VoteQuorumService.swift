@@ -2,10 +2,9 @@ import EngineKit
 import TotemNode
 import TotemWire
 
-/// votequorum as every member runs it since corosync 2 (docs/protocol/votequorum.md). A quorum device is counted when others tell of one;
-/// this node has none of its own.
+/// votequorum as every member runs it since corosync 2 (docs/protocol/votequorum.md). A quorum device is counted when
+/// other members report one; this node has none of its own.
 package struct VoteQuorumService: Sendable {
-    /// What is known of a node.
     private struct Node: Sendable {
         enum State: Sendable {
             case member, dead, leaving
@@ -46,7 +45,7 @@ package struct VoteQuorumService: Sendable {
     /// When expected votes follow the members down (last_man_standing); nil when they do not.
     package private(set) var nextDeadline: Instant?
 
-    /// The votequorum of node `id`, which is alone as yet.
+    /// votequorum for node `id`, initially without other members.
     package init(node id: UInt32, configuration: VoteQuorumConfiguration) {
         self.id = id
         isObserver = configuration.isObserver
@@ -55,7 +54,7 @@ package struct VoteQuorumService: Sendable {
         tracksExpectedVotes = options.tracksExpectedVotes || options.allowDownscale
         trackedExpectedVotes = tracksExpectedVotes ? configuration.storedExpectedVotes : 0
         storedExpectedVotes = trackedExpectedVotes
-        // What was ever seen counts instead of the configuration (docs/protocol/votequorum.md#quorum).
+        // The highest value ever seen overrides the configuration (docs/protocol/votequorum.md#quorum).
         let expectedVotes = trackedExpectedVotes > 0 ? trackedExpectedVotes : configuration.expectedVotes
         expectedVotesBarrier = expectedVotes
         lastManStanding = options.lastManStanding
@@ -65,7 +64,7 @@ package struct VoteQuorumService: Sendable {
         recalculate(allowDecrease: false, byCurrentNodes: false)
     }
 
-    /// Quorum as it stands now.
+    /// The current quorum.
     package var current: VoteQuorum {
         VoteQuorum(
             ring: ring,
@@ -79,7 +78,7 @@ package struct VoteQuorumService: Sendable {
 
     // MARK: Synchronisation
 
-    /// What a daemon says as soon as it starts.
+    /// Queues the messages that a daemon sends at startup.
     package mutating func start(into outbox: inout Outbox, _ effects: inout ProcessorEffects) {
         storeTrackedExpectedVotes(into: &effects)
         outbox.add(ownRecord)
@@ -115,14 +114,15 @@ package struct VoteQuorumService: Sendable {
         reportChange(into: &effects)
     }
 
-    /// What is said while votequorum is synchronised: the own record first, because receivers need it for the second one.
+    /// Sends votequorum's synchronisation messages. This node's record goes first, because receivers need it to process
+    /// the second.
     package func process(into outbox: inout Outbox) {
         outbox.add(ownRecord)
         outbox.add(deviceRecord)
         if !deviceName.isEmpty { outbox.add(VoteQuorumQdeviceRegistration(registering: deviceName)) }
     }
 
-    /// Every member has told its votes.
+    /// Called once every member has sent its votes.
     package mutating func activate(into effects: inout ProcessorEffects) {
         if isObserver, waitsForAll, areOthersWaitingForAll {
             isQuorate = false
@@ -135,7 +135,7 @@ package struct VoteQuorumService: Sendable {
 
     // MARK: Messages
 
-    /// Takes the votes of a node or of the quorum device.
+    /// Records the votes of a node or of the quorum device.
     package mutating func receive(_ message: VoteQuorumNodeInfo, from sender: UInt32, into effects: inout ProcessorEffects) {
         if message.nodeid == 0 {
             receiveDeviceRecord(message, from: sender, into: &effects)
@@ -199,7 +199,7 @@ package struct VoteQuorumService: Sendable {
         if waitsForAll, !node.flags.contains(.waitForAllStatus), node.flags.contains(.quorate) { setWaitingForAll(false) }
     }
 
-    /// Takes a change of votes that an administrator made on some node.
+    /// Applies an administrator's change of votes on any node.
     package mutating func receive(_ message: VoteQuorumReconfigure, into effects: inout ProcessorEffects) {
         switch VoteQuorumReconfigure.Parameter(rawValue: message.param) {
         case .expectedVotes:
@@ -220,7 +220,7 @@ package struct VoteQuorumService: Sendable {
         reportChange(into: &effects)
     }
 
-    /// Takes the name of another node's quorum device, which members repeat to newcomers.
+    /// Records the name of another node's quorum device, which members repeat to new nodes.
     package mutating func receive(_ message: VoteQuorumQdeviceRegistration, from sender: UInt32) {
         if message.operation == 1 {
             if deviceName.isEmpty, sender != id { deviceName = Array(message.name.prefix { $0 != 0 }) }
@@ -229,7 +229,7 @@ package struct VoteQuorumService: Sendable {
         }
     }
 
-    /// Takes another name of the quorum device.
+    /// Handles a renaming of the quorum device.
     package mutating func receive(_ message: VoteQuorumQdeviceReconfigure) {
         guard message.oldname.prefix(while: { $0 != 0 }).elementsEqual(deviceName) else { return }
         deviceName = Array(message.newname.prefix { $0 != 0 })
@@ -261,9 +261,9 @@ package struct VoteQuorumService: Sendable {
         return true
     }
 
-    /// Takes votes, expected votes and `two_node` of a configuration file that was read again, and tells everybody
-    /// (docs/protocol/votequorum.md#quorum). Other options hold until the daemon starts again, but a tie breaker is off while the number of
-    /// votes does not allow one.
+    /// Applies the votes, expected votes and `two_node` of a reloaded configuration, and announces them
+    /// (docs/protocol/votequorum.md#quorum). Other options need a restart, but the tie breaker is off while the number
+    /// of votes does not allow one.
     package mutating func reconfigure(_ new: VoteQuorumConfiguration, into outbox: inout Outbox) {
         options.twoNode = new.options.twoNode
         if options.waitForAll == nil {
@@ -283,7 +283,8 @@ package struct VoteQuorumService: Sendable {
         }
     }
 
-    /// What is said before leaving; nothing unless `allow_downscale` is set (docs/protocol/votequorum.md#synchronisation).
+    /// Queues the messages sent before leaving; none unless `allow_downscale` is set
+    /// (docs/protocol/votequorum.md#synchronisation).
     package mutating func leave(into outbox: inout Outbox) {
         guard options.allowDownscale else { return }
         us.flags.insert(.leaving)
@@ -325,8 +326,8 @@ package struct VoteQuorumService: Sendable {
         return (votes, count)
     }
 
-    /// The votes that are needed (`calculate_quorum`, docs/protocol/votequorum.md#quorum). `expectedVotes` 0 takes the highest of the
-    /// members.
+    /// The votes needed for quorum (`calculate_quorum`, docs/protocol/votequorum.md#quorum). If `expectedVotes` is 0,
+    /// uses the highest value among the members.
     private func quorum(allowDecrease: Bool, expectedVotes: UInt32, usesBarrier: Bool) -> UInt32 {
         let present = countedVotes
         var expected = expectedVotes
@@ -340,7 +341,7 @@ package struct VoteQuorumService: Sendable {
         return options.twoNode && present.nodes <= 2 ? 1 : needed
     }
 
-    /// Calculates quorum anew (`recalculate_quorum`, docs/protocol/votequorum.md#quorum).
+    /// Recalculates quorum (`recalculate_quorum`, docs/protocol/votequorum.md#quorum).
     private mutating func recalculate(allowDecrease: Bool, byCurrentNodes: Bool) {
         var total: UInt32 = 0
         var count: UInt32 = 0
@@ -370,13 +371,13 @@ package struct VoteQuorumService: Sendable {
         isQuorate = quorum <= present
         if isQuorate { tieBreaker.noteQuorate(presentNodes) }
         let isHalf = tieBreaker.isOn && present == us.expectedVotes / 2
-        // Another partition that may have quorum leaves no choice.
+        // The tie breaker does not apply if another partition may have quorum.
         if isHalf, tieBreaker.goneCount < Int(quorum), tieBreaker.decides(for: presentNodes) { isQuorate = true }
         if isQuorate { us.flags.insert(.quorate) } else { us.flags.remove(.quorate) }
         if waitsForAll { setWaitingForAll(!isQuorate) }
     }
 
-    /// Nodes that are members as far as votes go.
+    /// The nodes whose votes count.
     private var presentNodes: [UInt32] { nodes.filter { $0.value.state == .member }.map(\.key) }
 
     private mutating func setExpectedVotes(_ votes: UInt32) {
@@ -398,7 +399,8 @@ package struct VoteQuorumService: Sendable {
 
     // MARK: Reports
 
-    /// Has the tracked votes stored when they have grown (`update_ev_tracking_barrier`, docs/protocol/votequorum.md#quorum).
+    /// Requests that the tracked votes be stored when they have grown (`update_ev_tracking_barrier`,
+    /// docs/protocol/votequorum.md#quorum).
     private mutating func storeTrackedExpectedVotes(into effects: inout ProcessorEffects) {
         guard tracksExpectedVotes, trackedExpectedVotes > storedExpectedVotes else { return }
         storedExpectedVotes = trackedExpectedVotes
@@ -412,7 +414,7 @@ package struct VoteQuorumService: Sendable {
         effects.report(.quorum(quorum))
     }
 
-    /// While services are synchronised nobody is told (`are_we_quorate`); the end of synchronisation tells everything.
+    /// Changes are not reported during synchronisation (`are_we_quorate`); its end reports them all.
     private mutating func reportChange(into effects: inout ProcessorEffects) {
         storeTrackedExpectedVotes(into: &effects)
         guard !isSynchronising, lastReport != nil, current != lastReport else { return }

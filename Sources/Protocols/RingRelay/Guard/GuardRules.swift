@@ -1,10 +1,11 @@
 import EngineKit
 
-/// What the guard does about a silent relay, without I/O: first replace the relay, and only if that fails, fail the node.
+/// The guard's response to a silent relay, without I/O: first replace the relay, and only if that fails, fail the node.
 ///
-/// Silence counts only while the guard itself runs. When the whole machine was paused, the relay gets its full time afterwards.
+/// Silence counts only while the guard itself runs. After a pause of the whole machine, the relay gets its full timeout
+/// again.
 public struct GuardRules: Sendable {
-    /// What the heartbeat says.
+    /// One reading of the heartbeat.
     public struct Sighting: Sendable {
         /// The relay's process.
         public var relay: Int32
@@ -12,7 +13,6 @@ public struct GuardRules: Sendable {
         /// Nil while no daemon depends on a relay.
         public var timeouts: GuardTimeouts?
 
-        /// A sighting with all its values.
         public init(relay: Int32, beat: Instant, timeouts: GuardTimeouts?) {
             self.relay = relay
             self.beat = beat
@@ -20,7 +20,6 @@ public struct GuardRules: Sendable {
         }
     }
 
-    /// What is to be done.
     public enum Action: Sendable, Hashable {
         /// Kill the relay if it still exists, so that systemd restarts it.
         case killRelay(Int32)
@@ -32,9 +31,10 @@ public struct GuardRules: Sendable {
         case cleanUp
     }
 
-    /// How often it looks while no relay is expected.
+    /// The polling interval while no relay is expected.
     private static let idlePeriod = Interval.milliseconds(200)
-    /// A relay that dies younger has not carried the ring. After `crashLoop` of those in a row, starting is no sign of life.
+    /// A relay that dies sooner has not carried the ring. After `crashLoop` of those in a row, a start no longer counts
+    /// as a heartbeat.
     private static let infancy = Interval.milliseconds(200)
     private static let crashLoop = 3
     private static let retryPeriod = Interval.milliseconds(250)
@@ -52,10 +52,10 @@ public struct GuardRules: Sendable {
     private var hasCleanedUp = false
     private var nextRetry = Instant.zero
 
-    /// A guard that has seen nothing yet.
     public init() {}
 
-    /// Judges the heartbeat. `hasDaemon` tells whether a corosync has the port that needs the relay; it is asked only during a silence.
+    /// Evaluates the heartbeat. `hasDaemon` returns whether a corosync that needs the relay has its port open; it is
+    /// called only during a silence.
     public mutating func look(_ sighting: Sighting, at now: Instant, hasDaemon: () -> Bool) -> Action? {
         let period = sighting.timeouts?.lookPeriod ?? Self.idlePeriod
         nextLook = now + period

@@ -1,27 +1,28 @@
 import EngineKit
 
-/// For how long a relay may be silent before each step of the guard (docs/upgrade/relay.md#when-a-relay-fails).
+/// How long a relay may be silent before each step of the guard (docs/upgrade/relay.md#when-a-relay-fails).
 public struct GuardTimeouts: Sendable, Hashable {
     /// After this a guard of 3a82cd2 kills the cluster stack. The earlier steps are fractions of it.
     public let patience: Interval
     /// After this the node must be gone.
     public let limit: Interval
 
-    /// As a relay has published them.
+    /// The timeouts that a relay has published.
     public init(patience: Interval, limit: Interval) {
         self.patience = patience
         self.limit = max(patience, limit)
     }
 
-    /// For a ring with these timeouts.
+    /// The timeouts for a ring with this `token` and `consensus`.
     ///
-    /// A daemon that is cut off forms a ring of its own `token` and `consensus` after its last token, which an idle ring may have held
-    /// for a fifth of `token` by then. Until that moment nobody's membership has changed, and the others cannot tell it from a crash.
+    /// A daemon that is cut off forms its own ring `token` plus `consensus` after its last token, which an idle ring
+    /// may already have held for a fifth of `token`. Until then no membership has changed, and the other nodes cannot
+    /// distinguish the outage from a crash.
     public init(token: Interval, consensus: Interval) {
         self.init(patience: token * 6 / 10, limit: token * 8 / 10 + min(consensus / 2, token * 6 / 10))
     }
 
-    /// How often a relay beats at least.
+    /// The longest interval between heartbeats.
     public var beatPeriod: Interval { min(patience / 4, .seconds(1)) }
 
     /// After this the relay counts as hung, and is killed.
@@ -30,6 +31,6 @@ public struct GuardTimeouts: Sendable, Hashable {
     /// After this the guard no longer waits for systemd to restart the relay.
     public var standIn: Interval { hang + min(patience / 6, .milliseconds(500)) }
 
-    /// How often the guard looks.
+    /// The guard's polling interval.
     public var lookPeriod: Interval { min(max(patience / 24, .milliseconds(25)), .milliseconds(250)) }
 }

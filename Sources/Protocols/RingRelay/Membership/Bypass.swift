@@ -1,9 +1,9 @@
 import EngineKit
 
-/// Decides when the relays get out of the daemons' way, and when they come back (docs/upgrade/relay.md#the-bypass).
+/// Decides when the relays are bypassed, and when they resume (docs/upgrade/relay.md#the-bypass).
 ///
-/// A relay votes for the bypass, as `complete`, once every node is upgraded and every path of its own node has just been proven. It
-/// commits when all have voted, or when another relay has committed.
+/// A relay votes for the bypass, as `complete`, once every node is upgraded and every path of its own node has just
+/// been proven. It commits when all have voted, or when another relay has committed.
 struct Bypass: Sendable {
     /// How old the proof of a path may be.
     private static let proofLasts = Interval.milliseconds(1500)
@@ -16,13 +16,13 @@ struct Bypass: Sendable {
 
     init(_ configuration: RelayConfiguration) {
         completion = configuration.completion
-        // The relays' port is all that is left to them afterwards.
+        // After the bypass, the relays can reach each other only on the relay port.
         required = configuration.directPaths.reduce(RelayPath.relayPort.bit) { $0 | $1.bit }
     }
 
     var progress: RelayProgress { completion.isBypassed ? .aside : isVoting ? .complete : .mixed }
 
-    /// Takes what an administrator has recorded.
+    /// Adopts the completion that an administrator has recorded.
     mutating func adopt(_ recorded: RelayCompletion) { completion = max(completion, recorded) }
 
     mutating func review(_ neighbours: [Neighbour], at now: Instant) {

@@ -2,19 +2,20 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// Sees to it that exactly one member of a coming ring starts its commit token.
+/// Ensures that exactly one member of a forming ring originates its commit token.
 ///
-/// corosync 2 elects the member with the lowest address, corosync 3 the one with the lowest node id. Where the first is upgraded and the
-/// second is old, nobody takes itself for elected, and no ring forms; the other way round two do. Every relay hears every JOIN, and the
-/// relay beside one of the two settles it (docs/upgrade/relay.md#representative).
+/// corosync 2 elects the member with the lowest address, corosync 3 the one with the lowest node id. If the first is
+/// upgraded and the second is old, no node considers itself elected, and no ring forms; in the opposite case two do.
+/// Every relay sees every JOIN, and the relay on one of the two nodes resolves the conflict
+/// (docs/upgrade/relay.md#representative).
 struct Election: Sendable {
-    /// What is to be done about a JOIN.
+    /// How to handle a JOIN.
     enum Verdict: Sendable {
-        /// Nothing.
+        /// Forward it unchanged.
         case passOn
-        /// Two nodes would start: the one beside this relay must not reach consensus by this JOIN.
+        /// Two nodes would originate a token, so the local daemon must not reach consensus through this JOIN.
         case withholdConsensus
-        /// Nobody would start: the node beside this relay is to be given this token, as if it had come round.
+        /// No node would originate a token, so inject this one into the local daemon, as if it had come round.
         case start(CommitToken<Corosync3>, from: UInt32)
     }
 
@@ -28,24 +29,26 @@ struct Election: Sendable {
         func agrees(with other: Opinion) -> Bool { processors == other.processors && failed == other.failed }
     }
 
-    /// How long a node's JOIN says what it thinks. Nodes that gather repeat it every 50 ms (docs/protocol/totem-ring.md#timers).
+    /// How long a node's JOIN stays valid. Nodes in GATHER repeat it every 50 ms (docs/protocol/totem-ring.md#timers).
     private static let validity = Interval.milliseconds(500)
-    /// How long all must have agreed before a token is started for them: one that would have started by itself has done it by then.
+    /// How long consensus must last before a token is injected. A node that considers itself elected has sent its own
+    /// by then.
     private static let patience = Interval.milliseconds(30)
     /// How long to wait for the effect of a token before starting another one.
     private static let retry = Interval.milliseconds(700)
-    /// How long a node is kept from consensus at a time. The other candidate's token has come by then, or never will.
+    /// The longest time for which consensus is withheld. The other candidate's token has arrived by then, or never
+    /// will.
     private static let restraint = Interval.milliseconds(600)
 
     private let node: UInt32
     private let addresses: [UInt32: IPAddress]
     private var opinions: [UInt32: Opinion] = [:]
     private var highestSequence: UInt64 = 0
-    /// What all have agreed on, and since when.
+    /// The current consensus, and when it was reached.
     private var agreement: (opinion: Opinion, since: Instant)?
     private var lastStart: Instant?
 
-    /// The election as the relay beside `node` sees it.
+    /// The election as the relay on `node` sees it.
     init(beside node: UInt32, of nodes: [RelayNode]) {
         self.node = node
         addresses = Dictionary(nodes.map { ($0.id, $0.address) }, uniquingKeysWith: { first, _ in first })
@@ -54,7 +57,7 @@ struct Election: Sendable {
     /// A ring with `sequence` is being formed. A later agreement on the same members is a new one.
     mutating func noteRing(_ sequence: UInt64) { (highestSequence, agreement) = (max(highestSequence, sequence), nil) }
 
-    /// Weighs a JOIN of `sender`; `isOld` tells which nodes run corosync 2.
+    /// Evaluates a JOIN from `sender`. `isOld` returns whether a node runs corosync 2.
     mutating func weigh(
         _ join: MemberJoin<Corosync3>,
         of sender: UInt32,
@@ -77,7 +80,8 @@ struct Election: Sendable {
             let byAddress = members.min(by: { addresses[$0]! < addresses[$1]! }), let byID = members.min(),
             byAddress != byID, isOld(byAddress) != isOld(byID), byAddress == node || byID == node
         else { return .passOn }
-        // A node answers a JOIN with its own at once. When that comes, its consensus is complete already: so it is not waited for.
+        // A node answers a JOIN with its own at once, and by then has already reached consensus. So do not wait for
+        // that answer.
         let voters = byAddress == node ? members : members.subtracting([node])
         let haveAgreed = voters.allSatisfy { voter in
             opinions[voter].map { $0.agrees(with: opinion) && now - $0.time < Self.validity } ?? false
@@ -97,7 +101,7 @@ struct Election: Sendable {
         return .start(token(for: members, from: byID), from: byID)
     }
 
-    /// The token with which the node beside this relay begins to form a ring of `members`, as if `source` had passed it on.
+    /// The commit token that makes the local daemon form a ring of `members`, as if `source` had forwarded it.
     private mutating func token(for members: Set<UInt32>, from source: UInt32) -> CommitToken<Corosync3> {
         highestSequence = members.reduce(highestSequence) { max($0, opinions[$1]?.ringSequence ?? 0) } + 4
         let others = members.subtracting([node]).sorted { addresses[$0]! < addresses[$1]! }

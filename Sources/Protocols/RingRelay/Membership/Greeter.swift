@@ -38,7 +38,7 @@ struct Greeter: Sendable {
         var datagram = Datagram(greeting: greeting, tail: content.tail)
         (datagram.tail.path, datagram.tail.stamp) = (UInt8(path.number), latest)
         if case .direct = path, !isOverKnet { datagram.prefix = harmlessPacket }
-        // So few bytes always find room.
+        // So few bytes always fit.
         guard let range = try? effects.keep(&datagram) else { return }
         effects.transmit(range, to: .relay(node, path))
     }

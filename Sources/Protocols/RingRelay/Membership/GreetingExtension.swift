@@ -1,8 +1,10 @@
 import WireFormat
 
-/// What follows a `RelayGreeting` (docs/reference/formats.md#datagrams-between-relays). Relays of 3a82cd2 neither send nor read it.
+/// The trailer of a `RelayGreeting` (docs/reference/formats.md#datagrams-between-relays). Relays of 3a82cd2 neither
+/// send nor read it.
 struct GreetingExtension: WireStructure, Hashable {
-    /// Names one greeting of one relay process. A greeting that echoes a recent stamp of its receiver cannot be an old recording.
+    /// Identifies one greeting of one relay process. A greeting that echoes a recent stamp of its receiver cannot be a
+    /// replay.
     struct Stamp: Sendable, Hashable {
         /// Chosen at random by each process.
         var incarnation: UInt64 = 0

@@ -1,8 +1,8 @@
 import EngineKit
 
-/// What a relay knows of one other node.
+/// A relay's state for one peer node.
 struct Neighbour: Sendable {
-    /// What the other node's relay has proved by echoing this relay's stamps.
+    /// The state that the peer's relay has authenticated by echoing this relay's stamps.
     struct Session: Sendable {
         /// Its latest stamp, which is echoed back to it.
         var stamp = GreetingExtension.Stamp()
@@ -25,7 +25,7 @@ struct Neighbour: Sendable {
             guard tail.stamp.time > arrivals[Int(tail.path)].time else { return false }
             arrivals[Int(tail.path)] = (tail.stamp.time, now)
             echoed = max(echoed, tail.echo.time)
-            // Nothing that it sent before may revive it.
+            // No earlier greeting may revive the session.
             if tail.isLeaving { for path in arrivals.indices { arrivals[path].time = tail.stamp.time } }
             return true
         }
@@ -44,7 +44,7 @@ struct Neighbour: Sendable {
     var greeted = Instant.zero
     /// Since when greetings can be expected on all paths.
     var expectedSince = Instant.zero
-    /// What its relay said.
+    /// The progress that its relay reported.
     var progress = RelayProgress.mixed
     /// Nil until a relay newer than 3a82cd2 has been heard there.
     var session: Session?
@@ -53,7 +53,7 @@ struct Neighbour: Sendable {
     /// When a packet last came from the relays' port there, although no greeting has.
     var hinted: Instant?
 
-    /// Whether its relay is there, and its greetings are known to be no recordings.
+    /// Whether its relay is alive, and its greetings are known not to be replays.
     var isVerified: Bool { standing == .upgraded && session != nil }
 
     /// How packets of the ring get to its relay; nil if they must go in the old nodes' format.

@@ -1,21 +1,22 @@
 import EngineKit
 import WireFormat
 
-/// What a relay hears of the other nodes, and the greetings that it exchanges with their relays.
+/// Tracks the state of the other nodes, and exchanges greetings (keepalives) with their relays.
 struct Neighbours: Sendable {
     /// How often relays greet each other on the path that carries the ring.
     private static let period = Interval.milliseconds(500)
-    /// How often on all paths.
+    /// The interval for probing all paths.
     private static let periodOfProbes = Interval.milliseconds(900)
-    /// How often, and for how long, when a decision is near.
+    /// The faster interval, and how long it applies, when a decision is near.
     private static let hurry = (period: Interval.milliseconds(100), span: Interval.seconds(2))
-    /// How often at most old nodes are greeted, whose kernel or firewall answers with an error. A relay that starts there greets first.
+    /// The minimum interval for greeting old nodes, whose kernel or firewall answers with an error. A relay that starts
+    /// there greets first.
     private static let periodOfOld = Interval.seconds(2)
     /// A relay that has been silent for so long is gone, and an echo of this age proves nothing.
     static let patience = Interval.seconds(3)
     /// A path that has been silent for so long is blocked.
     static let pathPatience = Interval.seconds(4)
-    /// How long a relay that starts waits for the others, which may have been bypassed long ago.
+    /// How long a starting relay waits for the other relays, which may have been bypassed long ago.
     private static let introduction = Interval.milliseconds(300)
 
     let node: UInt32
@@ -32,11 +33,11 @@ struct Neighbours: Sendable {
     private var nextProbe = Instant.zero
     private var nextGreetingOfOld = Instant.zero
     private var hurryEnds = Instant.zero
-    /// When the daemon last sent to a ring of which nothing is heard.
+    /// When the daemon last sent while no ring traffic was arriving.
     private var lastDeaf: Instant?
     private var introductionEnds: Instant?
-    /// The form in which old nodes speak, as one of them or another relay has told. A new relay may have to hand on a token before an old
-    /// node says anything.
+    /// The old nodes' wire format, as seen from one of them or reported by another relay. A new relay may have to
+    /// forward a token before any old node sends to it.
     private(set) var oldForm: RingForm?
 
     init(_ configuration: RelayConfiguration) {
@@ -96,15 +97,17 @@ struct Neighbours: Sendable {
         if let nextGreeting, nextGreeting <= now { greetAll(at: now, into: &effects) }
     }
 
-    /// Greets now if that is due by `limit`, and within half a period. Who is about to decide something keeps to the times.
+    /// Greets early if a greeting is due by `limit` and within half a period. Keeps to the schedule while a decision is
+    /// near.
     mutating func greetAhead(until limit: Instant, at now: Instant, into effects: inout RelayEffects) {
-        // What is overdue is left to `advance`, before which all that waits is read: nobody must be taken for silent.
+        // Leave overdue work to `advance`, which runs after the sockets are drained, so that no peer is mistaken for
+        // silent.
         guard now >= hurryEnds, let nextGreeting, now < nextGreeting, nextGreeting <= min(limit, now + Self.period / 2) else { return }
         self.nextGreeting = now
         advance(to: now, into: &effects)
     }
 
-    // MARK: Hearing
+    // MARK: Receiving
 
     /// Whether the greetings of `node` show that its packets of the ring would arrive.
     func wouldHearAnswer(of node: UInt32, at now: Instant) -> Bool {
@@ -113,10 +116,10 @@ struct Neighbours: Sendable {
         return !needsOldPort || heard(index, at: now) & RelayPath.oldPort.bit != 0
     }
 
-    /// The daemon sends to a ring of which nothing is heard.
+    /// Records that the daemon is sending while no ring traffic arrives.
     mutating func noteDeafness(at now: Instant) { lastDeaf = now }
 
-    /// `node` has spoken as an old node, in `form`.
+    /// Records that `node` has sent a packet as an old node, in `form`.
     mutating func hearOld(_ node: UInt32, _ form: RingForm, at now: Instant, into effects: inout RelayEffects) {
         oldForm = form
         guard let index = index(of: node), all[index].standing != .old else { return }
@@ -131,7 +134,7 @@ struct Neighbours: Sendable {
         all[index].hinted = now
     }
 
-    /// The relay of `node` has greeted on `path`. True when the node was not known to be upgraded.
+    /// Handles a greeting from the relay of `node` on `path`. Returns true if the node was not known to be upgraded.
     mutating func take(
         _ greeting: RelayGreeting,
         _ tail: GreetingExtension?,
@@ -144,7 +147,7 @@ struct Neighbours: Sendable {
         if let tail {
             guard tail.path == path.number else { return false }
             guard greeter.recognises(tail.echo, within: Self.patience, at: now) else {
-                // It may be a recording, so it changes nothing. A living relay can prove itself with the answer.
+                // It may be a replay, so it changes nothing. A live relay can prove itself by answering.
                 guard !tail.isAnswer else { return false }
                 greet(index, on: .relayPort, answering: tail.stamp, at: now, into: &effects)
                 let isOldPortOpen = tail.completion.phase != .committed && bypass.completion.phase != .committed
@@ -205,9 +208,9 @@ struct Neighbours: Sendable {
         routes[index] = (all[index].node, standing, all[index].route(hasOldNodes: all.contains { $0.standing == .old }))
     }
 
-    // MARK: Greeting
+    // MARK: Sending greetings
 
-    /// Tells the other relays that this one stops, so that they believe an old corosync here at once.
+    /// Notifies the other relays that this one is stopping, so that they accept an old corosync on this node at once.
     mutating func leave(at now: Instant, into effects: inout RelayEffects) {
         for index in all.indices where all[index].isVerified {
             for path in [RelayPath.relayPort, .oldPort] { greet(index, on: path, isLeaving: true, at: now, into: &effects) }
@@ -255,7 +258,7 @@ struct Neighbours: Sendable {
         greeter.greet(all[index].node, on: path, (bypass.progress, oldForm, tail), at: now, into: &effects)
     }
 
-    // MARK: The end of the upgrade
+    // MARK: Completion
 
     /// The node's record has `completion`.
     mutating func noteRecord(_ completion: RelayCompletion, isOnDisk: Bool, at now: Instant, into effects: inout RelayEffects) {
@@ -278,7 +281,7 @@ struct Neighbours: Sendable {
         }
         let isNearEnd = bypass.allUpgradedSince != nil && before.allUpgradedSince == nil && !bypass.completion.isBypassed
         guard isNearEnd || bypass.progress != before.progress || bypass.completion != before.completion else { return }
-        // The others are waiting for it.
+        // The other relays are waiting for this.
         hurryEnds = now + Self.hurry.span
         greetAll(at: now, into: &effects)
     }

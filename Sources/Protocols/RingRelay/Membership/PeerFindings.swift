@@ -1,6 +1,6 @@
 import EngineKit
 
-/// What the greetings reveal that an administrator should know. The lists hold node ids.
+/// Problems that the greetings reveal. The lists hold node ids.
 public struct PeerFindings: Sendable, Hashable {
     /// Between this node and other upgraded ones, in either direction.
     public var blocked: [BlockedPath] = []
@@ -13,7 +13,6 @@ public struct PeerFindings: Sendable, Hashable {
     /// Nodes whose relay does not have this relay's completion on disk.
     public var unrecorded: [UInt32] = []
 
-    /// Nothing.
     public init() {}
 }
 

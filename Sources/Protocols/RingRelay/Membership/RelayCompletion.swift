@@ -23,7 +23,7 @@ public struct RelayCompletion: Sendable, Hashable, Comparable {
     /// Whether the daemons talk to each other directly.
     public var isBypassed: Bool { phase != .open }
 
-    /// What `ringbridge reopen` makes of it.
+    /// The value after `ringbridge reopen`.
     public var reopened: RelayCompletion { phase == .committed ? RelayCompletion(round: round &+ 1, phase: .reopened) : self }
 
     public static func < (left: RelayCompletion, right: RelayCompletion) -> Bool {

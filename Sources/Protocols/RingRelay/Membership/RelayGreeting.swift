@@ -1,24 +1,24 @@
 import TotemWire
 import WireFormat
 
-/// What relays tell each other: that a node is upgraded, and how far the upgrade is.
+/// The keepalive between relays. It announces that a node is upgraded, and the progress of the upgrade.
 struct RelayGreeting: WireStructure, Hashable {
-    /// The first two bytes. No message of corosync 3, which relays hand each other on the same port, begins so.
+    /// The first two bytes. No corosync 3 message, which relays exchange on the same port, starts with them.
     static let magic: UInt16 = 0x4252
     static let version: UInt8 = 1
 
-    /// The node beside the relay.
+    /// The sender's node.
     var node: UInt32 = 0
-    /// How far its relay sees the upgrade.
+    /// The progress of the upgrade, as the sender sees it.
     var progress: RelayProgress = .mixed
-    /// Stands for the nodes and addresses of its configuration.
+    /// A hash of the nodes and addresses in the sender's configuration.
     var fingerprint: UInt64 = 0
-    /// The form in which old nodes speak; nil before its relay knows.
+    /// The old nodes' wire format; nil until the sender knows it.
     var oldForm: RingForm?
 
     init() {}
 
-    /// Whether `datagram` is one.
+    /// Whether `datagram` is a greeting.
     static func begins(_ datagram: UnsafeRawBufferPointer) -> Bool {
         datagram.count >= 2 && datagram[0] == UInt8(magic & 0xFF) && datagram[1] == UInt8(magic >> 8)
     }
@@ -42,12 +42,12 @@ struct RelayGreeting: WireStructure, Hashable {
     }
 }
 
-/// How far a relay sees the upgrade of the cluster.
+/// The progress of the cluster's upgrade, as one relay sees it.
 public enum RelayProgress: UInt8, Sendable, Hashable {
     /// Some node is old or silent, or a path is not proven: packets go through the relays.
     case mixed = 0
-    /// Every node is upgraded and every path of this node is proven, but other relays have not said the same.
+    /// Every node is upgraded and every path of this node is proven, but other relays have not reported the same.
     case complete = 1
-    /// The relays have agreed: daemons talk to each other without them.
+    /// The relays have agreed on the bypass: the daemons communicate directly.
     case aside = 2
 }

@@ -1,10 +1,10 @@
-/// A way from one upgraded node to another, which a firewall can block separately.
+/// A path from one upgraded node to another, which a firewall can block separately.
 public enum RelayPath: Sendable, Hashable {
     /// To the relays' own port.
     case relayPort
     /// To the old nodes' port, on which a relay also listens until the bypass.
     case oldPort
-    /// To the port of corosync 3 on one link: the way that the daemons use after the bypass.
+    /// To corosync 3's port on one link: the path that the daemons use after the bypass.
     case direct(link: Int)
 
     /// The two ports of a relay, and the eight links that knet can have.

@@ -1,13 +1,13 @@
-/// Messages of group `sync` that totempg has cut, and what became of each part.
+/// The fragments of `sync` messages that totempg has split, with their translations.
 ///
-/// The two forms differ in length, so a part that goes over and comes back, because a node of the other form sends it again, would be cut
-/// in another place. It must come back as its original bytes.
+/// The two formats differ in length. When a node of the other format retransmits a fragment, translating it back would
+/// split the message at a different offset. It must come back as its original bytes.
 struct CutMessages: Sendable {
-    /// Which packet, and which part of it.
+    /// Identifies a packet and a fragment in it.
     private struct Place: Sendable, Equatable {
         var sender: UInt32
         var number: Int32
-        /// Whether it begins the packet, and so goes on from an earlier one; otherwise it ends the packet.
+        /// Whether the fragment starts the packet, continuing an earlier one. Otherwise it ends the packet.
         var isRest: Bool
     }
 
@@ -19,20 +19,20 @@ struct CutMessages: Sendable {
         var text: BothForms<[UInt8]>
     }
 
-    /// Parts that are remembered: every member cuts a few at most when a ring has formed.
+    /// The number of fragments to remember. Each member splits at most a few when a ring has formed.
     private static let limit = 256
 
     private var parts: [Part] = []
 
-    /// Part `bytes` in the other form, if it has gone over before.
+    /// The fragment `bytes` in the other format, if it was translated before.
     func counterpart(of bytes: UnsafeRawBufferPointer, _ form: RingForm, sender: UInt32, number: Int32, isRest: Bool) -> [UInt8]? {
         let place = Place(sender: sender, number: number, isRest: isRest)
         return parts.last { $0.place == place && $0.bytes[form].elementsEqual(bytes) }?.bytes[form.other]
     }
 
-    /// The message whose latest bytes packet `number` of `sender` has, up to there.
+    /// The message whose latest fragment is in packet `number` of `sender`, up to that fragment.
     func text(sender: UInt32, number: Int32) -> BothForms<[UInt8]>? {
-        // A packet that holds nothing else has it twice: as the rest of earlier bytes, and as its end. Both say the same.
+        // A packet that holds nothing else has two equal entries: as a continuation, and as the packet's end.
         parts.last { $0.place.sender == sender && $0.place.number == number }?.text
     }
 

@@ -2,13 +2,13 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// What a translation of one direction leaves to the next packet of either.
+/// The state that the two directions of translation share between packets.
 struct TranslationMemory: Sendable {
     var names: NameTable
     var packets = GroupPackets()
 }
 
-/// Rewrites datagrams of one dialect as the other writes them. It keeps its messages for the memory of their lists.
+/// Translates datagrams from one dialect to the other. It keeps its messages in order to reuse their arrays.
 struct DatagramTranslator<Mapping: DialectMapping>: Sendable {
     private var token = (source: OrfToken<Mapping.Source>(), target: OrfToken<Mapping.Target>())
     private var mcast = (source: Mcast<Mapping.Source>(), target: Mcast<Mapping.Target>())
@@ -94,8 +94,8 @@ struct DatagramTranslator<Mapping: DialectMapping>: Sendable {
     }
 }
 
-/// What stands before the packet of totempg in an mcast of recovery, for writing: a reader would take all behind the outer mcast's header for
-/// its payload.
+/// The headers before the totempg packet in a recovery mcast. For writing only: a reader would treat everything after
+/// the outer header as payload.
 private struct RecoveredMcast<Dialect: TotemDialect>: WireStructure {
     var outer = Mcast<Dialect>()
     var inner = Mcast<Dialect>()

@@ -1,8 +1,8 @@
 import TotemWire
 import WireFormat
 
-/// How names of one dialect become names of another. Beyond header, processors and rings the messages are the same
-/// (docs/protocol/totem-messages.md), so that one description of each message serves both ways.
+/// Maps the identifiers of one dialect to another. Apart from the header, processors and rings, the messages are the
+/// same (docs/protocol/totem-messages.md), so one description of each message serves both directions.
 protocol DialectMapping {
     associatedtype Source: TotemDialect
     associatedtype Target: TotemDialect
@@ -12,7 +12,7 @@ protocol DialectMapping {
 
     static func address(_ address: Source.Address, _ names: inout NameTable) throws(TranslationError) -> Target.Address
     static func ring(_ ring: Source.Ring, _ names: inout NameTable) throws(TranslationError) -> Target.Ring
-    /// The sender of a JOIN calls itself `address`.
+    /// Records the `address` that the sender of a JOIN uses for itself.
     static func learn(_ address: Source.Address, _ names: inout NameTable)
 }
 

@@ -1,22 +1,23 @@
 import TotemWire
 import WireFormat
 
-/// What mcasts carry: packets of totempg. They are the same in both forms but for messages of group `sync`.
+/// Translates the totempg packets that mcasts carry. They are the same in both formats, except for messages of group
+/// `sync`.
 struct GroupPackets: Sendable {
-    /// What the other form of a packet is.
+    /// The result of translating a packet.
     enum Outcome: Sendable {
         /// The same bytes.
         case same
-        /// These.
+        /// The translated bytes.
         case changed([UInt8])
-        /// Not known before the sender's previous packet has come. The daemons ask for both again.
+        /// Cannot be translated until the sender's previous packet arrives. The daemons request both again.
         case withheld
     }
 
-    /// Which packet it is.
+    /// Identifies a packet.
     struct Origin {
         var sender: UInt32
-        /// The sender's own count.
+        /// The sender's own packet number.
         var number: Int32
         /// Sequence number of its ring.
         var ring: UInt64
@@ -37,7 +38,7 @@ struct GroupPackets: Sendable {
         _ names: inout NameTable
     ) throws -> Outcome {
         var reader = WireReader(packet, byteOrder: byteOrder)
-        // What is no packet of totempg is for the receivers to refuse.
+        // Leave anything that is not a totempg packet for the receivers to reject.
         guard (try? header.visit(&reader)) != nil, header.lengthsMatchData else { return .same }
         var end = SenderTrace.End.ordinary
         var changes: [(index: Int, bytes: [UInt8])] = []
@@ -88,7 +89,7 @@ struct GroupPackets: Sendable {
         return changes.isEmpty ? .same : .changed(try assemble(packet, changes, byteOrder))
     }
 
-    /// A packet of recovery, which stands between two packets of its sender without belonging to them.
+    /// Records a recovery packet, which lies between two packets of its sender without continuing them.
     mutating func passOn(_ origin: Origin) {
         traces[origin.sender, default: SenderTrace()].passOn(origin.number, ring: origin.ring)
     }

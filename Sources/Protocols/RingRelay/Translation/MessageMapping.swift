@@ -1,10 +1,10 @@
 import TotemWire
 import WireFormat
 
-// The six messages in another dialect. Each takes the place of an earlier one, so that the memory of its lists is used again.
+// Conversions of the six messages to another dialect. Each overwrites an earlier message, to reuse its arrays.
 
 extension TotemHeader {
-    /// The header `source` has in its own dialect.
+    /// Copies the fields of `source`, a header of another dialect.
     fileprivate mutating func take(_ source: some TotemHeader) {
         type = source.type
         encapsulated = source.encapsulated
@@ -92,12 +92,13 @@ extension CommitToken {
         retransmitFlag = source.retransmitFlag
         memberIndex = source.memberIndex
         addresses.removeAll(keepingCapacity: true)
-        // Its order is the way that the token takes.
+        // The order of the list is the token's route.
         for address in source.addresses { addresses.append(try mapping.address(address, &names)) }
         entries.removeAll(keepingCapacity: true)
         for entry in source.entries {
             var own = Entry()
-            // One that is not filled in yet names no ring; anywhere else corosync 2 stops at a ring without an address.
+            // An entry that is not filled in yet names no ring. Anywhere else, corosync 2 aborts on a ring without an
+            // address.
             if entry.ring != Mapping.Source.Ring() { own.ring = try mapping.ring(entry.ring, &names) }
             own.allReceivedUpTo = entry.allReceivedUpTo
             own.highDelivered = entry.highDelivered

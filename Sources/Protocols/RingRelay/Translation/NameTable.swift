@@ -1,26 +1,27 @@
 import TotemWire
 import WireFormat
 
-/// What both dialects call the processors and the rings of one cluster.
+/// The identifiers that both dialects use for the processors and rings of one cluster.
 ///
-/// corosync 3 names a processor by its node id. corosync 2 names it by 22 bytes of which an IPv4 address uses 10; the others are whatever
-/// the sender's memory held, and daemons compare all of them when they compare rings (docs/protocol/totem.md#totem_ip_address). So bytes
-/// that an old node has chosen are kept, for each ring as well: its representative may have been upgraded since.
+/// corosync 3 identifies a processor by its node id. corosync 2 uses 22 bytes, of which an IPv4 address fills 10. The
+/// rest is whatever the sender's memory held, and daemons compare all of it when they compare rings
+/// (docs/protocol/totem.md#totem_ip_address). So the bytes that an old node chose are kept, also for each ring, whose
+/// representative may have been upgraded since.
 struct NameTable: Sendable {
     private struct Node: Sendable {
         var id: UInt32
         var identity: TotemIdentity
-        /// What corosync 2 calls it.
+        /// Its corosync 2 identifier.
         var address: Corosync2.Address
-        /// What `address` began with.
+        /// The initial value of `address`.
         var original: Corosync2.Address
     }
 
-    // A cluster has so few nodes that to look at each is faster than any hash.
+    // A cluster has so few nodes that a linear search is faster than hashing.
     private var nodes: [Node]
     /// Rings as old nodes write them, the latest last.
     private var rings: [AddressedRingID] = []
-    /// What was asked last of each form: nearly every packet is of the same ring.
+    /// The last lookup in each direction, since nearly every packet belongs to the same ring.
     private var latest: (numbered: (of: AddressedRingID, ring: RingID)?, addressed: (of: RingID, ring: AddressedRingID)?)
 
     /// Rings that are remembered. A commit token names one for each member, and rings of that many partitions don't merge at once.
@@ -39,10 +40,10 @@ struct NameTable: Sendable {
         return nodes.first { $0.identity == identity }?.id
     }
 
-    /// What corosync 2 calls node `id`; nil when there is none.
+    /// The corosync 2 identifier of node `id`; nil if it is unknown.
     func address(of id: UInt32) -> Corosync2.Address? { nodes.first { $0.id == id }?.address }
 
-    /// What corosync 3 calls `ring`, which an old node has written; nil when its representative is no node.
+    /// The corosync 3 id of `ring`, which an old node sent; nil if its representative is unknown.
     mutating func numbered(_ ring: AddressedRingID) -> RingID? {
         if let latest = latest.numbered, latest.of == ring { return latest.ring }
         guard let node = node(at: ring.representative) else { return nil }
@@ -52,7 +53,7 @@ struct NameTable: Sendable {
         return numbered
     }
 
-    /// What corosync 2 calls `ring`; nil when its representative is no node.
+    /// The corosync 2 id of `ring`; nil if its representative is unknown.
     mutating func addressed(_ ring: RingID) -> AddressedRingID? {
         if let latest = latest.addressed, latest.of == ring { return latest.ring }
         let known = rings.last { $0.sequence == ring.sequence && node(at: $0.representative) == ring.representative }
@@ -62,17 +63,17 @@ struct NameTable: Sendable {
         return addressed
     }
 
-    /// An old node has written `ring`, which is representative `node`'s.
+    /// Records how an old node encodes `ring`, whose representative is `node`.
     private mutating func learn(_ ring: AddressedRingID, of node: UInt32) {
         guard rings.last != ring, !rings.contains(ring) else { return }
-        // Of two spellings the first one counts: old nodes have it in their memory.
+        // Keep the first of two encodings, because the old nodes have stored it.
         guard !rings.contains(where: { $0.sequence == ring.sequence && self.node(at: $0.representative) == node }) else { return }
         if rings.count == Self.ringLimit { rings.removeFirst() }
         rings.append(ring)
         latest = (nil, nil)
     }
 
-    /// An old node calls itself `address`.
+    /// Records the `address` that an old node uses for itself.
     mutating func learn(_ address: Corosync2.Address) {
         // The node id is 0 in a LEAVE.
         guard let index = nodes.firstIndex(where: { $0.identity == address.identity }), nodes[index].id == address.nodeID else { return }
@@ -80,7 +81,7 @@ struct NameTable: Sendable {
         latest.addressed = nil
     }
 
-    /// Node `id` has been upgraded: its name is what every relay makes of its address.
+    /// Resets the identifier of upgraded node `id` to the one that every relay derives from its address.
     mutating func forget(_ id: UInt32) {
         guard let index = nodes.firstIndex(where: { $0.id == id }) else { return }
         nodes[index].address = nodes[index].original

@@ -1,13 +1,13 @@
 import TotemWire
 import WireFormat
 
-/// A node of a ring that is on its way from corosync 2 to corosync 3, by all that both know it by.
+/// A node of a ring that is being upgraded from corosync 2 to corosync 3, with its identifiers in both.
 public struct RelayNode: Sendable, Hashable {
     /// Its node id, the same on both sides.
     public var id: UInt32
-    /// Its address on each network of the ring, of which there are two at most. corosync 2 tells processors apart by the first one.
+    /// Its address on each of the ring's one or two networks. corosync 2 identifies processors by the first.
     public var addresses: [IPAddress]
-    /// Its name, which is no part of the ring's packets. With another one it would be another node to Pacemaker.
+    /// Its name, which the ring's packets do not carry. Pacemaker would treat a different name as a different node.
     public var name: String
 
     /// Node `id` at `addresses`, of which there is at least one.

@@ -2,14 +2,14 @@ import TotemWire
 
 /// The two wire forms between which a relay translates.
 enum RingForm: UInt8, Sendable, Hashable {
-    /// That of corosync 2: processors and rings have addresses.
+    /// corosync 2: processors and rings are identified by address.
     case addressed = 2
-    /// That of corosync 3: they have node ids.
+    /// corosync 3: they are identified by node id.
     case numbered = 3
 
     var other: RingForm { self == .addressed ? .numbered : .addressed }
 
-    /// The form of `datagram`, which is out of its security envelope.
+    /// The format of `datagram`, which has no security envelope.
     init(of datagram: UnsafeRawBufferPointer) {
         self = Corosync3.byteOrder(of: datagram) == nil ? .addressed : .numbered
     }

@@ -2,10 +2,10 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// Rewrites packets of one ring between the wire forms of corosync 2 and corosync 3.
+/// Translates the packets of one ring between the wire formats of corosync 2 and corosync 3.
 ///
-/// Membership, token, total order and the services above are the same protocol in both; only names and envelopes differ
-/// (docs/upgrade/relay.md#translation). What it remembers is soft: a new translator goes on where another one has ended.
+/// Membership, token, total order and the services above are the same protocol in both; only identifiers and envelopes
+/// differ (docs/upgrade/relay.md#translation). It keeps only soft state: a new translator can take over from another.
 public struct RingTranslator: Sendable {
     var memory: TranslationMemory
     private var upgrading = DatagramTranslator<Upgrading>()

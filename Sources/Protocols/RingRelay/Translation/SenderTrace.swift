@@ -1,13 +1,13 @@
-/// The last packets of one sender, by its own count of them: what the first message of a packet goes on from.
+/// A sender's recent packets, by its own packet number, to find what the first message of a packet continues.
 ///
-/// The fragment number does not tell that. Packets that were queued before a membership change follow when synchronisation has ended, and
-/// their numbers may be those of packets in between.
+/// The fragment number is not enough. Packets that were queued before a membership change follow after synchronisation,
+/// and their fragment numbers may match those of the packets in between.
 struct SenderTrace: Sendable {
     /// How a packet ends.
     enum End: Sendable, Equatable {
         /// The packet has not been seen, or too long ago.
         case unknown
-        /// Its last message is whole, or none of group `sync`.
+        /// Its last message is complete, or not of group `sync`.
         case ordinary
         /// Its last message is a part of one of group `sync`, of which packet `number` has the latest bytes.
         case cut(number: Int32)
@@ -28,9 +28,10 @@ struct SenderTrace: Sendable {
         var state = State.unseen
     }
 
-    /// Packets that are remembered, a power of two. Nodes ask again for what the last rotations of the token have brought.
+    /// The number of packets to remember, a power of two. Nodes request retransmissions only from the last few token
+    /// rotations.
     static let capacity = 1024
-    /// A packet whose predecessor does not come even so passes: everybody had it before the relay began.
+    /// A packet passes after being withheld this often: every node had its predecessor before the relay started.
     private static let withholdingLimit: UInt8 = 3
 
     private var packets = [Packet](repeating: Packet(), count: capacity)
@@ -54,10 +55,10 @@ struct SenderTrace: Sendable {
     mutating func withholds(_ number: Int32) -> Bool {
         let place = place(number)
         var packet = packets[place]
-        // Nothing is known of what came before the relay, or too long ago.
+        // Nothing is known of packets from before the relay started, or from too long ago.
         guard let first, number > first, packet.state == .unseen || packet.number <= number else { return false }
         if packet.number != number || packet.state == .unseen { packet = Packet(number: number, state: .withheld) }
-        // One that has passed is only sent again.
+        // This is a retransmission of a packet that has already passed.
         guard packet.state == .withheld else { return false }
         guard packet.fragment < Self.withholdingLimit else { return false }
         packet.fragment += 1
@@ -65,7 +66,8 @@ struct SenderTrace: Sendable {
         return true
     }
 
-    /// Notes how packet `number` of `ring` ends. The sender's earlier packets are forgotten when it has begun to count anew.
+    /// Records how packet `number` of `ring` ends. Forgets the earlier packets if the sender has restarted its
+    /// numbering.
     mutating func note(_ number: Int32, ring: UInt64, fragment: UInt8, _ end: End) {
         let ring = UInt32(truncatingIfNeeded: ring)
         let earlier = packets[place(number)]
@@ -77,7 +79,7 @@ struct SenderTrace: Sendable {
         packets[place(number)] = packet
     }
 
-    /// Packet `number` of `ring` carries an old ring's message in recovery: the next one goes on from where the one before it ended.
+    /// Records that packet `number` of `ring` is a recovery packet, so the next packet continues the one before it.
     mutating func passOn(_ number: Int32, ring: UInt64) {
         let before = packets[place(number &- 1)]
         let end = end(of: number &- 1, fragment: before.fragment)

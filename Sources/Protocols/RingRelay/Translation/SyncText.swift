@@ -1,10 +1,11 @@
 import TotemWire
 import WireFormat
 
-/// A message of group `sync`, whole or the first part of it, as bytes behind one another.
+/// Translates a message of group `sync`, or a prefix of one, as contiguous bytes.
 ///
-/// These are the only messages above the ring protocol that name a ring (docs/protocol/totem-sync.md#messages), so the only ones that a
-/// relay changes. totempg may cut them anywhere; what a part says in one form is as much as it determines of the other.
+/// These are the only messages above the ring protocol that name a ring (docs/protocol/totem-sync.md#messages), and so
+/// the only ones that a relay changes. totempg may split them anywhere; a prefix translates to as many bytes of the
+/// other format as it determines.
 enum SyncText {
     /// The longest one: a service build of corosync 2 with its group.
     static let sizeLimit = 576
@@ -17,7 +18,7 @@ enum SyncText {
     private static let sizeOffset = 16
     private static let ringOffset = 24
 
-    /// Bytes of the ring with what aligns the next field.
+    /// The size of the ring id, including the padding before the next field.
     private static func ringSize(_ form: RingForm) -> Int { form == .addressed ? 32 : 16 }
 
     /// Whether `piece` begins as a message of group `sync` does; when more of it follows (`isCut`), whether it might.
@@ -30,8 +31,8 @@ enum SyncText {
         return true
     }
 
-    /// What `text`, of form `form`, determines of the other form. The ring is called what `names` says. Throws `WireError` or
-    /// `TranslationError`.
+    /// The prefix of the other format that `text`, in `form`, determines. `names` translates the ring id. Throws
+    /// `WireError` or `TranslationError`.
     static func translate(
         _ text: [UInt8],
         from form: RingForm,

@@ -1,6 +1,6 @@
 import WireFormat
 
-/// Why a packet cannot be said in the other form.
+/// Why a packet cannot be translated.
 public enum TranslationError: Error, Sendable, Hashable {
     /// The packet itself is unusable.
     case unreadable(WireError)
@@ -11,7 +11,7 @@ public enum TranslationError: Error, Sendable, Hashable {
     /// It claims to come from an old node, while that node's relay is greeting.
     case notOld
 
-    /// What a translation has thrown: one of these or a `WireError`.
+    /// Wraps an error from a translation, which is a `TranslationError` or a `WireError`.
     init(_ error: any Error) {
         if let error = error as? TranslationError {
             self = error

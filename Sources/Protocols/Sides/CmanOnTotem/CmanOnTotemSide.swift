@@ -6,11 +6,11 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// cman above a ring: that of RHEL 5 on openais 0.80, that of RHEL 6 on corosync 1, and the first one of 2005 on Totem alone
-/// (docs/protocol/cman-on-totem.md).
+/// cman above a ring: that of RHEL 5 on openais 0.80, that of RHEL 6 on corosync 1, and the first one of 2005 on Totem
+/// alone (docs/protocol/cman-on-totem.md).
 ///
-/// Messages go from port to port as cman carries them, without groups; votes, barriers, kills and the reason of a LEAVE are cman's own. Every
-/// processor is told that it stands in for a node, and so hears what is for any of them.
+/// Messages go from port to port as cman carries them, without groups; votes, barriers, kills and the reason of a LEAVE
+/// are cman's own. Every processor is configured as a proxy, and so receives the messages for all of them.
 struct CmanOnTotemSide: RingSide {
     private struct Enquiry: Equatable {
         var proxy: UInt32
@@ -18,17 +18,17 @@ struct CmanOnTotemSide: RingSide {
     }
 
     var ring: RingProxies
-    /// What members know of cluster.conf; its version is the highest that any of them has told.
+    /// cluster.conf as the members know it, with the highest version that any of them has announced.
     var file: CmanOnTotemFile
     /// Which proxy has asked for the ports of a native member, and in which ring, by that member's id.
     private var enquiries: [UInt32: Enquiry] = [:]
-    /// The time of joining that the last life of a proxy would have told next.
+    /// The join time that each proxy's previous incarnation would have announced next.
     var joinTimes: [UInt32: UInt64] = [:]
-    /// Proxies that are to join when those before them have: the first cman takes in one node at a time.
+    /// Proxies that wait for earlier ones to join, because the first cman admits one node at a time.
     var waiting: [ProxyIdentity] = []
     /// Proxies that wait at a barrier, by its name.
     var barriers: [String: Set<UInt32>] = [:]
-    /// Barriers of which a member has said that all wait there.
+    /// Barriers for which a member has sent COMPLETE.
     var completedBarriers: [String] = []
     private var lastQuorum: CmanOnTotemQuorum?
     var reports: [SideReport] = []
@@ -103,14 +103,14 @@ struct CmanOnTotemSide: RingSide {
 
     func members(knownTo proxy: RingProxy) -> [UInt32] { proxy.processor.cmanMembers }
 
-    /// Every member says what it is before the services synchronise, so that then all have let it in.
+    /// Every member announces itself before the services synchronise, so by then all have admitted the proxy.
     func isReady(_ proxy: RingProxy) -> Bool { proxy.isSynchronised && proxy.processor.cmanMembers.contains(proxy.id) }
 
     func bootTime(of node: UInt32) -> UInt64? { authority.flatMap { ring.all[$0].processor.bootTime(of: node) } }
 
     func votes(of node: UInt32) -> UInt32? { lastQuorum?.votes[node] }
 
-    /// What follows every input: proxies join in turn, and say what their nodes' programs listen to.
+    /// Runs after every input: proxies join in turn, and announce their nodes' open ports.
     mutating func finishInput(at now: Instant, into effects: inout BridgeEffects) {
         guard ring.isStale else { return reportChanges(at: now) }
         for index in ring.all.indices where !ring.all[index].isMember && isReady(ring.all[index]) {
@@ -135,8 +135,8 @@ struct CmanOnTotemSide: RingSide {
         generation == .totem2005 ? ring.all.allSatisfy(\.isMember) : lingering == nil || !isInRing(node)
     }
 
-    /// What a member's programs listen to is told to who asks for it, and from then on to everybody. It is forgotten when the member leaves
-    /// the ring, however briefly: so every ring has its own enquiry.
+    /// A member reports its open ports on request, and from then on announces changes to all members. The ports are
+    /// forgotten when it leaves the ring, however briefly, so every ring needs its own query.
     private mutating func askForPorts(_ authority: Int, at now: Instant, into effects: inout BridgeEffects) {
         let enquiry = Enquiry(proxy: ring.all[authority].id, ring: ring.all[authority].processor.ring)
         for native in ring.natives.keys.sorted() where ring.all[authority].processor.cmanPorts(of: native) == nil {
@@ -145,8 +145,8 @@ struct CmanOnTotemSide: RingSide {
         }
     }
 
-    /// Every native member counts the votes of the quorum disk by itself, and tells nobody. A proxy does not see the disk, and takes it that they
-    /// do.
+    /// Every native member counts the quorum disk's votes locally, without announcing them. A proxy cannot see the
+    /// disk, and assumes that the native members do.
     private mutating func countQuorumDisk(_ authority: Int, at now: Instant, into effects: inout BridgeEffects) {
         let votes = ring.natives.isEmpty ? 0 : cman.quorumDiskVotes
         guard ring.all[authority].quorumDiskVotes != votes else { return }
@@ -154,7 +154,7 @@ struct CmanOnTotemSide: RingSide {
         run(authority, at: now, into: &effects) { $0.setQuorumDevice(votes: votes, at: now, into: &$1) }
     }
 
-    // MARK: What is compared after every input
+    // MARK: Reporting changes
 
     mutating func reportServices(of authority: Int, isOperational: Bool) {
         enquiries = enquiries.filter { ring.natives[$0.key] != nil }
@@ -178,7 +178,7 @@ struct CmanOnTotemSide: RingSide {
     private mutating func reportListeners(of authority: Int) {
         var nodes: [UInt8: Set<UInt32>] = [:]
         for native in ring.natives.keys {
-            // Until it has told its ports, what was known of it stays.
+            // Keep the known ports until the member has reported its own.
             let known = ring.listeners.filter { $0.value.contains(native) }.map(\.key)
             for port in ring.all[authority].processor.cmanPorts(of: native) ?? known {
                 nodes[port, default: []].insert(native)

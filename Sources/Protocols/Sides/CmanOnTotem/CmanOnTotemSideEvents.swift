@@ -6,9 +6,9 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// What the proxies' processors report.
+/// Handles the events of the proxies' processors.
 extension CmanOnTotemSide {
-    /// Barriers have no port; in the order of messages they stand where cman's own are.
+    /// Barriers have no port. For ordering, they count as messages on cman's own port.
     private static let barrierPort: UInt8 = 0
 
     mutating func take(_ event: ProcessorEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
@@ -27,7 +27,7 @@ extension CmanOnTotemSide {
             joinTimes[proxy] = ring.all[index].processor.cmanJoinTime
         case .cman(let event): take(event, of: index, at: now, into: &effects)
         case .killed:
-            // Its sighting has told more.
+            // The sighting has already supplied the details.
             ring.all[index].end = ring.all[index].end ?? .killed
         case .seesDisallowed(let node):
             ring.all[index].end = .expelled(
@@ -75,7 +75,7 @@ extension CmanOnTotemSide {
         let (stretch, number) = ring.all[index].stream.delivered(port)
         if source.node == ring.all[index].id { return settle(port, payload.count, of: index) }
         guard ring.reported.take(stretch, number), ring.index(of: source.node) == nil else { return }
-        // A member that this processor knows before it is reported is reported first.
+        // If this processor knows a member that has not been reported yet, report the member first.
         if ring.natives[source.node] == nil { reportMembers(at: now) }
         guard payload.count <= BridgeEngine.largestPayload else {
             reports.append(.refused(.tooLarge, node: source.node))
@@ -94,7 +94,7 @@ extension CmanOnTotemSide {
         )
     }
 
-    /// Takes what the processor has seen besides what it reports.
+    /// Handles the processor's next `CmanSighting`.
     private mutating func takeSighting(of index: Int) {
         switch ring.all[index].takeSighting() {
         case .expectedVotes(let votes, let node):
@@ -110,7 +110,7 @@ extension CmanOnTotemSide {
             case .register, .change: break
             }
         case .killed(let reason, let killer):
-            // Members also tell a node to exit that they do not let in: that is about the proxy, and not about its node.
+            // Members also kill a node that they refuse to admit. Such a kill concerns the proxy, not its node.
             guard ring.natives[killer] != nil, reason ?? .cmanTool == .cmanTool, ring.all[index].isMember else {
                 ring.all[index].end = .expelled("killed by node \(killer)")
                 return

@@ -6,7 +6,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// What the bridge asks of the side.
+/// Carries out the bridge's orders.
 extension CmanOnTotemSide {
     mutating func carryOut(_ order: SideOrder, at now: Instant, into effects: inout BridgeEffects) {
         switch order {
@@ -27,7 +27,7 @@ extension CmanOnTotemSide {
             ring.all[index].pending.append((message, tag))
             sendPending(index, at: now, into: &effects)
         case .acknowledge:
-            // No sender on a ring waits.
+            // Senders on a ring do not wait for acknowledgements.
             break
         case .openPort(let port, let proxy):
             guard let index = ring.index(of: proxy) else { return }
@@ -37,7 +37,7 @@ extension CmanOnTotemSide {
             run(index, at: now, into: &effects) { $0.close(port: port, at: now, into: &$1) }
         case .kill(let node, let killer):
             guard let index = ring.all.firstIndex(where: { $0.id == killer && isReady($0) }) ?? authority else { return }
-            // A daemon that is killed exits without a word.
+            // A killed daemon exits without sending LEAVE.
             if ring.natives[node] != nil { ring.farewells[node] = .killed }
             run(index, at: now, into: &effects) { $0.cmanKill(node, at: now, into: &$1) }
         case .setVotes(let votes, let proxy):
@@ -79,7 +79,7 @@ extension CmanOnTotemSide {
         reconfigureRing(settings, at: now, into: &effects)
     }
 
-    /// A member tells the others what its programs listen to once it is one.
+    /// A proxy announces its open ports only once it is a member.
     mutating func open(_ port: UInt8, _ index: Int, at now: Instant, into effects: inout BridgeEffects) {
         guard ring.all[index].openPorts.insert(port).inserted, ring.all[index].isMember else { return }
         run(index, at: now, into: &effects) { $0.open(port: port, at: now, into: &$1) }
@@ -124,7 +124,7 @@ extension CmanOnTotemSide {
         }
     }
 
-    /// The first cman waits for the word of everybody who waits; later ones go on at the first.
+    /// The first cman needs COMPLETE from every waiting node; later ones continue after the first.
     mutating func passBarriers(at now: Instant, into effects: inout BridgeEffects) {
         while !completedBarriers.isEmpty {
             let name = completedBarriers.removeFirst()

@@ -3,16 +3,18 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// What is known of clusters that a proxy should not be in.
+/// Evidence that proxies are in the wrong cluster.
 ///
-/// After a partition a native member that the others hold dead, and that nobody has restarted yet, goes on with its view and lets joiners
-/// in (docs/protocol/cman-membership.md#partition). All proxies belong into one cluster: the one that is quorate, or will be.
+/// After a partition, a native member that the others declared dead keeps its own view and admits joiners until it is
+/// restarted (docs/protocol/cman-membership.md#partition). All proxies belong in one cluster: the one that is quorate,
+/// or will be.
 struct DeadEnds: Sendable {
     /// Since when proxies have been members of different clusters.
     var contradictedSince: Instant?
-    /// The proxy whose word counts as long as they are.
+    /// The authoritative proxy during that time.
     var leader: UInt32?
-    /// When a native member of another cluster, that was quorate while the proxies' was not, was heard of first and last.
+    /// When a native member of another, quorate cluster was first and last heard, while the proxies' cluster was
+    /// inquorate.
     var outsider: (first: Instant, last: Instant)?
     /// When a quorate HELLO was heard last while no proxy was a member.
     var lastQuorateHello: Instant?
@@ -21,16 +23,17 @@ struct DeadEnds: Sendable {
 }
 
 extension LegacySide {
-    /// The longest that members of one cluster differ: a transition, and the HELLO that tells of its end.
+    /// The longest time for which members of one cluster disagree: a transition, plus the HELLO that announces its end.
     var longestDisagreement: Interval { configuration.legacy.timers.transition + configuration.legacy.timers.hello * 2 }
 
     /// When `leaveDeadEnds` has something to do.
     var deadEndDeadline: Instant? { deadEnds.contradictedSince.map { $0 + longestDisagreement } }
 
-    /// Whether any native member of the proxies' own cluster still says HELLO. Hosts outside it do not count.
+    /// Whether any native member of the proxies' own cluster still sends HELLO. Hosts outside it do not count.
     var hearsNatives: Bool { observer.members.contains { natives[$0] != nil } }
 
-    /// When the proxies give up a cluster whose native members have all left. Members that have dropped the proxies do not tell them.
+    /// When the proxies give up a cluster whose native members have all left. Members that drop the proxies do not
+    /// notify them.
     var silenceDeadline: Instant? { deadEnds.unheardSince.map { $0 + configuration.legacy.timers.deadNode } }
 
     mutating func noteSilence(at now: Instant) {
@@ -45,13 +48,13 @@ extension LegacySide {
         Set(proxies[index].node.members.lazy.filter { $0.state == .member }.map(\.id))
     }
 
-    /// Of different clusters the quorate one counts, then the largest, then the one of the lowest proxy.
+    /// Prefers the quorate cluster, then the largest, then the one with the lowest proxy.
     private func leading(of candidates: [Int]) -> Int? {
         func rank(_ index: Int) -> (Int, Int) { (proxies[index].node.quorum.isQuorate ? 1 : 0, view(index).count) }
         return candidates.max { rank($0) != rank($1) ? rank($0) < rank($1) : $0 > $1 }
     }
 
-    /// Looks whether all proxies that are members are members of one cluster. To be called when membership may have changed.
+    /// Checks that all member proxies are in the same cluster. Call it when the membership may have changed.
     mutating func compareProxies(at now: Instant) {
         let settled = settledProxies
         guard let first = settled.first, settled.dropFirst().contains(where: { view($0) != view(first) }) else {
@@ -67,7 +70,7 @@ extension LegacySide {
         }
     }
 
-    /// Lets proxies that have been in another cluster than the leading one for too long leave it; the bridge admits them again.
+    /// Withdraws proxies that have been outside the leading cluster for too long. The bridge then readmits them.
     mutating func leaveDeadEnds(at now: Instant, into effects: inout BridgeEffects) {
         guard let deadline = deadEndDeadline, deadline <= now else { return }
         deadEnds.contradictedSince = now
@@ -78,7 +81,7 @@ extension LegacySide {
         abandon(settled.filter { view($0) != members }, at: now, into: &effects)
     }
 
-    /// Lets proxies leave a cluster that the bridge does not want them in, to be admitted again.
+    /// Withdraws proxies from the wrong cluster, so that they can be readmitted.
     mutating func abandon(_ indices: [Int], at now: Instant, into effects: inout BridgeEffects) {
         for index in indices where proxies[index].isMember {
             run(index, at: now, into: &effects) { $0.leave(reason: .down, at: now, into: &$1) }
@@ -86,7 +89,8 @@ extension LegacySide {
         }
     }
 
-    /// A native host outside the proxies' cluster says HELLO. Where that host's cluster is quorate, and theirs is not, theirs is the dead end.
+    /// Handles a HELLO from a native host outside the proxies' cluster. If its cluster is quorate and the proxies' is
+    /// not, the proxies are in a dead end.
     mutating func hearOutsider(_ hello: CmanHello, at now: Instant, into effects: inout BridgeEffects) {
         guard let authority, hello.flags & CmanHello.quorateFlag != 0, !proxies[authority].node.quorum.isQuorate else { return }
         let isContinued = deadEnds.outsider.map { now - $0.last <= configuration.legacy.timers.hello * 2 } ?? false
@@ -97,7 +101,7 @@ extension LegacySide {
         abandon(settledProxies, at: now, into: &effects)
     }
 
-    /// Whether a datagram is a HELLO that a proxy which asks to be let in must not follow.
+    /// Whether a datagram is a HELLO that a joining proxy must ignore.
     mutating func leadsIntoDeadEnd(_ datagram: UnsafeRawBufferPointer, at now: Instant) -> Bool {
         guard proxies.contains(where: { !$0.isMember }), case .hello = CmanPacket(shapeOf: datagram).body,
             let packet = try? CmanPacket(reading: datagram), packet.header.cluster == clusterNumber, case .hello(let hello) = packet.body,

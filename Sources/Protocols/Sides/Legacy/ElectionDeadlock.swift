@@ -40,8 +40,9 @@ struct ElectionDeadlock: Sendable {
 }
 
 extension LegacySide {
-    /// A native member asks whether its master is alive. Proxies that are members resolve a deadlock by taking over. Without one, the bridge's host
-    /// nominates a master, since there may be no proxy at all. The originals obey a stranger (docs/protocol/cman-membership.md#election).
+    /// Handles a native member's query whether its master is alive. Member proxies resolve a deadlock by taking over.
+    /// Otherwise the bridge's host nominates a master, since there may be no proxy at all. The original implementations
+    /// obey a non-member (docs/protocol/cman-membership.md#election).
     mutating func hearWaitingClient(_ hello: CmanHello, _ header: CmanHeader, at now: Instant, into effects: inout BridgeEffects) {
         let memory = configuration.legacy.timers.transition * 2
         guard let client = UInt32(exactly: header.sourceID), let master = UInt32(exactly: header.targetID), master != client,

@@ -3,13 +3,14 @@ import CmanNode
 import EngineKit
 import WireFormat
 
-/// How proxies leave the legacy side: one after the other, and not before their last word is heard.
+/// Makes proxies leave the legacy side one at a time, and only after their last acknowledgements have gone out.
 ///
-/// LEAVE goes to one member, which masters a transition (docs/protocol/cman-membership.md#leaving). If another node leaves before that is over,
-/// the master waits for its answer until it times out. Members also go on waiting for a node that has left without their knowledge, and send
-/// nothing else meanwhile: a proxy keeps its address until nothing of that kind comes any more, and acknowledges.
+/// LEAVE goes to one member, which masters a transition (docs/protocol/cman-membership.md#leaving). If another node
+/// leaves before that is over, the master waits for its answer until it times out. Members also keep waiting for a node
+/// that left without their knowledge, and send nothing else meanwhile. So a proxy keeps its address, and acknowledges,
+/// until no such messages arrive.
 struct Farewells: Sendable {
-    /// Who has left last, when, and in which generation.
+    /// The proxy that left last, with the time and generation.
     var latest: (node: UInt32, at: Instant, generation: UInt32)?
     /// When a proxy last saw a transition end.
     var transitionEnded: Instant?
@@ -21,10 +22,10 @@ struct Farewells: Sendable {
 }
 
 extension LegacySide {
-    /// Members repeat what is not acknowledged once in this time.
+    /// Members retransmit an unacknowledged message once in this time.
     private var repetition: Interval { configuration.legacy.timers.retransmit + configuration.legacy.timers.retransmit / 4 }
 
-    /// When `sayFarewells` or `removeEndedProxies` has something to do.
+    /// The next deadline for sending a LEAVE or removing an ended proxy.
     var farewellDeadline: Instant? {
         var earliest = proxies.lazy.compactMap(\.lingersUntil).min()
         for index in proxies.indices {
@@ -33,7 +34,7 @@ extension LegacySide {
         return earliest
     }
 
-    /// Lets the proxies leave that are to, as far as it is their turn.
+    /// Makes the withdrawn proxies leave whose turn has come.
     mutating func sayFarewells(at now: Instant, into effects: inout BridgeEffects) {
         while let index = proxies.indices.first(where: { turn(of: $0).map { $0 <= now } ?? false }),
             let reason = proxies[index].farewell?.reason
@@ -48,7 +49,8 @@ extension LegacySide {
         }
     }
 
-    /// When a proxy may leave, as things stand; nil if it is not to, while it finishes its join, or while another one is leaving.
+    /// The earliest time at which a proxy may leave. Nil if it is not withdrawn, while it finishes its join, or while
+    /// another proxy is leaving.
     private func turn(of index: Int) -> Instant? {
         guard let notBefore = proxies[index].farewell?.notBefore, !proxies[index].isBeingAdmitted else { return nil }
         guard proxies[index].isMember, !proxies[index].hasLostAddress, !proxies[index].node.isOrphaned else {
@@ -66,12 +68,12 @@ extension LegacySide {
         return max(notBefore, min(limit, ended + Farewells.respite))
     }
 
-    /// Another host speaks from the address of `node`: its proxy must not answer in its name.
+    /// Another host is using the address of `node`, so its proxy must stop answering.
     mutating func addressLost(_ node: UInt32) {
         if let index = index(of: node) { proxies[index].hasLostAddress = true }
     }
 
-    /// Keeps proxies for a moment that were to leave, and have left.
+    /// Keeps withdrawn proxies for a moment after they have left.
     mutating func lingerWhereLeft(at now: Instant) {
         for index in proxies.indices where proxies[index].end != nil && proxies[index].isMember && proxies[index].isLeaving {
             proxies[index].isMember = false
@@ -81,7 +83,7 @@ extension LegacySide {
         }
     }
 
-    /// A proxy that has left had to acknowledge something: more may come.
+    /// Extends the wait of a departed proxy that had to acknowledge a message, since more may follow.
     mutating func lingerOn(_ index: Int, at now: Instant) {
         guard proxies[index].isLingering(at: now) else { return }
         proxies[index].lingersUntil = now + repetition

@@ -2,9 +2,9 @@ import CmanNode
 import EngineKit
 import WireFormat
 
-/// The last HELLO of a native member. A node that wants to join asks whoever says HELLO, every 5 s, and one transition lets in one node: many
-/// proxies would come one by one, a period apart, while fencing gives each a few seconds. So the next one is handed the same HELLO again as soon as
-/// members can take it.
+/// The last HELLO of a native member. A joining node asks the sender of a HELLO, which comes every 5 s, and one
+/// transition admits one node. Many proxies would therefore join a period apart, while fencing allows each only a few
+/// seconds. So the same HELLO is replayed to the next proxy as soon as the members can admit it.
 struct Invitation: Sendable {
     private var datagram: [UInt8] = []
     private var source: Endpoint?
@@ -12,7 +12,7 @@ struct Invitation: Sendable {
     private var heard = Instant.zero
     /// How many members the HELLO counts.
     private(set) var members = 0
-    /// Whether members may have become ready to let somebody in.
+    /// Whether the members may have become ready to admit a node.
     var isOpen = false
     /// The member that was asked last, and how often in a row without a proxy being admitted.
     private var asked: (member: Endpoint, times: Int)?
@@ -20,10 +20,10 @@ struct Invitation: Sendable {
     /// How often a member is asked in vain before another one gets a turn.
     private static let attempts = 3
 
-    /// Whether the HELLO that is kept should stay in place of one from `member`.
+    /// Whether to keep the stored HELLO instead of a new one from `member`.
     ///
-    /// A kernel that is left alone during a join keeps the joining node's record, and refuses that node from then on. Any other member can
-    /// admit it (docs/protocol/cman-membership.md#b6).
+    /// A kernel that is left alone during a join keeps the joining node's record, and refuses that node from then on.
+    /// Any other member can admit it (docs/protocol/cman-membership.md#b6).
     func passesOver(_ member: Endpoint, at now: Instant, lifetime: Interval) -> Bool {
         guard let asked, asked.member == member, asked.times >= Self.attempts, let source else { return false }
         return source != member && now - heard <= lifetime
@@ -61,7 +61,7 @@ extension LegacySide {
         return proxies.contains { $0.node.state == .joinAck || $0.node.state == .joining && now - $0.invited < timeout }
     }
 
-    /// Hands the last HELLO to the proxy that has waited longest to be let in, once the link has passed its test.
+    /// Replays the last HELLO to the proxy that has waited longest, once the link has passed its test.
     mutating func inviteNext(at now: Instant, into effects: inout BridgeEffects) {
         guard invitation.isOpen else { return }
         invitation.isOpen = false

@@ -8,7 +8,7 @@ struct LegacyProxy: Sendable {
     var identity: ProxyIdentity
     var addresses: [Endpoint]
     private(set) var node: CmanNode
-    /// When the engine wants to be called next. Kept, because a side is asked without being changed, and an engine is not.
+    /// The engine's next deadline. Cached, because the engine's getter is mutating and the side's is not.
     private(set) var nextDeadline: Instant?
     /// Whether its membership was reported.
     var isMember = false
@@ -16,25 +16,25 @@ struct LegacyProxy: Sendable {
     var isHeir = false
     /// Whether the bridge has ordered it to leave.
     var isLeaving = false
-    /// What it is to say when it is its turn to leave, and not before when.
+    /// The reason that it gives when its turn to leave comes, and the earliest time.
     var farewell: (reason: CmanLeaveReason, notBefore: Instant)?
-    /// Whether its engine was told to leave.
+    /// Whether its engine was ordered to leave.
     var isDeparting = false
-    /// It has left, and acknowledges until then.
+    /// After leaving, it keeps acknowledging until this time.
     var lingersUntil: Instant?
     /// Another host has its address.
     var hasLostAddress = false
-    /// When it was handed an old HELLO last.
+    /// When a stored HELLO was last replayed to it.
     var invited = Instant.zero
-    /// Set when the engine says that it is no member any more.
+    /// Set when the engine reports that it is no longer a member.
     var end: CmanLeaveReason?
     /// Why it gave up joining, if the reason is not the engine's.
     var obstacle: String?
     /// Whether its vote waits for a `LinkTest`.
     private(set) var awaitsLinkTest = false
-    /// The native member whose administrator asked for its end.
+    /// The native member whose administrator killed it.
     var killer: UInt32?
-    /// What it was given to send.
+    /// The messages that it was given to send.
     var sent = SettledInOrder()
 
     var id: UInt32 { identity.id }
@@ -48,13 +48,13 @@ struct LegacyProxy: Sendable {
     /// Whether it has left and acknowledges for a while.
     func isLingering(at now: Instant) -> Bool { lingersUntil.map { now < $0 } ?? false }
 
-    /// Whether it would ask to be let in if it heard a HELLO.
+    /// Whether it would ask to join if it heard a HELLO.
     var answersHello: Bool { [.starting, .joining, .joinWait].contains(node.state) }
 
     /// Whether it would do so, and is still wanted.
     var isWaitingForHello: Bool { answersHello && !isLeaving && end == nil }
 
-    /// Whether it has asked to be let in, and has not confirmed the list of members yet.
+    /// Whether it has asked to join, and has not confirmed the member list yet.
     var isAsking: Bool { [.joining, .joinWait, .joinAck].contains(node.state) }
 
     /// Whether a master is admitting it. If it left now, that master would hold up the cluster for 15 s, and its death in that time would hang the
@@ -69,8 +69,8 @@ struct LegacyProxy: Sendable {
     }
 }
 
-/// What a proxy was given to send and has not settled. The bridge expects the results in the order of sending, but an engine refuses a message
-/// at once, while earlier ones still wait for acknowledgements.
+/// A proxy's unsettled messages. The bridge expects the results in sending order, but an engine refuses a message at
+/// once, while earlier ones still wait for acknowledgements.
 struct SettledInOrder: Sendable {
     private var entries: [(engine: CmanTag?, bridge: SendTag, refusal: Refusal?)] = []
 

@@ -4,13 +4,13 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// The legacy side: one `CmanNode` per proxy, and an observer that listens while none is a member.
+/// The legacy side: one `CmanNode` per proxy, and an observer that listens while no proxy is a member.
 ///
-/// - Members are what the lowest proxy that is a member knows; without one, who says HELLO.
-/// - A message of a native member reaches every proxy and is reported once. Every proxy holds its acknowledgement until the bridge
-///   releases the message; ports 0 to 2 are acknowledged by the engines themselves.
-/// - Programs of native members do not say that they listen: every mapped port of interest is probed after each transition and
-///   periodically.
+/// - The membership is that of the lowest member proxy or, without one, the senders of HELLO.
+/// - A message of a native member reaches every proxy and is reported once. Every proxy holds its acknowledgement until
+///   the bridge releases the message; ports 0 to 2 are acknowledged by the engines themselves.
+/// - Native members do not announce their open ports, so every mapped port of interest is probed after each transition
+///   and periodically.
 struct LegacySide: EngineSide {
     let configuration: BridgeEngineConfiguration
     private let seed: UInt64
@@ -38,7 +38,7 @@ struct LegacySide: EngineSide {
     var succession: Succession?
     /// The node that the members were last seen to admit, until their transition ends. Its proxy may be newer than that join.
     var joiner: UInt32?
-    /// How members went, as the proxies' engines said it, until it is reported.
+    /// Departures that the proxies' engines have seen, until they are reported.
     var departures: [UInt32: Departure] = [:]
     /// Whether members or the state of proxies may differ from what was reported.
     var isStale = false
@@ -48,11 +48,11 @@ struct LegacySide: EngineSide {
     var configVersion: UInt32
     /// The last message of each native member that was about a barrier: it may come more than once.
     var barrierSequences: [UInt32: UInt16] = [:]
-    /// Other clusters that were heard; each is told once.
+    /// Other clusters that were heard. Each is reported once.
     var foreignClusters: Set<UInt16> = []
     var reports: [SideReport] = []
     var refusedPackets: UInt64 = 0
-    /// Whether a refused packet is to be told: of a packet that all proxies get, only once.
+    /// Whether to report a refused packet. A packet that all proxies receive is reported only once.
     var tellsRefusals = true
     var engineEffects = CmanEffects()
 
@@ -72,7 +72,7 @@ struct LegacySide: EngineSide {
         prober = ListenerProber(ports: Set(configuration.ports.entries.keys))
     }
 
-    /// The proxy whose word counts: the lowest member, of the leading cluster where they are in different ones.
+    /// The authoritative proxy: the lowest member, in the leading cluster if the proxies are in several.
     var authority: Int? {
         if let leader = deadEnds.leader, let index = proxies.firstIndex(where: { $0.id == leader && $0.isMember }) { return index }
         return proxies.firstIndex { $0.isMember && !$0.isHeir }
@@ -133,7 +133,7 @@ struct LegacySide: EngineSide {
         if effects.effects.count > count { lingerOn(index, at: now) }
     }
 
-    /// What follows every input: proxies leave and join in turn, and what has changed is reported.
+    /// Runs after every input: proxies leave and join in turn, and changes are reported.
     mutating func finishInput(at now: Instant, into effects: inout BridgeEffects) {
         sayFarewells(at: now, into: &effects)
         advanceLinkTest(at: now, into: &effects)
@@ -142,7 +142,8 @@ struct LegacySide: EngineSide {
         reportChanges(at: now)
     }
 
-    /// Looks at messages of foreign hosts before the engines do: who there is, and what has no place on the other side.
+    /// Inspects the messages of foreign hosts before the engines do, to track the members and notice what cannot be
+    /// forwarded.
     private mutating func inspect(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -154,7 +155,7 @@ struct LegacySide: EngineSide {
         case .hello, .leave, .nodeDown, .kill, .barrier, .reconfig, .startTrans, .endTrans: break
         default: return
         }
-        // What cannot be read is refused, and counted, by the engines.
+        // The engines refuse and count unreadable packets.
         guard let packet = try? CmanPacket(reading: datagram), packet.header.cluster == clusterNumber,
             let sender = UInt32(exactly: packet.header.sourceID), sender != 0
         else { return }
@@ -164,7 +165,7 @@ struct LegacySide: EngineSide {
         }
         guard addresses.contains(source) else { return }
         if let end = proxyEnds[sender], now < end + Self.echoes { return }
-        // Its own host speaks again.
+        // The node's own host is sending again.
         if former.remove(sender) != nil { isStale = true }
         switch packet.body {
         case .kill: noteKill(packet.header, by: sender)
@@ -193,7 +194,7 @@ struct LegacySide: EngineSide {
         }
     }
 
-    /// Notes whom a transition admits. If its master has died, withdraws the join of a proxy.
+    /// Records the node that a transition admits. If its master has died, withdraws the join of a proxy.
     private mutating func followJoin(
         _ start: CmanTransitionStart,
         of master: UInt32,
@@ -214,9 +215,9 @@ struct LegacySide: EngineSide {
         }
     }
 
-    /// An administrator's KILL is acknowledged traffic outside a transition. Members also send KILL to whom they have not heard of for too
-    /// long, without wanting an acknowledgement, and to whom a view vote went against, in a transition
-    /// (docs/protocol/cman-messages.md#kill): that is about the proxy, not about the node behind it.
+    /// An administrator's KILL is acknowledged traffic outside a transition. Members also send KILL to a node that has
+    /// been silent for too long, without requesting an acknowledgement, and during a transition to a node that lost a
+    /// view vote (docs/protocol/cman-messages.md#kill). Those concern the proxy, not the node behind it.
     private mutating func noteKill(_ header: CmanHeader, by killer: UInt32) {
         guard !header.flags.contains(.noAck), natives[killer] != nil, let target = UInt32(exactly: header.targetID),
             let index = index(of: target), !proxies[index].node.isInTransition
@@ -238,8 +239,9 @@ struct LegacySide: EngineSide {
         finishInput(at: now, into: &effects)
     }
 
-    /// No native member has been heard for longer than one can be silent: they are dead, or this host is cut off from them. Whichever it is,
-    /// proxies have no place among them, and must not judge them when they are heard again.
+    /// Withdraws all proxies when every native member has exceeded the silence limit: they are dead, or this host is
+    /// cut off. Either way the proxies do not belong in their cluster, and must not judge them when they are heard
+    /// again.
     private mutating func resignAll(at now: Instant, into effects: inout BridgeEffects) {
         deadEnds.unheardSince = nil
         for index in proxies.indices where proxies[index].isMember {
@@ -271,7 +273,7 @@ struct LegacySide: EngineSide {
         invitation.isOpen = true
     }
 
-    /// Makes a proxy that does nothing yet; nil when the node has one, or is not configured.
+    /// Creates an idle proxy. Returns nil if the node already has one, or is not configured.
     mutating func add(_ identity: ProxyIdentity, at now: Instant) -> Int? {
         guard index(of: identity.id) == nil, let node = configuration.nodes.first(where: { $0.id == identity.id }) else { return nil }
         var engineConfiguration = CmanConfiguration(
@@ -290,15 +292,16 @@ struct LegacySide: EngineSide {
         engineConfiguration.timers = configuration.legacy.timers
         engineConfiguration.listeningPorts = identity.openPorts
         engineConfiguration.heldPorts = configuration.ports.ports
-        // Every life of a proxy draws other numbers.
+        // Each incarnation of a proxy gets a different seed.
         admissions += 1
         var engine = CmanNode(
             configuration: engineConfiguration,
             seed: seed ^ (UInt64(identity.id) << 32) ^ admissions &* 0x9E37_79B9_7F4A_7C15
         )
-        // A sender may have counted on, or anew, since this process began: only what is still the last word of the earlier one helps.
+        // A sender may have advanced or restarted its numbering since this process began, so restore only the numbers
+        // that are still the latest.
         engine.restoreLastReliableSequences(received.restored)
-        // An engine listens on every port that it holds; here nobody does until the other side says so.
+        // An engine listens on every port that it holds, but a proxy must not until the other side reports a listener.
         for port in engineConfiguration.heldPorts.subtracting(identity.openPorts) {
             engine.closePort(port, at: now, into: &engineEffects)
         }
@@ -310,7 +313,7 @@ struct LegacySide: EngineSide {
         return position
     }
 
-    /// Tells every proxy who the others are.
+    /// Gives every proxy the list of all proxies.
     private mutating func shareLink() {
         let all = Set(proxies.map(\.id))
         for index in proxies.indices { call(index) { node, _ in node.shareLink(with: all) } }
@@ -324,7 +327,7 @@ struct LegacySide: EngineSide {
         .legacy(proxy: proxies[index].id, to: destination)
     }
 
-    /// Asks native members what their programs listen to.
+    /// Queries the native members for their open ports.
     private mutating func probeListeners(at now: Instant, into effects: inout BridgeEffects) {
         guard let authority else { return }
         for probe in prober.takeDue(natives: natives.keys, at: now) {
@@ -366,7 +369,7 @@ struct LegacySide: EngineSide {
         if proxies.allSatisfy({ !$0.isMember }) { prober.forgetPending() }
     }
 
-    /// Reports what is different now.
+    /// Reports changes since the last report.
     mutating func reportChanges(at now: Instant) {
         guard isStale else { return }
         isStale = false
@@ -381,7 +384,7 @@ struct LegacySide: EngineSide {
         }
     }
 
-    /// Compares: the proxy whose word counts may be another one since its quorum changed.
+    /// Compares with the last report, because the authoritative proxy may have changed since the quorum did.
     private mutating func reportQuorum() {
         guard let authority, proxies[authority].node.quorum != lastQuorum else { return }
         let quorum = proxies[authority].node.quorum
@@ -434,7 +437,7 @@ struct LegacySide: EngineSide {
                 present[member.id] = NativeMember(id: member.id, name: member.name, votes: UInt32(member.votes))
             }
         } else {
-            // What proxies knew of votes and names stays true.
+            // Keep the votes and names that the proxies knew.
             for id in observer.members where index(of: id) == nil { present[id] = natives[id] ?? NativeMember(id: id) }
         }
         return present

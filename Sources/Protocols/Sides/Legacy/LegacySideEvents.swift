@@ -3,7 +3,7 @@ import CmanNode
 import EngineKit
 import WireFormat
 
-/// What the proxies' engines report.
+/// Handles the events of the proxies' engines.
 extension LegacySide {
     mutating func take(_ event: CmanEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
         let proxy = proxies[index].id
@@ -36,12 +36,13 @@ extension LegacySide {
         case .message(let message):
             take(message, of: index, at: now, into: &effects)
         case .unheard(let source, let target, let port):
-            // Of a broadcast every proxy tells: one of them counts it, unless another carries it.
+            // Every proxy reports a broadcast. One of them counts it, unless another forwards it.
             guard natives[source] != nil, target != 0 || isAuthority && !proxies.contains(where: { $0.node.isListening(port) }) else {
                 return
             }
             let isMapped = configuration.ports.entry(for: port) != nil
-            // Who speaks on a port mostly listens there: known before the first program across speaks to it, nothing of that one is missed.
+            // A sender usually listens on the same port. Probing it now means that the first message from the other
+            // side is not missed.
             if isMapped, !prober.ports.contains(port) {
                 prober.add([port])
                 prober.hurry(at: now)
@@ -68,7 +69,7 @@ extension LegacySide {
         case .refused(let refusal):
             guard tellsRefusals else { return }
             refusedPackets += 1
-            // Clusters share subnet and port: that is no fault, and goes on for ever.
+            // Several clusters may share a subnet and port. That is not a fault and never ends, so report it once.
             if case .foreignCluster(let number, _) = refusal, !foreignClusters.insert(number).inserted { return }
             effects.report(.refusedPacket(side: .legacy, proxy: proxy, reason: "\(refusal)"))
         case .state(let state):
@@ -82,9 +83,9 @@ extension LegacySide {
     }
 
     private mutating func take(_ message: CmanUserMessage, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
-        // It acknowledges at once; other proxies take over what there still is somebody for.
+        // A leaving proxy acknowledges at once. The other proxies forward messages that still have a recipient.
         if proxies[index].isLeaving { return }
-        // Of another proxy: from the other side, where it has been ordered.
+        // A message from another proxy comes from the other side, where it has already been ordered.
         if self.index(of: message.source) != nil { return acknowledge(message.heldAcknowledgement, of: index, at: now) }
         guard natives[message.source] != nil || proxies[index].node.isMember(message.source) else {
             reports.append(.refused(.sourceNotMember, node: message.source))
@@ -92,11 +93,11 @@ extension LegacySide {
         }
         switch received.receive(message, by: proxies[index].id, at: now) {
         case .new(let receipt):
-            // A sender that this proxy knows before it is reported is reported first.
+            // If this proxy knows a sender that has not been reported yet, report the sender first.
             if natives[message.source] == nil { reportMembers() }
             if receipt != nil { effects.report(.storeReliableSequence(sender: message.source, message.sequence)) }
             prober.add([message.targetPort])
-            // Whoever sends from a port has it open.
+            // The sender has its source port open.
             if message.sourcePort > 2 { reports.append(.listening(node: message.source, port: message.sourcePort, true)) }
             reports.append(
                 .message(

@@ -4,7 +4,7 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// What the bridge asks of the legacy side.
+/// Carries out the bridge's orders on the legacy side.
 extension LegacySide {
     mutating func carryOut(_ order: SideOrder, at now: Instant, into effects: inout BridgeEffects) {
         switch order {
@@ -18,7 +18,8 @@ extension LegacySide {
             proxies[index].farewell = (CmanLeaveReason(departure), isHurried ? now : now + Farewells.head)
             run(index, at: now, into: &effects) { $0.stopHolding(at: now, into: &$1) }
         case .drop(let node):
-            // A member's turn comes, and its engine limits the wait for a transition. To vanish would cost the others a timeout.
+            // A member's turn will come, and its engine limits the wait for a transition. Vanishing would cost the
+            // other members a timeout.
             if let proxy = proxies.first(where: { $0.id == node }), proxy.isLeaving, !proxy.hasLostAddress,
                 proxy.isMember || proxy.node.isInTransition
             {
@@ -108,7 +109,7 @@ extension LegacySide {
 }
 
 extension CmanLeaveReason {
-    /// How the legacy protocol says it.
+    /// Converts to the legacy protocol's leave reason.
     init(_ departure: Departure) {
         self =
             switch departure {

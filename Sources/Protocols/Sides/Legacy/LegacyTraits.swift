@@ -2,7 +2,7 @@ import Bridging
 import CmanNode
 import EngineKit
 
-/// What the legacy protocol can do.
+/// The traits of the legacy protocol.
 extension LegacySide {
     var traits: SideTraits {
         SideTraits(

@@ -9,7 +9,7 @@ import WireFormat
 /// A member that falls silent at the end of a join costs the kernels a healthy node (docs/protocol/cman-membership.md#b6), and to them a proxy
 /// behind a bad link is such a member. So no proxy asks to join, confirms its join or votes for another node's join until a test has passed.
 struct LinkTest: Sendable {
-    /// What waits for the result.
+    /// The action that waits for the result.
     enum Purpose: Sendable {
         /// A proxy asks to join a cluster whose HELLO counts so many members.
         case request(members: Int)
@@ -19,7 +19,7 @@ struct LinkTest: Sendable {
         case vote
     }
 
-    /// Who has answered from an address, and which pings, as bits.
+    /// The node that answered from an address, and a bit for each ping that it answered.
     private struct Answers {
         var id: UInt32
         var pings: UInt32 = 0
@@ -67,7 +67,7 @@ struct LinkTest: Sendable {
     }
 }
 
-/// What the tests have shown so far.
+/// The results of the tests so far.
 struct LinkVerdict: Sendable {
     /// When the last test ended.
     var tested: Instant?
@@ -76,7 +76,8 @@ struct LinkVerdict: Sendable {
 }
 
 extension LegacySide {
-    /// Whether a proxy may ask to join. If no recent test tells, starts one, which reopens the invitation if it passes.
+    /// Whether a proxy may ask to join. Without a recent result, starts a test, which reopens the invitation if it
+    /// passes.
     mutating func isLinkGood(for index: Int, members: Int, at now: Instant) -> Bool {
         guard linkTest == nil else { return false }
         if let tested = linkVerdict.tested, now - tested < configuration.legacy.timers.acknowledgementTimeout {
@@ -86,7 +87,8 @@ extension LegacySide {
         return false
     }
 
-    /// Takes a datagram for the proxy at `index` that belongs to a test: an answer to a ping, or a JOINCONF that has to wait for one.
+    /// Consumes a datagram for the proxy at `index` if it belongs to a test: an answer to a ping, or a JOINCONF that
+    /// must wait for one.
     mutating func takeForLinkTest(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -199,7 +201,7 @@ extension LegacySide {
             proxies[index].obstacle = "\(objection); check the network between the bridge and the legacy nodes"
             run(index, at: now, into: &effects) { $0.resign(at: now, into: &$1) }
         case .confirmation(let parts, let source, let arrival, _):
-            // Without CONFACK the master sends JOINCONF twice more, and then gives the join up in good order.
+            // Without CONFACK the master sends JOINCONF twice more, and then abandons the join cleanly.
             for part in parts where objection == nil {
                 part.withUnsafeBytes { bytes in
                     run(index, at: now, into: &effects) { $0.receive(bytes, from: source, arrival: arrival, at: now, into: &$1) }

@@ -1,6 +1,6 @@
 import EngineKit
 
-/// When to ask which native members whether somebody listens on which ports.
+/// Schedules the queries for listeners on the ports of native members.
 struct ListenerProber: Sendable {
     /// Period of probing; LISTENREQ is acknowledged traffic, which holds up a proxy's other messages.
     static let period = Interval.seconds(10)
@@ -24,7 +24,7 @@ struct ListenerProber: Sendable {
     /// Probes at once: after a transition, or because a port became interesting.
     mutating func hurry(at now: Instant) { nextDeadline = now }
 
-    /// What to probe at `now`; nothing twice while an answer is outstanding.
+    /// The probes that are due at `now`, except those whose answer is outstanding.
     mutating func takeDue(natives: some Sequence<UInt32>, at now: Instant) -> [Probe] {
         guard let nextDeadline, nextDeadline <= now else { return [] }
         self.nextDeadline = now + Self.period
@@ -39,6 +39,6 @@ struct ListenerProber: Sendable {
 
     mutating func forget(_ node: UInt32) { pending = pending.filter { $0.node != node } }
 
-    /// Whoever was asking is gone: nothing is outstanding.
+    /// Forgets the outstanding probes, because the proxy that sent them is gone.
     mutating func forgetPending() { pending.removeAll() }
 }

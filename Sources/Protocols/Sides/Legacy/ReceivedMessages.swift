@@ -2,13 +2,13 @@ import Bridging
 import CmanNode
 import EngineKit
 
-/// Which messages of native members were taken over already, and who owes an acknowledgement for them.
+/// Tracks which messages of native members have been accepted, and which proxies owe an acknowledgement for them.
 ///
-/// Every proxy gets its own copy of a broadcast, at its own time, perhaps only by a retransmission. The sender has at most one reliable
-/// message under way (docs/protocol/cman.md#acknowledgements) and its numbers count up, so that one record per sender tells a copy from a
-/// new message.
+/// Every proxy gets its own copy of a broadcast, at its own time, perhaps only by a retransmission. The sender has at
+/// most one reliable message in flight (docs/protocol/cman.md#acknowledgements) and its numbers increase, so one record
+/// per sender distinguishes a copy from a new message.
 package struct ReceivedMessages: Sendable {
-    /// What to do with a message that a proxy received.
+    /// How to handle a message that a proxy received.
     package enum Verdict: Sendable, Hashable {
         /// Report it; `receipt` is set when its sender waits.
         case new(Receipt?)
@@ -16,17 +16,18 @@ package struct ReceivedMessages: Sendable {
         case copy
         /// It was reported and is released: acknowledge at once.
         case released
-        /// An old copy that the network kept back. It must not be acknowledged: the sender would count it for a later message.
+        /// An old copy that the network delayed. It must not be acknowledged: the sender would count that for a later
+        /// message.
         case stale
     }
 
     private struct Reliable {
         var sequence: UInt16
         var receipt: Receipt?
-        /// Who waits to acknowledge it.
+        /// The proxies that hold an acknowledgement for it.
         var held: [(proxy: UInt32, tag: CmanTag)] = []
-        /// When it was taken; nil for one of an earlier process of the bridge: the sender may have started again since, so that its
-        /// numbers say nothing of age.
+        /// When it was accepted. Nil if an earlier bridge process accepted it: the sender may have restarted since, so
+        /// its numbers do not indicate age.
         var arrival: Instant?
     }
 
@@ -35,8 +36,8 @@ package struct ReceivedMessages: Sendable {
         var arrival: Instant
     }
 
-    /// How long the network may keep back a copy. A sender numbers everything that it sends, HELLOs and what is for others included, so
-    /// that after a pause its next message may have any number (docs/protocol/cman.md#acknowledgements).
+    /// How long the network may delay a copy. A sender numbers everything that it sends, including HELLOs and messages
+    /// to other nodes, so after a pause its next message may have any number (docs/protocol/cman.md#acknowledgements).
     private static let longestDelay = Interval.seconds(10)
 
     private var reliable: [UInt32: Reliable] = [:]
@@ -44,12 +45,12 @@ package struct ReceivedMessages: Sendable {
     private var senders: [Receipt: UInt32] = [:]
     private var lastReceipt: UInt64 = 0
 
-    /// With the sequence numbers that an earlier process took last.
+    /// Restores the last sequence numbers that an earlier process accepted.
     package init(restoring sequences: [UInt32: UInt16]) {
         reliable = sequences.mapValues { Reliable(sequence: $0) }
     }
 
-    /// Of the numbers that an earlier process took, those of senders that have sent nothing since.
+    /// The restored sequence numbers of the senders that have sent nothing since.
     package var restored: [UInt32: UInt16] { reliable.compactMapValues { $0.arrival == nil ? $0.sequence : nil } }
 
     /// A proxy has joined, so no copy of an old message can come: its sender has since passed the barrier of that join. A sender may have restarted
@@ -89,7 +90,8 @@ package struct ReceivedMessages: Sendable {
         return .new(nil)
     }
 
-    /// The bridge acknowledges: who has to do so now. Empty when the sender has given up on that message.
+    /// Releases a message, and returns the proxies that must acknowledge it now. Empty if the sender has given up on
+    /// it.
     package mutating func release(_ receipt: Receipt) -> [(proxy: UInt32, tag: CmanTag)] {
         guard let sender = senders.removeValue(forKey: receipt), reliable[sender]?.receipt == receipt else { return [] }
         defer {
@@ -99,7 +101,7 @@ package struct ReceivedMessages: Sendable {
         return reliable[sender]?.held ?? []
     }
 
-    /// `node` starts anew as a member, or is gone.
+    /// Forgets `node`, which has rejoined or is gone.
     package mutating func forget(_ node: UInt32, keepRestored: Bool) {
         if keepRestored, let known = reliable[node], known.arrival == nil { return }
         if let receipt = reliable.removeValue(forKey: node)?.receipt { senders[receipt] = nil }

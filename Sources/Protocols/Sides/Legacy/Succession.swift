@@ -4,32 +4,33 @@ import CmanWire
 import EngineKit
 import WireFormat
 
-/// What a process of the bridge does for one that was killed amid the join of a proxy: where a copy of ENDTRANS still comes, heirs of the dead
-/// proxies answer it, pass the barrier, and leave in order. They know the members, and neither the dead nodes that views are compared with nor
-/// what programs were told; so they do not stay, and the bridge has new proxies join as if nothing had been.
+/// Recovery after a bridge process was killed during a proxy's join. If a copy of ENDTRANS still arrives, heirs of the
+/// dead proxies answer it, pass the barrier and leave cleanly. Heirs know the members, but neither the dead nodes that
+/// views are compared with nor what was reported to programs. So they do not stay, and the bridge then joins new
+/// proxies as usual.
 struct Succession: Sendable {
-    /// The address that an heir speaks from. The bridge gets it for a proxy of its own when the heir is gone.
+    /// The address that an heir sends from. The bridge gets it for its own proxy when the heir is gone.
     struct Address: Sendable {
         var isHeld = false
         /// Whether the bridge wants it.
         var isWanted = false
-        /// Whether the heir speaks.
+        /// Whether the heir has started.
         var isUsed = false
     }
 
     let join: UnfinishedJoin
     /// By node.
     var addresses: [UInt32: Address]
-    /// When no copy of ENDTRANS comes any more.
+    /// When the last copy of ENDTRANS must have arrived.
     var deadline: Instant
 
     /// Whether an heir still waits for ENDTRANS.
     var isWaiting: Bool { addresses.values.contains { !$0.isUsed } }
 
-    /// Nil when there is nothing to do for `join` at `now`, or nothing that helps.
+    /// Nil if `join` needs no recovery at `now`, or if it is too late.
     init?(_ join: UnfinishedJoin, timers: CmanTimers, at now: Instant) {
-        // A master that misses other proxies, too, first tells of each, and waits as long for answers that do not come. A daemon looks after
-        // its copies when it says HELLO (docs/protocol/cman-membership.md#b2).
+        // A master that misses other proxies too first announces each loss, and waits as long each time for the missing
+        // answers. A daemon checks its retransmissions when it sends HELLO (docs/protocol/cman-membership.md#b2).
         deadline = join.confirmed + timers.retransmit * Int64((timers.maxRetries + 1) * (join.members.count + 1)) + timers.hello
         guard !join.unanswered.isEmpty, join.confirmed <= now, now < deadline else { return nil }
         self.join = join
@@ -38,9 +39,9 @@ struct Succession: Sendable {
 }
 
 extension LegacySide {
-    // MARK: For the next process
+    // MARK: Storing a join
 
-    /// Has the next process know of a join, before the first datagram goes out that commits a proxy to it.
+    /// Stores a join for the next process, before sending the first datagram that commits a proxy to it.
     mutating func noteJoin(_ state: CmanState, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
         let proxy = proxies[index].id
         if state == .transition, proxies[index].node.id == 0 {
@@ -58,9 +59,9 @@ extension LegacySide {
         if let join { effects.report(.storeJoin(join)) }
     }
 
-    // MARK: For the last one
+    // MARK: Recovering a join
 
-    /// Asks for the addresses of proxies for which the process before left something to answer.
+    /// Requests the addresses of the proxies that the previous process left with unanswered messages.
     mutating func beginSuccession(at now: Instant, into effects: inout BridgeEffects) {
         guard let join = configuration.unfinishedJoin, join.members.allSatisfy({ observer.addresses[$0] != nil }) else { return }
         self.join = join
@@ -68,10 +69,10 @@ extension LegacySide {
         for node in heirs { effects.report(.acquireAddress(node: node, side: .legacy)) }
     }
 
-    /// Heirs that have had nothing to answer yet are not waited for.
+    /// Stops waiting for heirs that have had nothing to answer yet.
     mutating func endSuccession(at now: Instant) { succession?.deadline = now }
 
-    /// The nodes whose addresses are kept for heirs, ascending.
+    /// The nodes whose addresses are reserved for heirs, ascending.
     var heirs: [UInt32] { succession?.addresses.keys.sorted() ?? [] }
 
     /// Notes whether the bridge wants the address of `node`; false when no heir has it or gets it.
@@ -81,21 +82,22 @@ extension LegacySide {
         return true
     }
 
-    /// The address of `node` is held; false when it is for no heir.
+    /// Gives the acquired address of `node` to its heir. Returns false if it has no heir.
     mutating func giveToHeir(_ node: UInt32) -> Bool {
         guard succession?.addresses[node] != nil else { return false }
         succession?.addresses[node]?.isHeld = true
         return true
     }
 
-    /// The address of `node` cannot be had: there is no heir. Returns what was to become of the address, nil when it was for none.
+    /// Cancels the heir of `node`, whose address cannot be acquired. Returns the address's state, or nil if there was
+    /// no heir.
     mutating func disinherit(_ node: UInt32, at now: Instant) -> Succession.Address? {
         guard let address = succession?.addresses.removeValue(forKey: node) else { return nil }
         removeProxies(at: now) { $0.id == node }
         return address
     }
 
-    /// Addresses that heirs need no more.
+    /// Removes and returns the addresses that heirs no longer need.
     mutating func takeFreeAddresses(at now: Instant) -> [(node: UInt32, address: Succession.Address)] {
         guard let succession else { return [] }
         let free = succession.addresses.filter { node, address in
@@ -106,7 +108,7 @@ extension LegacySide {
         return free.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
-    /// Looks whether a datagram is the ENDTRANS that dead proxies have not answered, and sets heirs in their places, to be handed it.
+    /// If the datagram is the ENDTRANS that dead proxies have not answered, starts heirs in their places to receive it.
     mutating func appointHeirs(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -122,7 +124,7 @@ extension LegacySide {
             let master = UInt32(exactly: packet.header.sourceID), succession.join.members.contains(master),
             observer.addresses[master]?.contains(source) == true
         else { return }
-        // The members have begun another transition: this one waits for nobody.
+        // The members have begun another transition, so the old one no longer needs an answer.
         guard case .endTrans(let end) = packet.body else { return endSuccession(at: now) }
         guard end.newNodeID == succession.join.joiner else { return }
         let members = configuration.nodes.filter { succession.join.members.contains($0.id) }.map {

@@ -1,16 +1,17 @@
 import TotemNode
 
-/// Where a processor stands in the total order of each port's messages.
+/// A processor's position in the total order of each port's messages.
 ///
-/// Every proxy's processor delivers the messages of the groups that it has joined, each at its own moment, and a ring change may
-/// find them at different places. But between two events that all of them see at the same place of the total order (a regular
-/// configuration, the end of synchronisation, a change of the group) they deliver the same messages of a group. So the running
-/// number of a message since the last such event names it for all of them.
+/// Every proxy's processor delivers the messages of the groups that it has joined, each at its own pace, and a ring
+/// change may find them at different positions. But between two events that all of them see at the same position (a
+/// regular configuration, the end of synchronisation, a change of the group) they deliver the same messages of a group.
+/// So a message's running number since the last such event identifies it for all of them.
 package struct OrderedStream: Sendable {
-    /// Names the stretch between two such events.
+    /// Identifies the interval between two such events.
     package struct Stretch: Sendable, Hashable {
         var ring: TotemRingID
-        /// The ring that comes next, after a transitional configuration: only those who go there together deliver the same.
+        /// The next ring, after a transitional configuration. Only processors that move to the same ring deliver the
+        /// same messages.
         var next: TotemRingID?
         var isSynchronised: Bool
         var port: UInt8
@@ -45,13 +46,14 @@ package struct OrderedStream: Sendable {
 
     /// The membership of the group of `port` changed.
     package mutating func groupChanged(_ port: UInt8) {
-        // What synchronisation brings to light differs from processor to processor.
+        // The changes that synchronisation reveals differ from processor to processor.
         guard isSynchronised, next == nil else { return }
         changes[Int(port)] += 1
         counts[Int(port)] = 0
     }
 
-    /// A message of `port` was delivered, or would have been to a process in its group: its name.
+    /// Counts a message of `port` that was delivered, or would have been to a process in its group, and returns its
+    /// identity.
     package mutating func delivered(_ port: UInt8) -> (stretch: Stretch, number: UInt64) {
         counts[Int(port)] += 1
         let stretch = Stretch(ring: ring, next: next, isSynchronised: isSynchronised, port: port, changes: changes[Int(port)])
@@ -77,7 +79,7 @@ package struct ReportedMessages: Sendable {
         return true
     }
 
-    /// Groups may change as often as programs please while a ring lasts. Processors are at most about a rotation of the token apart.
+    /// Groups can change any number of times during a ring. Processors are at most about one token rotation apart.
     private static let longestMemory = 16_384
     private static let changesApart: UInt32 = 64
 

@@ -5,7 +5,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// What a side on a ring knows of its proxies and of the native members that they see.
+/// The state of a ring side's proxies, and of the native members that they see.
 struct RingProxies: Sendable {
     var configuration: BridgeEngineConfiguration
     private let seed: UInt64
@@ -15,7 +15,7 @@ struct RingProxies: Sendable {
     var reported = ReportedMessages()
     /// Native members as reported.
     var natives: [UInt32: NativeMember] = [:]
-    /// How native members said that they go, until they are gone.
+    /// The departures that native members have announced, until they are gone.
     var farewells: [UInt32: Departure] = [:]
     /// Native members whose last witness among the proxies was withdrawn, and how long others may take to find them.
     var unwitnessed: [UInt32: Instant] = [:]
@@ -25,26 +25,25 @@ struct RingProxies: Sendable {
     var displaced: Set<UInt32> = []
     /// Former proxies that other proxies' rings still list.
     var former: Set<UInt32> = []
-    /// How long tokens took to come back to proxies that are gone.
+    /// The token rotation times of proxies that are gone.
     var formerRotations = DurationHistogram()
     /// Native listeners as reported.
     var listeners: [UInt8: Set<UInt32>] = [:]
     /// Whether members, quorum, listeners or the state of proxies may differ from what was reported.
     var isStale = false
     var wasOperational = false
-    /// What the proxies store, so that a proxy's next life begins where the last one ended.
+    /// The stored ring sequence numbers, so that a proxy's next incarnation continues where the last one ended.
     var ringSequences: [UInt32: UInt64]
-    /// Whether a refused packet is to be told: of a packet that all proxies get, only once.
+    /// Whether to report a refused packet. A packet that all proxies receive is reported only once.
     var tellsRefusals = true
 
-    /// No proxies yet.
     init(configuration: BridgeEngineConfiguration, seed: UInt64) {
         self.configuration = configuration
         self.seed = seed
         ringSequences = configuration.totem.storedRingSequences
     }
 
-    /// Every life of a proxy draws other numbers.
+    /// Each incarnation of a proxy gets a different seed.
     mutating func nextSeed(of node: UInt32) -> UInt64 {
         admissions += 1
         return seed ^ (UInt64(node) << 32) ^ admissions &* 0x9E37_79B9_7F4A_7C15
@@ -68,6 +67,5 @@ struct RingProxies: Sendable {
         return configuration.totem.generation > .totem2005 ? members : members.map { configuration.node(onRing: $0) }
     }
 
-    /// The place of the proxy of `node`.
     func index(of node: UInt32) -> Int? { all.firstIndex { $0.id == node } }
 }

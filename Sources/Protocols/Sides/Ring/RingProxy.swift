@@ -10,7 +10,7 @@ struct RingProxy: Sendable {
     var identity: ProxyIdentity
     var address: IPAddress
     private(set) var processor: ClusterProcessor
-    /// When the processor wants to be called next. Kept, because a side is asked without being changed, and a processor is not.
+    /// The processor's next deadline. Cached, because the processor's getter is mutating and the side's is not.
     private(set) var nextDeadline: Instant?
     var stream = OrderedStream()
     /// Whether its membership was reported.
@@ -23,9 +23,9 @@ struct RingProxy: Sendable {
     var openPorts: Set<UInt8> = []
     /// Votes of a quorum disk that it counts.
     var quorumDiskVotes: UInt32 = 0
-    /// What it was given and the processor had no room for yet.
+    /// Messages for which the processor has had no room yet.
     var pending: [(message: SideMessage, tag: SendTag)] = []
-    /// What the processor was given and has not delivered to itself yet, in order.
+    /// Messages that the processor has accepted but not yet delivered to itself, in order.
     var outstanding: [Outstanding] = []
 
     struct Outstanding: Sendable {
@@ -49,7 +49,7 @@ struct RingProxy: Sendable {
         nextDeadline = processor.nextDeadline
     }
 
-    /// The oldest thing that its processor has seen of cman, besides what it reports.
+    /// Removes and returns its processor's oldest `CmanSighting`.
     mutating func takeSighting() -> CmanSighting? { processor.takeSighting() }
 
     /// Whether its ring is formed and its services are synchronised.

@@ -5,31 +5,32 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// A side whose members are on a ring of Totem, whichever generation speaks there: one `ClusterProcessor` for each proxy.
+/// A side whose members are on a Totem ring of any generation, with one `ClusterProcessor` for each proxy.
 ///
-/// - Members are those of the rings that proxies are on. Without a proxy nothing is seen of the side (with `udpu` nothing even
-///   arrives): then its members count as unobserved, and the bridge needs no proxies for them until one is seen again.
-/// - A message of a native member is reported when the first processor delivers it; `OrderedStream` recognises it in the others.
+/// - The members are those of the proxies' rings. Without a proxy the side cannot be observed (with `udpu` nothing even
+///   arrives). Its members then count as unobserved, and the bridge needs no proxies for them until one is seen again.
+/// - A message of a native member is reported when the first processor delivers it; `OrderedStream` recognises it in
+///   the others.
 /// - A message of a proxy is ordered when the proxy's own processor delivers it to itself.
 ///
-/// What differs between sides is what runs above the ring: a side says that in the functions below.
+/// Sides differ in the services above the ring, which the requirements below describe.
 protocol RingSide: EngineSide where Engine == ClusterProcessor {
     /// The proxies, and what they see.
     var ring: RingProxies { get set }
 
-    /// Tells a new processor, or one whose configuration has changed, of the services above the ring.
+    /// Configures the services above the ring, for a new or reconfigured processor.
     func configureServices(_ configuration: inout ProcessorConfiguration, of identity: ProxyIdentity, at now: Instant)
 
-    /// Looks at a datagram of a native member before the processors do.
+    /// Inspects a datagram of a native member before the processors do.
     mutating func inspect(_ datagram: UnsafeRawBufferPointer, from source: Endpoint)
 
     /// Programs of the node behind a proxy listen on `port` from now on, or send from it.
     mutating func open(_ port: UInt8, _ index: Int, at now: Instant, into effects: inout BridgeEffects)
 
-    /// Gives the processor what it has room for.
+    /// Passes pending messages to the processor while it has room.
     mutating func sendPending(_ index: Int, at now: Instant, into effects: inout BridgeEffects)
 
-    /// Whom a proxy knows as members, itself included.
+    /// The members that a proxy knows, including itself.
     func members(knownTo proxy: RingProxy) -> [UInt32]
 
     /// Whether a proxy is a member with everything that its services need.
@@ -38,13 +39,13 @@ protocol RingSide: EngineSide where Engine == ClusterProcessor {
     /// The votes of a native member, where they are known.
     func votes(of node: UInt32) -> UInt32?
 
-    /// How long members may keep a proxy in their ring that has left, where its node must not come back meanwhile; nil elsewhere.
+    /// How long members may keep a departed proxy in their ring, if its node must not rejoin meanwhile; otherwise nil.
     var lingering: Interval? { get }
 
-    /// What follows every input.
+    /// Runs after every input.
     mutating func finishInput(at now: Instant, into effects: inout BridgeEffects)
 
-    /// Compares quorum and listeners with what was reported. `authority` is the proxy whose word counts.
+    /// Reports changes of quorum and listeners, as the proxy at `authority` sees them.
     mutating func reportServices(of authority: Int, isOperational: Bool)
 }
 
@@ -61,10 +62,10 @@ extension RingSide {
     /// Members of the ring of proxy `node`; nil while it changes.
     func ringMembers(of node: UInt32) -> [UInt32]? { ring.members(onRingOf: node) }
 
-    /// How long tokens took to come back to the proxies, each of which counts.
+    /// The token rotation times of all proxies together.
     var tokenRotations: DurationHistogram { ring.all.reduce(into: ring.formerRotations) { $0.add($1.processor.rotations) } }
 
-    /// The proxy whose word counts: of those that are ready, the lowest on the largest ring.
+    /// The authoritative proxy: the lowest ready one on the largest ring.
     var authority: Int? {
         var best: Int?
         for index in ring.all.indices where isReady(ring.all[index]) {
@@ -123,7 +124,7 @@ extension RingSide {
         for port in identity.openPorts.sorted() { open(port, position, at: now, into: &effects) }
     }
 
-    /// Tells every proxy which processors are proxies.
+    /// Gives every proxy the list of all proxies.
     private mutating func shareLink() {
         let all = ring.all.map(\.processor.id)
         for index in ring.all.indices { call(index) { processor, _ in processor.totem[0].companions = all } }
@@ -148,7 +149,7 @@ extension RingSide {
         reconfigureRing(settings, at: now, into: &effects)
     }
 
-    /// Tells the processors what `settings` say of the ring.
+    /// Applies the ring's `settings` to the processors.
     mutating func reconfigureRing(_ settings: BridgeEngineConfiguration.Totem, at now: Instant, into effects: inout BridgeEffects) {
         ring.configuration.totem = settings
         for index in ring.all.indices {
@@ -163,8 +164,8 @@ extension RingSide {
         return .totem(proxy: ring.all[index].id, to: .node(ring.configuration.node(onRing: node)))
     }
 
-    /// Lets a proxy leave the ring, for the reason that cman has for it. Totem's LEAVE spares the others the token timeout, however the node
-    /// went.
+    /// Makes a proxy leave the ring, with cman's `reason`. Totem's LEAVE spares the other members the token timeout,
+    /// however the node departed.
     mutating func withdraw(_ node: UInt32, reason: UInt16 = 0, at now: Instant, into effects: inout BridgeEffects) {
         guard let index = ring.index(of: node) else { return gone(node) }
         ring.all[index].isLeaving = true
@@ -210,9 +211,9 @@ extension RingSide {
         ring.reported.keep(rings: Set(ring.all.map(\.stream.ring)))
     }
 
-    // MARK: What is compared after every input
+    // MARK: Reporting changes
 
-    /// Reports what is different now.
+    /// Reports changes since the last report.
     mutating func reportChanges(at now: Instant) {
         if !ring.departed.isEmpty { reportDeparted(at: now) }
         if let end = ring.unwitnessed.values.min(), end <= now { ring.isStale = true }
@@ -228,8 +229,8 @@ extension RingSide {
         }
     }
 
-    /// Members of the rings that proxies were on last, the proxies themselves included. What a proxy knew stays true while it looks
-    /// for a new ring: only a ring without a member says that the member is gone.
+    /// The members of the proxies' last rings, including the proxies. A proxy's view stays valid while it forms a new
+    /// ring: a member is gone only once a ring forms without it.
     private var witnessed: Set<UInt32> {
         ring.all.reduce(into: []) { $0.formUnion(members(knownTo: $1)) }
     }
@@ -244,8 +245,8 @@ extension RingSide {
         return common != nil
     }
 
-    /// Whether the node itself has taken the place of its former proxy: it is in a ring that the proxy never committed to. When it is quick,
-    /// there is no moment in which no ring lists it.
+    /// Whether the node itself has replaced its former proxy: it is in a ring that the proxy never committed to. If the
+    /// node is quick, some ring lists its id at every moment.
     private func isSucceeded(_ node: UInt32) -> Bool {
         guard ring.departed[node] == nil else { return false }
         let last = ring.ringSequences[node] ?? 0
@@ -298,14 +299,14 @@ extension RingSide {
         ring.listeners[port] = nodes
     }
 
-    // MARK: What is sent
+    // MARK: Sending
 
     /// A proxy's own message came back in its place in the order.
     mutating func settle(_ port: UInt8, _ count: Int, of index: Int) {
         while !ring.all[index].outstanding.isEmpty {
             let first = ring.all[index].outstanding.removeFirst()
             guard first.port == port, first.count == count else {
-                // Its own processor has skipped it, which no processor does.
+                // Its own processor skipped the message, which should never happen.
                 reports.append(.sendFailed(from: ring.all[index].id, first.tag, .proxyLost))
                 continue
             }
@@ -314,7 +315,8 @@ extension RingSide {
         }
     }
 
-    /// Gives the processor the oldest message that waits, `count` bytes on the ring, by `send`; false when it has no room now.
+    /// Passes the oldest pending message, of `count` bytes on the ring, to the processor with `send`. Returns false if
+    /// it has no room.
     mutating func sendNext(
         _ index: Int,
         count: Int,

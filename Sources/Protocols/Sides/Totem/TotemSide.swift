@@ -5,11 +5,11 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// A ring of corosync 2 or 3: programs meet in CPG groups, and votequorum counts votes.
+/// A ring of corosync 2 or 3: programs communicate in CPG groups, and votequorum counts the votes.
 ///
 /// Each proxy has one process, which joins the group of a port when a program of its node listens there or sends to it.
 struct TotemSide: RingSide {
-    /// The process id of every proxy's process; the same in each of its lives.
+    /// The pid of every proxy's process, in all incarnations.
     static let processID: UInt32 = 6809
 
     var ring: RingProxies
@@ -33,9 +33,9 @@ struct TotemSide: RingSide {
         SideTraits(proxiesFormAlone: true, readmission: .seconds(1), sendWindow: 64, largestPayload: BridgeEngine.largestPayload)
     }
 
-    /// A LEAVE tells an orderly departure from a death; the ring itself sees only that the member is gone.
+    /// Only a LEAVE distinguishes a clean departure from a crash; the ring reports only that the member is gone.
     mutating func inspect(_ datagram: UnsafeRawBufferPointer, from source: Endpoint) {
-        // What cannot be read is refused, and counted, by the engines.
+        // The engines refuse and count unreadable packets.
         guard let (named, isLeave) = ring.configuration.totem.generation.readJoin(datagram), isLeave else { return }
         let sender = named == 0 ? ring.configuration.nodes.first { $0.totemAddress == source.address }?.id : named
         if let sender, ring.natives[sender] != nil { ring.farewells[sender] = .left }
@@ -45,7 +45,7 @@ struct TotemSide: RingSide {
         let settings = ring.configuration.totem
         configuration.configurationVersion = settings.configurationVersion
         configuration.reportsUnheardMessages = true
-        // One more than can be carried across.
+        // One byte more than can be forwarded.
         configuration.keptBytesOfPieces = CmanOnTotemHeader.byteCount + BridgeEngine.largestPayload + 1
         configuration.quorum = VoteQuorumConfiguration(
             votes: identity.votes,
@@ -64,7 +64,7 @@ struct TotemSide: RingSide {
 
     func votes(of node: UInt32) -> UInt32? { lastQuorum?.votes[node] }
 
-    // MARK: What is compared after every input
+    // MARK: Reporting changes
 
     mutating func reportServices(of authority: Int, isOperational: Bool) {
         reportQuorum(ring.all[authority].processor.quorum)
@@ -91,7 +91,8 @@ struct TotemSide: RingSide {
         reportVotes()
     }
 
-    /// While the proxies are not on one ring, a proxy may know only some listeners or none. Those it knows are reported, and nobody is dropped.
+    /// While the proxies are not on one ring, a proxy may know only some listeners, or none. Known listeners are then
+    /// added, but none is removed.
     private mutating func reportListeners(of authority: Int, isComplete: Bool) {
         if ring.all[authority].id != lastAuthority {
             lastAuthority = ring.all[authority].id

@@ -5,9 +5,9 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// What the proxies' processors report.
+/// Handles the events of the proxies' processors.
 extension TotemSide {
-    /// The group that would carry barriers across; whoever joins it waits for somebody who will not come.
+    /// The group that would carry barriers. A process that joins it would wait for ever.
     private static let barrierGroup = "cman.barrier"
 
     mutating func take(_ event: ProcessorEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
@@ -56,7 +56,7 @@ extension TotemSide {
         case .configuration(.reload, let node):
             if index == authority { effects.report(.reloadOrdered(by: node)) }
         case .storeExpectedVotes:
-            // A proxy keeps none: the highest of all members' count, and the ring's own daemons bring theirs.
+            // A proxy stores none: the highest value among the members counts, and the native daemons store theirs.
             break
         case .quorum, .seesDisallowed, .configuration, .cman:
             break
@@ -69,11 +69,12 @@ extension TotemSide {
         }
     }
 
-    /// A message that no proxy carries: no program behind them listens. Every processor sees it; one of them counts.
+    /// Counts a message that no proxy forwards because no program behind them listens. Every processor sees it, but
+    /// only one counts it.
     private mutating func noteUnheard(_ group: String, _ process: CPGProcess, by index: Int) {
         guard let port = ports.port(for: group) else { return }
-        // The processors that are in the group count it too. One that joins while a ring ends, when changes of groups begin no new count,
-        // goes on with the number that the others have.
+        // The processors in the group count it too. One that joins while a ring is ending, when group changes do not
+        // restart the count, must continue with the same number.
         _ = ring.all[index].stream.delivered(port)
         guard index == authority, ring.natives[process.node] != nil else { return }
         let isCarried = ring.all[index].processor.processes(in: group).contains { ring.index(of: $0.node) != nil }
@@ -88,7 +89,7 @@ extension TotemSide {
             return
         }
         guard ring.reported.take(stretch, number), ring.index(of: process.node) == nil else { return }
-        // A member that this processor knows before it is reported is reported first.
+        // If this processor knows a member that has not been reported yet, report the member first.
         if ring.natives[process.node] == nil { reportMembers(at: now) }
         switch engineEffects.withBytes(payload, { message($0, port: port, from: process.node) }) {
         case .success(let message): reports.append(.message(message))
@@ -100,7 +101,7 @@ extension TotemSide {
         var refusal: Refusal
     }
 
-    /// What a payload of the group of `port` says.
+    /// Decodes a payload from the group of `port`.
     private func message(_ payload: UnsafeRawBufferPointer, port: UInt8, from sender: UInt32) -> Result<SideMessage, RefusedMessage> {
         guard let entry = ports.entry(for: port) else { return .failure(RefusedMessage(refusal: .unmappedPort)) }
         let header: CmanOnTotemHeader

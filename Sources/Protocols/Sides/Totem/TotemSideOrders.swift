@@ -5,7 +5,7 @@ import TotemNode
 import TotemWire
 import WireFormat
 
-/// What the bridge asks of the Totem side.
+/// Carries out the bridge's orders on the Totem side.
 extension TotemSide {
     mutating func carryOut(_ order: SideOrder, at now: Instant, into effects: inout BridgeEffects) {
         switch order {
@@ -26,7 +26,7 @@ extension TotemSide {
             ring.all[index].pending.append((message, tag))
             sendPending(index, at: now, into: &effects)
         case .acknowledge:
-            // No sender on a ring waits.
+            // Senders on a ring do not wait for acknowledgements.
             break
         case .openPort(let port, let proxy):
             guard let index = ring.index(of: proxy) else { return }

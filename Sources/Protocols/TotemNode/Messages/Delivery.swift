@@ -3,7 +3,7 @@ import TotemWire
 import WireFormat
 
 extension TotemNode {
-    /// Delivers what has been received up to the first gap.
+    /// Delivers the received messages up to the first gap.
     mutating func deliverReceived(into effects: inout Output) {
         guard !isDeliveryPaused else { return }
         guard pausesWhileSynchronising, awaitsTransAck else {
@@ -16,7 +16,7 @@ extension TotemNode {
         isDeliveryPaused = received.highDelivered != before
     }
 
-    /// Goes on with delivery after a pause (`pausesWhileSynchronising`); false when there was none.
+    /// Resumes delivery after a pause (`pausesWhileSynchronising`). Returns false if it was not paused.
     @specialized(where Dialect == OpenAIS2005)
     @specialized(where Dialect == OpenAIS080)
     @specialized(where Dialect == Corosync1)

@@ -17,7 +17,7 @@ struct ReceivedRange: Sendable {
         highDelivered = start
     }
 
-    /// Messages are counted anew in the new ring; delivery still belongs to the old one.
+    /// Numbering restarts in the new ring; delivery still belongs to the old one.
     mutating func beginRecovery(at start: UInt32) {
         allReceivedUpTo = start
         highSequence = start
@@ -30,13 +30,14 @@ struct ReceivedRange: Sendable {
 }
 
 extension TotemNode {
-    /// The highest message of the ring that has come.
+    /// The highest sequence number received in this ring.
     package var highestMessageSequence: UInt32 { received.highSequence }
 
     /// message_handler_mcast.
     ///
-    /// A message is kept only where it belongs, those of recovery in RECOVERY, ordinary ones of the ring that they were sent in; the
-    /// daemons would put one that comes too early into the other ring's queue. It is asked for again.
+    /// A message is kept only in the right state: recovery messages in RECOVERY, regular ones in the ring in which they
+    /// were sent. The daemons would put an early message into the other ring's queue. Here it is dropped, and requested
+    /// again.
     mutating func receiveMessage(
         _ message: Message,
         from sender: UInt32,
@@ -70,7 +71,7 @@ extension TotemNode {
         if state == .operational { deliverReceived(into: &effects) }
     }
 
-    /// messages_free: what everyone has and this processor has delivered is needed no more.
+    /// messages_free: releases the messages that every member has and this processor has delivered.
     mutating func releaseMessages(upTo tokenAllReceivedUpTo: UInt32) {
         let last = earlier(earlier(tokenAllReceivedUpTo, passing.lastAllReceivedUpTo), received.highDelivered)
         guard precedes(passing.lastReleased, last) else { return }

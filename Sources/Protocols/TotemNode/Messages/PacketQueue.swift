@@ -15,14 +15,14 @@ struct PacketQueue: Sendable {
     /// Packets that still fit.
     var room: Int { limit - count }
 
-    /// Appends a packet; whoever calls has made sure that there is room.
+    /// Appends a packet. The caller must have checked that there is room.
     mutating func append(_ handle: PacketStore.Handle) {
         if count == handles.count { grow() }
         handles[(head + count) % handles.count] = handle
         count += 1
     }
 
-    /// Takes the packet that has waited longest.
+    /// Removes and returns the oldest packet.
     mutating func popFirst() -> PacketStore.Handle? {
         guard count > 0 else { return nil }
         let handle = handles[head]

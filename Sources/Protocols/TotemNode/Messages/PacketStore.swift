@@ -6,7 +6,8 @@ struct PacketStore: Sendable {
         fileprivate var slot: Int32
     }
 
-    /// Bytes that packets larger than a slot may occupy together. Nobody sends them over udp; the bound is against abuse.
+    /// The total size allowed for packets larger than a slot. No daemon sends them over udp; the limit guards against
+    /// abuse.
     static let largePacketBudget = 16 << 20
 
     private let slotSize: Int

@@ -30,8 +30,8 @@ extension TotemNode {
         return sent
     }
 
-    /// Makes sure that the place of the next message is free: nobody can have sent what stands there, because the token is here.
-    /// False when the window has no such place.
+    /// Frees the slot of the next message. No member can have sent what occupies it, because the token is here. Returns
+    /// false if the slot is outside the window.
     private mutating func makeRoom(for sequence: UInt32) -> Bool {
         let isRecovering = state == .recovery
         guard isRecovering ? recoveryQueue.contains(sequence) : regularQueue.contains(sequence) else { return false }

@@ -38,7 +38,7 @@ struct SortQueue: Sendable {
         slots[index(sequence)] = Slot(packet: packet)
     }
 
-    /// Takes the message with number `sequence` out, if it is present.
+    /// Removes the message with number `sequence`, if it is present.
     mutating func remove(_ sequence: UInt32) -> PacketStore.Handle? {
         guard let packet = self[sequence] else { return nil }
         slots[index(sequence)] = Slot()

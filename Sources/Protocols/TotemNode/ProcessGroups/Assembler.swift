@@ -1,11 +1,13 @@
 import TotemWire
 import WireFormat
 
-/// Puts the messages of one sender together again from totempg packets in total order (docs/protocol/process-groups.md#reassembly).
+/// Reassembles the messages of one sender from totempg packets in total order
+/// (docs/protocol/process-groups.md#reassembly).
 ///
-/// Where a piece is missing, everything is lost up to and with the next packet that ends with a whole message, as in the daemons: members
-/// that save more than others would deliver what the others do not. (After a packet whose `fragmented` is 1 the daemons go on one packet
-/// earlier if the last number they saw was 1 too, with the wrong bytes.)
+/// If a fragment is missing, everything up to and including the next packet that ends with a complete message is lost,
+/// as in the daemons: a member that salvaged more would deliver messages that the others do not. (After a packet whose
+/// `fragmented` is 1, the daemons resume one packet earlier if the last number they saw was also 1, with the wrong
+/// bytes.)
 package struct Assembler: Sendable {
     /// Bytes that the daemons keep room for: the longest message and one packet more (docs/protocol/process-groups.md#reassembly).
     static let sizeLimit = (1 << 20) + 65_536
@@ -20,7 +22,7 @@ package struct Assembler: Sendable {
     /// No message is open.
     package init() {}
 
-    /// Takes a packet and calls `deliver` for each message that it completes. Returns false when a message was lost.
+    /// Processes a packet, and calls `deliver` for each message that it completes. Returns false if a message was lost.
     package mutating func receive(
         _ packet: borrowing ProcessGroupPacket,
         in bytes: UnsafeRawBufferPointer,
@@ -54,7 +56,7 @@ package struct Assembler: Sendable {
         return true
     }
 
-    /// Throws away `packet`, and what follows unless it ends with a whole message.
+    /// Discards `packet`, and the following ones unless it ends with a complete message.
     private mutating func discard(_ packet: borrowing ProcessGroupPacket) {
         partial.removeAll()
         lastFragment = 0

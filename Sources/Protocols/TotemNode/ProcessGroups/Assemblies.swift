@@ -2,8 +2,8 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// The open messages of every sender. There are two sets: what is sent while a new ring synchronises must not be mixed with messages that
-/// began before (docs/protocol/process-groups.md#reassembly).
+/// The partial messages of every sender. There are two sets, because messages sent while a new ring synchronises must
+/// not be mixed with those that began earlier (docs/protocol/process-groups.md#reassembly).
 struct Assemblies: Sendable {
     private let generation: TotemGeneration
     private let hasGroups: Bool
@@ -13,11 +13,10 @@ struct Assemblies: Sendable {
 
     private var regular: [UInt32: Assembler] = [:]
     private var transitional: [UInt32: Assembler] = [:]
-    // Read again and again, so that a message in one packet allocates nothing.
+    // Reused, so that a message in one packet allocates nothing.
     private var packet = ProcessGroupPacket()
     private var header = GroupHeader()
 
-    /// Nothing yet, of senders of `generation`.
     init(_ generation: TotemGeneration) {
         self.generation = generation
         hasGroups = TotemRules(generation).hasGroups
@@ -31,7 +30,8 @@ struct Assemblies: Sendable {
         }
     }
 
-    /// Takes the next packet of `sender` in total order and reports each message that it completes, once per group that it names.
+    /// Processes the next packet of `sender` in total order, and reports each message that it completes, once per group
+    /// that it names.
     mutating func receive(
         _ payload: UnsafeRawBufferPointer,
         from sender: UInt32,

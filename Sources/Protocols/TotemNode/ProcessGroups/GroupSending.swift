@@ -31,8 +31,9 @@ extension TotemNode {
         try send(payload, followedBy: UnsafeRawBufferPointer(start: nil, count: 0), group: group, at: now, into: &effects)
     }
 
-    /// Queues a message that lies in two pieces, such as a header and its body. Where a packet ends may depend on the pieces, so whoever
-    /// wants the bytes of a daemon gives the pieces that the daemon gives (docs/protocol/process-groups.md#sending).
+    /// Queues a message that lies in two pieces, such as a header and its body. Packet boundaries may depend on the
+    /// pieces, so to reproduce a daemon's bytes, pass the same pieces as the daemon
+    /// (docs/protocol/process-groups.md#sending).
     @specialized(where Dialect == OpenAIS2005)
     @specialized(where Dialect == OpenAIS080)
     @specialized(where Dialect == Corosync1)
@@ -73,7 +74,8 @@ extension TotemNode {
         swap(&packer, &self.packer)
     }
 
-    /// The token is here: what was packed so far goes with it (callback_token_received_fn, docs/protocol/process-groups.md#sending).
+    /// Flushes the packed messages when the token arrives (callback_token_received_fn,
+    /// docs/protocol/process-groups.md#sending).
     package mutating func flushPacker() {
         guard !packer.isEmpty, (awaitsTransAck ? transitionalOutgoing : outgoing).room > 0 else { return }
         var packer = Packer.placeholder
@@ -87,7 +89,7 @@ extension TotemNode {
         guard awaitsTransAck else { return }
         awaitsTransAck = false
         assemblies.isTransitional = false
-        // What was sent while synchronising and has not gone out must not wait for the next ring.
+        // Unsent messages from the synchronisation must not wait for the next ring.
         while outgoing.room > 0, let packet = transitionalOutgoing.popFirst() { outgoing.append(packet) }
     }
 }

@@ -15,7 +15,7 @@ struct Packer: Sendable {
     private var data: [UInt8] = []
     /// Bytes of the message that is being packed which lie in this packet.
     private var openLength = 0
-    /// What the next packet must say in `continuation`.
+    /// The value of `continuation` in the next packet.
     private var continuation: UInt8 = 0
     private var nextFragment: UInt8 = 1
 
@@ -27,7 +27,7 @@ struct Packer: Sendable {
         data.reserveCapacity(limit)
     }
 
-    /// What stands in for a packer that is taken out while it calls back.
+    /// A placeholder for a packer that is moved out while it calls back.
     static var placeholder: Packer { Packer(packetLimit: ProcessGroupPacket.fixedSize) }
 
     /// Whether nothing waits to be flushed.
@@ -76,7 +76,7 @@ struct Packer: Sendable {
         openLength = 0
     }
 
-    /// Sends what waits in a packet that is not full: the token is here.
+    /// Emits the partly filled packet. Called when the token arrives.
     mutating func flush(emit: (inout ProcessGroupPacket, UnsafeRawBufferPointer) -> Void) {
         guard !isEmpty else { return }
         send(fragmented: 0, emit)

@@ -2,7 +2,7 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// Which token it is.
+/// Identifies a token.
 struct TokenPlace: Sendable, Equatable {
     var ring: TotemRingID
     var sequence: UInt32
@@ -12,7 +12,7 @@ struct TokenPlace: Sendable, Equatable {
         self.sequence = sequence
     }
 
-    /// Reads the token in `datagram`; nil for one that cannot be read, which is the processor's to refuse.
+    /// Reads the token in `datagram`. Nil if it is unreadable; the processor then refuses it.
     init?(of datagram: UnsafeRawBufferPointer, _ byteOrder: ByteOrder, _ generation: TotemGeneration) {
         switch generation {
         case .totem2005: self.init(OpenAIS2005.self, datagram, byteOrder)
@@ -33,11 +33,11 @@ struct TokenPlace: Sendable, Equatable {
 
 /// Active replication (docs/protocol/totem-redundant-ring.md#active).
 extension RedundantRing {
-    /// Takes the token at `place`, and says whether it has come over every network that is not faulty.
+    /// Records the token at `place`, and returns whether it has arrived on every network that is not faulty.
     ///
-    /// Tokens are numbered from 0 in every ring. The daemons take a lower number for no new token, and so keep one from the processor when
-    /// a network fails while a ring forms; the token says of which ring it is, and that is looked at here. A token that is older than the
-    /// last one passes: the processor knows that it is.
+    /// Tokens are numbered from 0 in every ring. The daemons never treat a lower number as a new token, and so withhold
+    /// one from the processor if a network fails while a ring forms. This implementation compares the token's ring id
+    /// too. A token older than the last one passes, because the processor recognises it.
     mutating func receiveToken(
         _ datagram: UnsafeRawBufferPointer,
         _ place: TokenPlace,
@@ -73,8 +73,8 @@ extension RedundantRing {
         deadlines[.tokenExpired] = now + configuration.tokenExpired
     }
 
-    /// The token did not come over all networks in time: those that lack it have a problem, and the processor takes it as it is
-    /// (timer_function_active_token_expired).
+    /// The token did not arrive on all networks in time. Counts a problem for those that lack it, and passes it to the
+    /// processor (timer_function_active_token_expired).
     mutating func tokenExpired(at now: Instant, into effects: inout Output) {
         for interface in networks.indices where !networks[interface].hasLastToken {
             networks[interface].problemCount += 1
@@ -97,7 +97,7 @@ extension RedundantRing {
         effects.report(.token(range, from: token.source, interface: token.interface))
     }
 
-    /// One problem of every network is forgotten (timer_function_active_problem_decrementer).
+    /// Decrements every network's problem counter (timer_function_active_problem_decrementer).
     mutating func forgetProblems(at now: Instant, into effects: inout Output) {
         var wereProblems = false
         for interface in networks.indices where networks[interface].problemCount > 0 {

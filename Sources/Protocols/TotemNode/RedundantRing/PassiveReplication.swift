@@ -23,7 +23,7 @@ extension RedundantRing {
         return nil
     }
 
-    /// Senders take turns, so a network over which much less came than over another one is faulty (passive_monitor).
+    /// Senders alternate, so a network that received much less than another is faulty (passive_monitor).
     ///
     /// The daemons keep the counters from rolling over (PASSIVE_RECV_COUNT_THRESHOLD); with 64 bits they never do.
     mutating func findFaults(at now: Instant, into effects: inout Output) {

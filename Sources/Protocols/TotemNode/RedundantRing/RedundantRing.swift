@@ -2,25 +2,24 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// The redundant ring protocol of openais 0.80 and corosync 1 and 2 (docs/protocol/totem-redundant-ring.md): it stands between one
-/// processor and its networks, decides over which of them a packet goes, which of the copies that come in the processor sees, and which
-/// networks are faulty.
+/// The redundant ring protocol of openais 0.80 and corosync 1 and 2 (docs/protocol/totem-redundant-ring.md). It sits
+/// between one processor and its networks, and decides which networks carry a packet, which incoming copies the
+/// processor sees, and which networks are faulty.
 ///
-/// Packets are plain here; security envelopes are put on and taken off between this and the network. Whoever runs a processor asks
-/// `interfaces(for:)` for everything that the processor sends, hands everything that comes in to `receive` first, the packets that pass up
-/// to the processor, and then calls `monitor`: daemons look for faults when the processor is done with a packet, so that what it sends in
-/// answer still goes over a network that is about to be called faulty.
+/// It works on plaintext: security envelopes are added and removed below it. The caller asks `interfaces(for:)` for
+/// every packet that the processor sends. It passes every incoming packet to `receive` first, then to the processor if
+/// it passes up, and then calls `monitor`. The daemons check for faults after the processor has handled a packet, so
+/// its answer still uses a network that is about to be marked faulty.
 ///
-/// Where the daemons' code does harm and nobody on the wire can tell (docs/protocol/totem-redundant-ring.md#weaknesses), this does without:
-/// the test of a network is never started twice (corosync 1 starts one for every expired token); the problem counters go on being
-/// decremented after a fault (the daemons forget how); a processor with two faulty networks goes on sending (openais does not). Passive
-/// replication in the daemons would hold back a token while messages are missing, but what it asks always answers that none is, so a token
-/// is never held back there, nor here.
+/// Harmful behaviour of the daemons that is not visible on the wire (docs/protocol/totem-redundant-ring.md#weaknesses)
+/// is left out: a network's test is never started twice (corosync 1 starts one for every expired token); the problem
+/// counters are still decremented after a fault (the daemons stop); a processor with two faulty networks keeps sending
+/// (openais does not). Passive replication in the daemons is meant to hold back a token while messages are missing, but
+/// its check always finds none missing, so a token is never held back there, nor here.
 public struct RedundantRing: Sendable {
-    /// What its methods write their effects into.
     public typealias Output = Effects<RingDestination, RedundantRingEvent>
 
-    /// What is known of one network.
+    /// The state of one network.
     struct Network: Sendable {
         var isFaulty = false
         /// Tokens and multicasts that came over it, own multicasts included, since faults were forgotten (passive).
@@ -44,7 +43,6 @@ public struct RedundantRing: Sendable {
         static func test(of interface: Int) -> Timer { interface == 0 ? .testOfFirst : .testOfSecond }
     }
 
-    /// What it was told.
     public let configuration: RedundantRingConfiguration
 
     var networks: [Network]
@@ -52,7 +50,7 @@ public struct RedundantRing: Sendable {
     /// The network that the last token, and the last multicast, went over (passive).
     var lastTokenInterface = 0
     var lastMulticastInterface = 0
-    /// Who gets this processor's tokens, and so its ring tests; nil before the first ring.
+    /// The node that gets this processor's tokens and ring tests; nil before the first ring.
     var tokenTarget: UInt32?
     var token = WaitingToken()
 
@@ -64,7 +62,7 @@ public struct RedundantRing: Sendable {
         var interface = 0
     }
 
-    /// The protocol with all networks in order.
+    /// Starts with no faulty network.
     public init(configuration: RedundantRingConfiguration) {
         self.configuration = configuration
         networks = Array(repeating: Network(), count: min(max(configuration.interfaceCount, 1), RedundantRingConfiguration.interfaceLimit))
@@ -82,7 +80,7 @@ public struct RedundantRing: Sendable {
     /// When `advance` must be called next; nil while no timer runs.
     public var nextDeadline: Instant? { deadlines.next }
 
-    /// Over which networks a packet goes that the processor sends to `destination`.
+    /// The networks that carry a packet from the processor to `destination`.
     public mutating func interfaces(for destination: TotemDestination, at now: Instant, into effects: inout Output) -> RingInterfaces {
         if case .node(let node) = destination { tokenTarget = node }
         switch configuration.mode {
@@ -100,7 +98,7 @@ public struct RedundantRing: Sendable {
         }
     }
 
-    /// Takes a datagram that came over network `interface`, and says whether the processor takes it now.
+    /// Handles a datagram that arrived on network `interface`, and returns whether to pass it to the processor now.
     public mutating func receive(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
@@ -129,13 +127,13 @@ public struct RedundantRing: Sendable {
         }
     }
 
-    /// Looks for faults, after the processor has taken a datagram.
+    /// Checks for faults. Call it after the processor has handled a datagram.
     public mutating func monitor(_ reception: RingReception, at now: Instant, into effects: inout Output) {
         monitor(CollectionOfOne(reception), at: now, into: &effects)
     }
 
-    /// The same for datagrams that were read together: what waited on one network is read before what waited on the other, and that must
-    /// not look like a fault. The daemons do not see to that.
+    /// The same for a batch of datagrams. One network's backlog is read before the other's, which must not look like a
+    /// fault. The daemons do not guard against that.
     public mutating func monitor(_ receptions: some Collection<RingReception>, at now: Instant, into effects: inout Output) {
         for reception in receptions {
             if let counted = reception.counted { networks[counted.interface].received(counted.isToken) }
@@ -143,12 +141,12 @@ public struct RedundantRing: Sendable {
         findFaults(at: now, into: &effects)
     }
 
-    /// Tells who the members of a new regular configuration are: a processor that is alone passes ring tests to itself.
+    /// Sets the members of a new regular configuration. A processor that is alone sends ring tests to itself.
     public mutating func membersChanged(to members: [UInt32]) {
         if members == [configuration.nodeID] { tokenTarget = configuration.nodeID }
     }
 
-    /// Lets every timer that is due at `now` expire, in order.
+    /// Fires the timers that are due at `now`, in order.
     public mutating func advance(to now: Instant, into effects: inout Output) {
         while let timer = deadlines.takeDue(at: now) {
             switch timer {
@@ -160,7 +158,7 @@ public struct RedundantRing: Sendable {
         }
     }
 
-    /// Networks that are not faulty; the first one when all are, because somebody may still hear it.
+    /// The networks that are not faulty. If all are, the first one, because some node may still receive on it.
     var workingInterfaces: RingInterfaces {
         var working: RingInterfaces = []
         for interface in networks.indices where !networks[interface].isFaulty { working.insert(RingInterfaces(interface)) }

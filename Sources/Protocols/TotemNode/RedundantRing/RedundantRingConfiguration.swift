@@ -11,12 +11,12 @@ public enum RedundantRingMode: String, Sendable, Hashable, CaseIterable {
     case active
 }
 
-/// What the redundant ring protocol of one processor has to be told. The names in parentheses are those of the configuration files.
+/// The redundant ring settings of one processor. The names in parentheses are those of the configuration files.
 public struct RedundantRingConfiguration: Sendable, Hashable {
     /// How many networks a processor of openais 0.80 to corosync 2 may have (INTERFACE_MAX).
     public static let interfaceLimit = 2
 
-    /// Whose packets they are.
+    /// The generation whose packets it carries.
     public let generation: TotemGeneration
     /// This processor's node id, which ring tests carry.
     public var nodeID: UInt32
@@ -26,15 +26,15 @@ public struct RedundantRingConfiguration: Sendable, Hashable {
     public var interfaceCount: Int
     /// Active replication hands up a token that has not come over all networks after this (`rrp_token_expired_timeout`).
     public var tokenExpired: Interval
-    /// One problem of every network is forgotten after this (`rrp_problem_count_timeout`).
+    /// The interval at which the problem counters are decremented (`rrp_problem_count_timeout`).
     public var problemCountTimeout = Interval.milliseconds(2000)
     /// With so many problems a network is faulty; in passive replication, when it lacks more tokens than this
     /// (`rrp_problem_count_threshold`).
     public var problemCountThreshold = 10
     /// In passive replication a network that lacks more multicasts than this is faulty (`rrp_problem_count_mcast_threshold`).
     public var multicastProblemCountThreshold: Int
-    /// How often a faulty network is tested (`rrp_autorecovery_check_timeout`). nil in openais 0.80, where a network stays faulty until
-    /// somebody says otherwise.
+    /// How often a faulty network is tested (`rrp_autorecovery_check_timeout`). Nil in openais 0.80, where a network
+    /// stays faulty until an administrator re-enables it.
     public var autorecoveryCheck: Interval?
 
     /// A processor of `generation` with that generation's defaults (docs/protocol/totem-redundant-ring.md#settings): a token expires when

@@ -32,14 +32,14 @@ public struct RingDestination: Sendable, Hashable {
     }
 }
 
-/// What the redundant ring protocol reports. Networks are counted from 0.
+/// An event of the redundant ring protocol. Networks are counted from 0.
 public enum RedundantRingEvent: Sendable, Hashable {
     /// Hand this token, which did not come over all networks in time, to the processor as if it came now. It lies in the store of the
     /// effects.
     case token(ByteRange, from: Endpoint, interface: Int)
     /// A network missed the token with this sequence number: its problem counter, and the threshold.
     case problem(interface: Int, tokenSequence: UInt32, count: Int, threshold: Int)
-    /// A problem of a network was forgotten; how many are left.
+    /// A network's problem counter was decremented to `count`.
     case problemForgotten(interface: Int, count: Int)
     /// A network is faulty from now on.
     case faulty(interface: Int)
@@ -49,11 +49,12 @@ public enum RedundantRingEvent: Sendable, Hashable {
     case refused(WireError, from: Endpoint)
 }
 
-/// What became of a datagram that was handed to the redundant ring protocol.
+/// The result of passing a datagram to the redundant ring protocol.
 public struct RingReception: Sendable, Hashable {
-    /// Whether the processor takes the datagram now. Otherwise it was a ring test, or a token that waits for its copies.
+    /// Whether to pass the datagram to the processor now. Otherwise it was a ring test, or a token that waits for its
+    /// copies.
     public let passesUp: Bool
-    /// What the passive monitor counts: over which network, and whether it is a token; nil for nothing.
+    /// The input for the passive monitor: the network, and whether it is a token. Nil if the datagram does not count.
     let counted: Counted?
 
     struct Counted: Sendable, Hashable {

@@ -24,7 +24,8 @@ extension RedundantRing {
         deadlines[.test(of: interface)] = now + check
     }
 
-    /// A ring test came over network `interface`: one's own has gone all the way round, which all are told; another's goes on.
+    /// Handles a ring test from network `interface`. Our own has completed the round, which is announced to all
+    /// members; another processor's is forwarded.
     mutating func receive(
         _ kind: RingTestKind,
         _ byteOrder: ByteOrder,
@@ -54,8 +55,8 @@ extension RedundantRing {
         }
     }
 
-    /// Uses `interface` again, or all networks, as if they never had failed: what the daemons do when a test has gone round, and when an
-    /// administrator says so (passive_ring_reenable, active_ring_reenable).
+    /// Re-enables `interface`, or all networks, as if they had never failed. The daemons do this after a successful
+    /// test, and at an administrator's request (passive_ring_reenable, active_ring_reenable).
     public mutating func reenable(_ interface: Int? = nil, into effects: inout Output) {
         for index in networks.indices {
             if configuration.mode == .passive {
@@ -74,7 +75,7 @@ extension RedundantRing {
     private func send(_ kind: RingTestKind, number: Int32, over interface: Int, into effects: inout Output) {
         guard let tokenTarget else { return }
         var test = RingTest(kind, ringNumber: number, activator: Int32(bitPattern: configuration.nodeID))
-        // Three numbers have room in any store.
+        // Three numbers fit into any store.
         guard let range = try? effects.keep(&test) else { return }
         effects.transmit(range, to: RingDestination(interface: interface, node: tokenTarget))
     }

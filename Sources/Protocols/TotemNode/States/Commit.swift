@@ -2,7 +2,8 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// What a processor had of its old ring when it left it; kept until a new ring is operational, however many attempts that takes.
+/// A processor's state of its old ring when it left it. Kept until a new ring is operational, however many attempts
+/// that takes.
 struct OldRingState: Sendable {
     /// Whether the values are those of the last operational ring (old_ring_state_saved).
     var isSaved = false
@@ -91,8 +92,8 @@ extension TotemNode {
         deadlines[.tokenRetransmit] = now + configuration.timers.tokenRetransmit
     }
 
-    /// message_handler_memb_commit_token. What no daemon sends, an index outside the list or a list without this processor, is ignored: the
-    /// daemons would stop.
+    /// message_handler_memb_commit_token. Ignores tokens that no daemon sends, with an index outside the list or a list
+    /// without this processor; the daemons would abort.
     mutating func receiveCommitToken(_ commit: Commit, at now: Instant, into effects: inout Output) {
         let index = ownIndex(in: commit)
         guard let members = identities.nodes(of: commit.addresses), members.count == commit.addresses.count else { return }
@@ -105,7 +106,7 @@ extension TotemNode {
             newMembers = members.nodes
             enterCommit(at: now, into: &effects)
         case .commit:
-            // Copies of the first round are ignored; in 2005 they are told by the entries that are not filled in.
+            // Copies from the first rotation are ignored. In 2005 they are recognised by their unfilled entries.
             let isComplete =
                 rules.indexNamesLastWriter
                 ? index >= 0 && !commit.entries.contains(where: { $0.ring == Dialect.Ring() }) : index == members.count

@@ -2,24 +2,24 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// What a processor knows while it looks for others.
+/// A processor's state in GATHER.
 struct Gathering: Sendable {
-    /// Everyone it knows of (my_proc_list).
+    /// All processors that it knows of (my_proc_list).
     var processors = NodeList()
-    /// Those that it holds to have failed (my_failed_list).
+    /// The processors that it considers failed (my_failed_list).
     var failed = NodeList()
     /// Those that have the same two lists (consensus_list).
     var consensus = NodeList()
     /// Whether this processor found itself unable to receive.
     var failedToReceive = false
-    /// On a shared link: those that a native processor holds to have failed.
+    /// On a shared link: the processors that a native processor considers failed.
     var accused = NodeList()
-    /// On a shared link: the natives that hold this processor to have failed.
+    /// On a shared link: the natives that consider this processor failed.
     var accusers = NodeList()
     /// On a shared link: whether the consensus timeout has been extended.
     var hasAwaitedAccusation = false
 
-    /// Who would form the ring.
+    /// The processors that would form the ring.
     var candidates: NodeList { processors.subtracting(failed) }
 
     /// Whether all of them agree.

@@ -1,23 +1,23 @@
 import EngineKit
 import TotemWire
 
-/// What a JOIN says, in node ids.
+/// The contents of a JOIN, as node ids.
 struct ReceivedJoin: Sendable {
     var sender: UInt32
     var processors: NodeList
     var failed: NodeList
     var ringSequence: UInt64
-    /// Whether the sender is going.
+    /// Whether the sender is leaving.
     var isLeave: Bool
 }
 
 extension TotemNode {
     /// message_handler_memb_join (docs/protocol/totem-ring.md#receiving-a-join).
     mutating func receiveJoin(_ join: ReceivedJoin, at now: Instant, into effects: inout Output) {
-        // After a pause, JOINs that waited meanwhile speak of a time that is over (docs/protocol/totem-ring.md#gather). Over udp the
-        // daemons also drop those that they find in front of a token, because they read them in the middle of handling it
-        // (docs/protocol/totem-ring.md#receiving-a-join); here such a JOIN, or a LEAVE, which nobody repeats, has been dealt with when the
-        // token is.
+        // JOINs that queued up during a pause are stale (docs/protocol/totem-ring.md#gather). Over udp the daemons also
+        // drop those that they find in front of a token, because they read them while handling it
+        // (docs/protocol/totem-ring.md#receiving-a-join). Here such a JOIN, or a LEAVE, which is never repeated, has
+        // been processed by the time the token is.
         if rules.flushesJoins, now - pauseCheck > configuration.timers.token / 2 {
             counters.joinsFlushed += 1
             return
@@ -41,7 +41,7 @@ extension TotemNode {
         }
     }
 
-    /// Whether a JOIN that reaches an operational ring says nothing new (ignore_join_under_operational).
+    /// Whether a JOIN that reaches an operational ring is outdated (ignore_join_under_operational).
     private func isOutdated(_ join: ReceivedJoin) -> Bool {
         if join.failed.contains(nodeID) { return rules.ignoresOutdatedJoins || !repeatsWeaknesses }
         return rules.ignoresOutdatedJoins && members.contains(join.sender) && join.ringSequence < ringID.sequence
@@ -70,24 +70,24 @@ extension TotemNode {
         } else if processors.isSubset(of: gathering.processors) && failed.isSubset(of: gathering.failed)
             || gathering.failed.contains(sender)
         {
-            // The sender catches up when it hears this processor's JOIN, or is not listened to.
+            // The sender catches up when it receives this processor's JOIN, or else is ignored.
         } else {
             let known = gathering.processors.count + gathering.failed.count
             gathering.processors.merge(processors)
             merge(failed: failed, of: sender)
             failAccusers()
-            // Two processors that do not believe each other about who failed would answer every JOIN with a JOIN, and neither would
-            // ever give up on the other, if entering began anew without anything new. The daemons do that; the join and consensus
-            // timers of the gathering that runs say the same at a bearable pace.
+            // If GATHER were re-entered without any news, as in the daemons, two processors that disagree about the
+            // fail list would answer every JOIN with a JOIN, and neither would ever give up on the other. The running
+            // join and consensus timers send the same information at a reasonable rate.
             let isNews = gathering.processors.count + gathering.failed.count > known
             if isNews || state != .gather { enterGather(at: now, into: &effects) }
             return
         }
-        // A member that restarts quickly says nothing new, yet its ring is gone.
+        // The JOIN of a member that restarts quickly has no news, yet its ring is gone.
         if state == .operational, rules.anyJoinEndsRing { enterGather(at: now, into: &effects) }
     }
 
-    /// As a rule only a member of the last ring is believed when it says who failed: processors that come from elsewhere could not know.
+    /// As a rule, only the fail list of a member of the last ring is trusted: processors from other rings cannot know.
     private mutating func merge(failed: NodeList, of sender: UInt32) {
         if failed.contains(nodeID), isNative(sender) {
             gathering.accusers.insert(sender)

@@ -23,7 +23,7 @@ extension TotemNode {
         hearForeign(sender, at: now, into: &effects)
     }
 
-    /// A processor of another ring is there (docs/protocol/totem-ring.md#foreign-traffic).
+    /// Handles traffic from a processor of another ring (docs/protocol/totem-ring.md#foreign-traffic).
     mutating func hearForeign(_ node: UInt32, at now: Instant, into effects: inout Output) {
         switch state {
         case .operational:

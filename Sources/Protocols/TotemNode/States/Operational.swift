@@ -3,8 +3,9 @@ import TotemWire
 import WireFormat
 
 extension TotemNode {
-    /// memb_state_operational_enter (docs/protocol/totem-ring.md#entering-operational): what is left of the old ring, the transitional
-    /// configuration, what only its members may still deliver, the regular configuration, in this order.
+    /// memb_state_operational_enter (docs/protocol/totem-ring.md#entering-operational). Delivers, in this order: the
+    /// remaining messages of the old ring, the transitional configuration, the messages that only its members may still
+    /// deliver, and the regular configuration.
     mutating func enterOperational(at now: Instant, into effects: inout Output) {
         recovery.hasOriginatedToken = false
         gathering.consensus = NodeList()
@@ -44,7 +45,7 @@ extension TotemNode {
         restartPauseCheck(at: now)
     }
 
-    /// Takes the messages of the old ring out of the messages of the new ring that brought them
+    /// Extracts the old ring's messages from the recovery messages that carried them
     /// (deliver_messages_from_recovery_to_regular).
     private mutating func moveRecoveredMessages() {
         var sequence = messageSequenceStart
@@ -73,7 +74,7 @@ extension TotemNode {
         }
     }
 
-    /// The messages of recovery count as delivered: what they brought was delivered with the old ring.
+    /// Marks the recovery messages as delivered, since their contents were delivered with the old ring.
     private mutating func skipRecoveryMessages() {
         var last = received.highSequence
         while last != messageSequenceStart, regularQueue[last] == nil { last &-= 1 }

@@ -129,11 +129,11 @@ extension TotemNode {
         }
     }
 
-    /// Back to GATHER with what was left of the old ring (memb_recovery_state_token_loss).
+    /// Returns to GATHER with the saved state of the old ring (memb_recovery_state_token_loss).
     mutating func abandonRecovery(at now: Instant, into effects: inout Output) {
         received.allReceivedUpTo = oldRingState.allReceivedUpTo
         received.highSequence = oldRingState.highSequence
-        // Tokens of the ring that came to nothing must not be passed on (docs/protocol/totem-ring.md#token-loss).
+        // Tokens of the abandoned ring must not be forwarded (docs/protocol/totem-ring.md#token-loss).
         if rules.passesTokensWhileGathering { ringID = Dialect.ring(of: Dialect.Address(), sequence: ringID.sequence) }
         enterGather(at: now, into: &effects)
     }

@@ -12,7 +12,8 @@ extension TotemNode {
     /// The natives that would be in the next ring.
     private var nativeCandidates: NodeList { NodeList(gathering.candidates.nodes.filter(isNative)) }
 
-    /// Notes whom natives hold to have failed. A companion's list is a native's too, unless it names them all.
+    /// Records the processors that natives consider failed. A companion's list counts as a native's, unless it names
+    /// all natives.
     mutating func noteAccusations(in join: ReceivedJoin) {
         guard companions != nil, !join.failed.contains(nodeID), !gathering.failed.contains(join.sender),
             isNative(join.sender) || join.processors.subtracting(join.failed).nodes.contains(where: isNative)

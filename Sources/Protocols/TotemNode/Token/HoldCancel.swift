@@ -2,7 +2,8 @@ import EngineKit
 import TotemWire
 
 extension TotemNode {
-    /// Something is to be sent: an idle ring's token must go round (token_hold_cancel_send, docs/protocol/totem-ring.md#hold-cancel).
+    /// Makes an idle ring's token circulate because there is something to send (token_hold_cancel_send,
+    /// docs/protocol/totem-ring.md#hold-cancel).
     mutating func cancelHold(into effects: inout Output) {
         guard passing.isHeld else { return }
         passing.isHeld = false

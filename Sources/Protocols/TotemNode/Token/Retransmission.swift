@@ -7,8 +7,8 @@ extension TotemNode {
         _read { if state == .recovery { yield recoveryQueue } else { yield regularQueue } }
     }
 
-    /// Sends again what the token asks for and this processor has; returns how many (orf_token_rtr,
-    /// docs/protocol/totem-ring.md#retransmission).
+    /// Retransmits the messages that the token requests and this processor has, and returns their number
+    /// (orf_token_rtr, docs/protocol/totem-ring.md#retransmission).
     mutating func answerRequests(allowed: UInt32, into effects: inout Output) -> UInt32 {
         var answered: UInt32 = 0
         var index = 0
@@ -26,7 +26,7 @@ extension TotemNode {
         return answered
     }
 
-    /// Asks for what is missing here, as a rule after some patience.
+    /// Requests the retransmission of missing messages, usually only after several token visits.
     mutating func requestMissing() {
         let last = rules.patience == .none ? received.highSequence : token.sequence
         guard precedes(received.allReceivedUpTo, last) else { return }
@@ -46,7 +46,8 @@ extension TotemNode {
         state == .recovery ? recoveryQueue.countMiss(of: sequence) : regularQueue.countMiss(of: sequence)
     }
 
-    /// Multicasts a stored message to the members of the ring. While that is being formed they are not those that transports know yet.
+    /// Multicasts a stored message to the members of the ring. While the ring is forming, the transport does not know
+    /// them yet.
     mutating func send(_ packet: PacketStore.Handle, into effects: inout Output) {
         guard !rules.isSilentAlone || newMembers.count > 1 else { return }
         let datagram = packets.withBytes(packet) { effects.keep($0) }

@@ -2,7 +2,7 @@ import EngineKit
 import TotemWire
 import WireFormat
 
-/// What a processor remembers from one visit of the token to the next.
+/// The state that a processor keeps between token visits.
 struct TokenPassing: Sendable {
     /// Number of the last token accepted (my_token_seq); all ones before the first.
     var tokenSequence: UInt32 = .max
@@ -20,7 +20,7 @@ struct TokenPassing: Sendable {
     var stuckVisits = 0
     /// The last message released (last_released).
     var lastReleased: UInt32 = 0
-    /// Who gets the token next.
+    /// The next processor in the ring.
     var target: UInt32 = 0
     /// The token as it was passed on last (orf_token_retransmit).
     var copy: [UInt8] = []
@@ -57,11 +57,11 @@ extension TotemNode {
             return
         }
         counters.tokens += 1
-        // The first one of a ring has not gone round, nor has that of a processor alone.
+        // A ring's first token has not completed a rotation, nor has the token of a processor that is alone.
         if passing.tokenSequence != .max, passing.target != nodeID { rotations.add(now - passing.lastVisit) }
         passing.lastVisit = now
-        // The daemons do it for copies as well, whose `aru` then counts for two visits: what somebody lacks is gone
-        // (docs/limitations.md#daemons-beside-ringbridge).
+        // The daemons also do this for duplicate tokens, whose `aru` then counts as two visits, and so free messages
+        // that a member still lacks (docs/limitations.md#daemons-beside-ringbridge).
         if state == .operational { releaseMessages(upTo: token.allReceivedUpTo) }
         flushPacker()
         let previousAllReceivedUpTo = passing.lastAllReceivedUpTo
@@ -116,7 +116,7 @@ extension TotemNode {
         token.sequence &- received.allReceivedUpTo < UInt32(SortQueue.windowSize)
     }
 
-    /// Step 2: an idle ring looks for other rings; this looks at every token, copies and foreign ones included.
+    /// Step 2: an idle ring searches for other rings. Applies to every token, including duplicates and foreign ones.
     private mutating func noticeIdleness(at now: Instant) {
         if token.sequence == passing.lastSequence {
             if deadlines[.mergeDetect] == nil { deadlines[.mergeDetect] = now + configuration.timers.merge }
@@ -129,14 +129,15 @@ extension TotemNode {
         passing.lastSequence = token.sequence
     }
 
-    /// Step 4: whether the token goes on, or stays with the representative of an idle ring.
+    /// Step 4: whether the token is forwarded, or held by the representative of an idle ring.
     private mutating func decideHold() -> Bool {
         let limit = configuration.timers.sequenceUnchanged
         passing.isHeld = isRepresentative ? passing.unchangedVisits > limit : passing.unchangedVisits >= limit
         return !(isRepresentative && passing.isHeld)
     }
 
-    /// Step 10: what others lack first, then what waits here. True when a token that was to be held must go on.
+    /// Step 10: retransmissions first, then queued messages. Returns true if a token that was to be held must be
+    /// forwarded.
     private mutating func sendMessages(previous: UInt32, into effects: inout Output) -> Bool {
         guard rules.hasFlowControl else {
             sendWithinWindow(previous: previous, into: &effects)

@@ -7,7 +7,7 @@ import TotemNode
 import VirtualNetworking
 import WireFormat
 
-/// The host of the bridge: it holds addresses of proxies, and keeps for the next process what this one asks it to store.
+/// The bridge's host. It holds the proxies' addresses, and keeps stored state for the next bridge process.
 package final class BridgeHost: SimulatedHost {
     /// How long it takes to probe for an address and to announce it.
     private static let probing = Interval.milliseconds(600)
@@ -18,24 +18,24 @@ package final class BridgeHost: SimulatedHost {
     package private(set) var engine: BridgeEngine?
     /// Addresses that are held.
     package private(set) var held: [SideID: Set<UInt32>] = [.legacy: [], .totem: []]
-    /// What the next process is started with, with all that this one stores.
+    /// The configuration of the next process, including all that this one stores.
     package var configuration: BridgeEngineConfiguration
-    /// Sees what the bridge reports.
+    /// Called with each event of the bridge.
     package var observer: (BridgeEvent) -> Void = { _ in }
-    /// Sees through which proxy the bridge sends a datagram, and on which side.
+    /// Called with the proxy and side of each datagram that the bridge sends.
     package var sendObserver: (UInt32, SideID) -> Void = { _, _ in }
-    /// Sees every datagram that a legacy proxy sends, and its destination.
+    /// Called with each datagram that a legacy proxy sends, and its destination.
     package var legacyObserver: (UnsafeRawBufferPointer, Endpoint) -> Void = { _, _ in }
-    /// How many datagrams its process sends on a side before it is killed amid its work, pings not counted; nil for no end.
+    /// How many datagrams the process may send on a side before it is killed, not counting pings; nil for no limit.
     package var life: (side: SideID, datagrams: Int)?
     /// Schedules the answer to `acquireAddress`, which `finishProbing` gives: node, side, and how long probing takes.
     package var answer: (UInt32, SideID, Interval) -> Void = { _, _, _ in }
 
-    /// It holds its hosts.
+    /// Unowned, because the network owns its hosts.
     private unowned let network: VirtualNetwork
     private let transport: RingTransport
     private var pending: [SideID: Set<UInt32>] = [.legacy: [], .totem: []]
-    /// Kept, because the network asks for it several times per datagram.
+    /// Cached, because the network reads it several times per datagram.
     private var engineDeadline: Instant?
     /// Set once kernels have replaced the bridge for good.
     private var standIns: StandIns?
@@ -63,14 +63,14 @@ package final class BridgeHost: SimulatedHost {
         command { engine, now, effects in engine.start(at: now, into: &effects) }
     }
 
-    /// Ends the bridge, and lets kernels go on where `proxies` are.
+    /// Stops the bridge, and replaces `proxies` with kernel nodes.
     func replace(with proxies: [CmanNode], isAccusation: @escaping (UnsafeRawBufferPointer) -> Bool) {
         standIns = StandIns(for: proxies, host: number, on: network, isAccusation: isAccusation)
         (engine, engineDeadline) = (nil, nil)
         network.rearm(number)
     }
 
-    /// The process ends without a word; the next one begins without addresses.
+    /// Kills the process. The next one starts without addresses.
     package func crash() {
         for side in [SideID.legacy, .totem] {
             for node in held[side] ?? [] { network.release(endpoint(node, side), of: number) }
@@ -99,7 +99,7 @@ package final class BridgeHost: SimulatedHost {
         side == .legacy ? BridgedCluster.legacyEndpoint(node) : RingTransport.endpoint(of: node)
     }
 
-    /// Gives the bridge a command and carries out what it wants done; nothing happens while its process does not run.
+    /// Gives the bridge a command and carries out its effects. Does nothing while the process is not running.
     package func command(_ body: (inout BridgeEngine, Instant, inout BridgeEffects) -> Void) {
         guard var engine else { return }
         self.engine = nil
@@ -129,7 +129,7 @@ package final class BridgeHost: SimulatedHost {
         command { engine, now, effects in engine.advance(to: now, into: &effects) }
     }
 
-    /// Carries out what the engine wants; false when the process is killed before all of it is done.
+    /// Carries out the engine's effects. Returns false if the process is killed before all are done.
     private func carryOut(by engine: BridgeEngine) -> Bool {
         defer { effects.removeAll() }
         for effect in effects.effects {
@@ -156,7 +156,8 @@ package final class BridgeHost: SimulatedHost {
         return true
     }
 
-    /// Whether the process ends before it sends `range` to `destination`, because it has sent what `life` allows.
+    /// Whether the process is killed before it sends `range` to `destination`, because it has reached its datagram
+    /// limit.
     private func isKilled(before range: ByteRange, to destination: BridgeDestination) -> Bool {
         guard let rest = life else { return false }
         switch (destination, rest.side) {

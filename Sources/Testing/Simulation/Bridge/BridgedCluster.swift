@@ -8,14 +8,13 @@ import TotemWire
 import VirtualNetworking
 import WireFormat
 
-/// A cluster half way through its upgrade: native members of both sides, and the bridge between them.
+/// A cluster halfway through its upgrade: native members of both sides, and the bridge between them.
 ///
-/// Of `n` nodes, node `k` has host `k` for its life on the legacy side and host `n + k` for the one on the Totem side; the bridge is
-/// host `2n`.
+/// Of `n` nodes, node `k` is host `k` on the legacy side and host `n + k` on the Totem side; the bridge is host `2n`.
 package final class BridgedCluster {
     static let name = "alpha"
     static let port: UInt8 = 20
-    /// Where legacy members hear each other.
+    /// The legacy members' broadcast address.
     package static let legacyGroup = Endpoint(IPAddress(ipv4: 0x0A01_FFFF), 6809)
 
     /// The address of a node on the legacy side: 10.1.0.0 and its id.
@@ -27,7 +26,8 @@ package final class BridgedCluster {
     /// The longest time until the bridge has given up the address of a node that left the other side.
     private static let releaseLimit = Interval.seconds(120)
 
-    /// Loss that nobody may lose its membership for: four copies of a message or their acknowledgements in a row are never lost.
+    /// A loss rate that must not cost any node its membership: four consecutive copies of a message or their
+    /// acknowledgements are never lost.
     private static let bearableLoss = 0.03
 
     private enum Task {
@@ -39,7 +39,7 @@ package final class BridgedCluster {
     }
 
     let network: VirtualNetwork
-    /// Node id of each host that is a node's.
+    /// The node id of each host except the bridge.
     let nodeIDs: [UInt32]
     let count: Int
     private(set) var history: LegacyHistory
@@ -56,7 +56,7 @@ package final class BridgedCluster {
     var outOfReach: Set<Int> = []
     /// When a fault left the bridge unable to reach any native legacy member.
     var outages: [Instant] = []
-    /// What the bridge would have told an operator, once a second.
+    /// The bridge's status, sampled once a second.
     private(set) var statusSamples: [StatusSample] = []
     /// When the ring delivered each message to its own sender.
     var orderedOnRing: [MessageLabel: Instant] = [:]
@@ -74,7 +74,7 @@ package final class BridgedCluster {
     private(set) var totemHosts: [EngineHost<TotemPart>] = []
     /// Whether each node lives on the legacy side.
     private(set) var isLegacy: [Bool]
-    /// Nodes that were hit by a fault or moved: others have a reason to lose them.
+    /// Nodes that were hit by a fault or moved, and so may legitimately be lost.
     private(set) var disturbed: Set<UInt32> = []
 
     /// A crash of the bridge may cost messages that it acknowledged early.
@@ -173,7 +173,7 @@ package final class BridgedCluster {
         schedule(.script(.fault(.restart(host: machine))), at: time)
     }
 
-    /// The daemon of machine `machine` ends by itself, and the machine starts again.
+    /// Handles the exit of the daemon on `machine` by restarting the machine.
     func restart(_ machine: Int) {
         schedule(.script(.fault(.crash(host: machine))), at: network.now)
         scheduleStart(of: machine, at: network.now + Self.reboot)
@@ -184,7 +184,7 @@ package final class BridgedCluster {
         schedule(.sampleStatus, at: network.now + .seconds(1))
         // `ringbridge status` recognises a stopped process by the age of its answer.
         guard let bridge, !network.isPaused(2 * count) else { return }
-        // RHEL 5 members tell nobody whom they have disallowed (docs/limitations.md#the-bridge).
+        // RHEL 5 members do not announce which nodes they have disallowed (docs/limitations.md#the-bridge).
         let isSplit = !isWhole && !totemHosts.contains { $0.engine?.cmanDisallowed.isEmpty == false }
         statusSamples.append(StatusSample(time: network.now, status: bridge.status(at: network.now), isSplit: isSplit))
     }
@@ -244,7 +244,7 @@ package final class BridgedCluster {
         machine == count ? 2 * count : isLegacy[machine] ? machine : count + machine
     }
 
-    /// Faults name machines: nodes from 0, and behind them the bridge.
+    /// Faults name machines: the nodes from 0, then the bridge.
     private func apply(_ fault: Fault) {
         noteOutage(by: fault)
         switch fault {
@@ -352,7 +352,7 @@ package final class BridgedCluster {
         schedule(.startNode(node, wasLegacy: isLegacy[node], since: network.now), at: network.now + Self.moveTime)
     }
 
-    /// The second half of a move: the operator looks whether the bridge has given up the address.
+    /// The second half of a move: the operator checks that the bridge has released the address.
     private func startMoved(_ node: Int, wasLegacy: Bool, since: Instant) {
         if isLegacy[node] == wasLegacy {
             end(node)
@@ -378,7 +378,7 @@ package final class BridgedCluster {
         let payload = label.payload(length: isUnsafe && isLegacy[node] ? MessageLabel.safeLength(length) : length)
         let targetID = target.map { nodeIDs[$0] } ?? 0
         guard target != node, let parts else { return }
-        // Written down for the total order too; a processor that is alone delivers at once.
+        // Record it for the total order too. A processor that is alone delivers at once.
         ringHistory.add(.sent(label), of: process, at: network.now)
         let isAccepted =
             isLegacy[node]
@@ -390,6 +390,6 @@ package final class BridgedCluster {
 }
 
 extension EngineHost {
-    /// The present life of the host.
+    /// The host's current incarnation.
     var process: ProcessID { ProcessID(host: number, incarnation: incarnation) }
 }

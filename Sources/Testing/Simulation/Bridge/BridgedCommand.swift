@@ -1,8 +1,8 @@
-/// What the workload tells the nodes of a bridged cluster to do. Nodes are numbered from 0.
+/// A workload command for the nodes of a bridged cluster. Nodes are numbered from 0.
 public enum BridgedCommand: Sendable, Hashable, CustomStringConvertible {
     /// A node sends its next message of so many bytes to another, or to all.
     case send(node: Int, to: Int?, length: Int)
-    /// A node leaves its side in order and comes back on the other one: a step of the upgrade, or back.
+    /// A node leaves its side cleanly and rejoins on the other: an upgrade step or a rollback.
     case move(node: Int)
 
     public var description: String {

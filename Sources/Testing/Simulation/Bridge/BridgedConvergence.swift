@@ -6,12 +6,12 @@ import Sides
 import TotemNode
 import VirtualNetworking
 
-/// The end of a run: the operator's part, and what a healthy bridged cluster looks like.
+/// The end of a run: the operator's repairs, and the health checks of a bridged cluster.
 extension BridgedCluster {
     /// How long a restarted node stays away: longer than it takes the others to notice.
     static let reboot = Interval.seconds(45)
 
-    /// Ends every fault: the network is whole, paused machines go on, and machines that crashed start again.
+    /// Ends every fault: heals the network, resumes paused machines and restarts crashed ones.
     func repair() {
         network.apply(.heal)
         for host in 0..<network.hostCount { network.apply(.resume(host: host)) }
@@ -22,7 +22,7 @@ extension BridgedCluster {
         host.engine?.members.filter { $0.state == .member }.map(\.id) ?? []
     }
 
-    /// Restarts native legacy members that are not in the legacy cluster that goes on: no merge exists there.
+    /// Restarts native legacy members outside the surviving cluster, because the legacy protocol cannot merge.
     func fence() {
         let settled = legacyHosts.filter { $0.engine?.state == .member }
         let survivors = settled.max { left, right in rank(left) < rank(right) }.map { Set(members(of: $0)) } ?? []
@@ -32,7 +32,8 @@ extension BridgedCluster {
             crash(machine)
             scheduleStart(of: machine, at: network.now + Self.reboot)
         }
-        // cman of RHEL 5 does not merge either: who sees a disallowed node goes on only when that has started again.
+        // cman of RHEL 5 does not merge either: a member that sees a disallowed node continues only after that node has
+        // restarted.
         for host in totemHosts where !(host.engine?.cmanDisallowed.isEmpty ?? true) { restart(host.number - count) }
     }
 
@@ -45,7 +46,7 @@ extension BridgedCluster {
         (0..<count).allSatisfy { legacyHosts[$0].engine != nil || totemHosts[$0].engine != nil } && convergenceViolations().isEmpty
     }
 
-    /// What keeps the two sides from being one cluster of all nodes.
+    /// The reasons why the two sides are not one cluster of all nodes.
     func convergenceViolations() -> [Violation] {
         if let host = network.stalledHost { return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")] }
         var violations: [Violation] = []

@@ -80,7 +80,7 @@ extension BridgedCluster {
         losses.append(Loss(node: node, manner: manner, time: network.now, detail: detail, join: lastJoin, hasStaleAcknowledgement: isStale))
     }
 
-    /// The native member on `host` holds `node` for dead.
+    /// Records that the native member on `host` has declared `node` dead.
     func noteLoss(of node: UInt32, by host: Int, _ reason: CmanLeaveReason) {
         guard isRunningMember(node) else { return }
         let isStale = reason == .noResponse && staleAcknowledgements.explainsLoss(of: node, by: nodeIDs[host])

@@ -10,7 +10,6 @@ public enum BridgedFamilies {
         return mix
     }
 
-    /// Every family.
     public static let all: [BridgedScenario] = withCorosync3 + withOthers + withKernels
 
     /// Kernel nodes beside a bridge that suffers every fault: first while they stay up, then while they crash and move.
@@ -35,8 +34,8 @@ public enum BridgedFamilies {
         return scenario
     }
 
-    /// Each of the other rings that the bridge joins to a legacy cluster, first with nodes that move, then with everything that can go wrong. The
-    /// first cman does not take a node back that was away for a moment.
+    /// Each of the other rings that the bridge joins to a legacy cluster, first with nodes that move, then with every
+    /// fault. The first cman does not readmit a node that was away briefly.
     private static let withOthers: [BridgedScenario] =
         [TotemGeneration.corosync2, .corosync1, .openais080, .totem2005].map { generation in
             BridgedScenario(

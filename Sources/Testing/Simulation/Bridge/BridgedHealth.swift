@@ -11,9 +11,10 @@ struct StatusSample {
 /// Whether `ringbridge status` would call a bridge with this status healthy.
 package typealias HealthVerdict = @Sendable (BridgeStatus) -> Bool
 
-/// Holds the verdict `healthy` against what the nodes and their applications saw.
+/// Checks the verdict `healthy` against what the nodes and their applications saw.
 extension BridgedCluster {
-    /// A healthy bridge has delivered what the ring ordered this long ago, and has discarded nothing in this time.
+    /// A healthy bridge has delivered the messages that the ring ordered this long ago, and has discarded none in this
+    /// time.
     private static let messageTolerance = Interval.seconds(5)
     /// Legacy members need 26 s to notice a silent node.
     private static let membershipTolerance = Interval.seconds(30)

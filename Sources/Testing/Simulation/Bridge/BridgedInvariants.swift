@@ -2,9 +2,10 @@ import CmanNode
 import EngineKit
 import TotemNode
 
-/// What the history of a bridged cluster must fulfil.
+/// The invariants of a bridged cluster's history.
 extension BridgedCluster {
-    /// What extended virtual synchrony says about clients of one group, who may join after the ring has formed.
+    /// The invariants of extended virtual synchrony that hold for clients of one group, which may join after the ring
+    /// has formed.
     private static let clientInvariants: Set<String> = [
         "one total order", "nothing is delivered twice", "messages of a sender keep their order", "only what was sent is delivered",
         "a configuration's id is unique", "ring sequences grow", "configurations alternate", "a process is in its own configurations",
@@ -13,11 +14,11 @@ extension BridgedCluster {
         "a message is delivered in one configuration",
     ]
 
-    /// The state of a ring's member from which on newcomers know what its programs listen to.
+    /// The state of a ring member from which new nodes know its open ports.
     static let synchronised = "synchronised"
 
-    /// Broken promises about messages.
-    /// - Parameter expectsDelivery: whether everything that could arrive must have.
+    /// Violations of the message guarantees.
+    /// - Parameter expectsDelivery: whether every message that could arrive must have arrived.
     func messageViolations(expectsDelivery: Bool) -> [Violation] {
         var violations = LegacyInvariants.deliveryViolations(of: history)
         let joins = parts?.totem.program.hasCman == true ? nil : groupJoins
@@ -74,7 +75,7 @@ extension BridgedCluster {
         return violations
     }
 
-    /// Nobody loses its membership but those that something happened to.
+    /// Only nodes that were hit by a fault or moved may lose their membership.
     func membershipViolations() -> [Violation] {
         history.processes.filter { $0.host < 2 * count }.flatMap { process in
             (history.records[process] ?? []).compactMap { record -> Violation? in

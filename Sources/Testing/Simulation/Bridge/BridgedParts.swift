@@ -6,7 +6,7 @@ import TotemWire
 import VirtualNetworking
 import WireFormat
 
-/// What surrounds the native legacy members of a bridged cluster.
+/// The environment of a bridged cluster's native legacy members.
 final class LegacyPart: EngineEnvironment {
     typealias Engine = CmanNode
 
@@ -34,7 +34,7 @@ final class LegacyPart: EngineEnvironment {
 
     func forget(_ host: Int) { labels[host] = [:] }
 
-    /// Gives a message to the node; false when it does not take it.
+    /// Gives a message to the node. Returns false if it is refused.
     func send(_ payload: [UInt8], label: MessageLabel, to target: UInt32, from host: EngineHost<LegacyPart>) -> Bool {
         host.command { engine, now, effects in
             payload.withUnsafeBytes { bytes in
@@ -116,7 +116,7 @@ final class LegacyPart: EngineEnvironment {
     }
 }
 
-/// What surrounds the native processors of a bridged cluster. Each has one client, in the group of the workload's port.
+/// The environment of a bridged cluster's native processors. Each has one client, in the group of the workload's port.
 final class TotemPart: EngineEnvironment {
     typealias Engine = ClusterProcessor
 
@@ -223,7 +223,7 @@ final class TotemPart: EngineEnvironment {
         return result
     }
 
-    /// What a client of the workload does with a message: it takes those that are for its node.
+    /// The workload client's message handler, which accepts the messages for its node.
     private func receive(
         _ message: RingProgram.Message?,
         from sender: UInt32,
@@ -234,7 +234,7 @@ final class TotemPart: EngineEnvironment {
         guard let message, let label = effects.withBytes(message.payload, { MessageLabel(payload: $0) }) else {
             return cluster.note(.deliveredDamaged(from: sender), of: process)
         }
-        // What cman carries to one node only others never see: they cannot tell its place in the order.
+        // Other nodes never see a cman unicast, so they cannot place it in the total order.
         if !program.hasCman || message.target == 0 {
             cluster.ringHistory.add(.delivered(label), of: process, at: cluster.network.now)
         }

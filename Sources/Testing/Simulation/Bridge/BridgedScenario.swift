@@ -6,7 +6,7 @@ import TotemNode
 import TotemWire
 import VirtualNetworking
 
-/// Clusters half way through an upgrade, judged by the bridge's promises (docs/upgrade/bridge.md#messages).
+/// Clusters halfway through an upgrade, checked against the bridge's guarantees (docs/upgrade/bridge.md#messages).
 public struct BridgedScenario: Scenario {
     public let name: String
     /// Native legacy members at the beginning.
@@ -15,32 +15,33 @@ public struct BridgedScenario: Scenario {
     public var totem: Int
     /// Transport of the ring.
     public var transport: RingTransport.Kind
-    /// Whose protocol the ring speaks.
+    /// The generation whose protocol the ring speaks.
     public var generation: TotemGeneration
-    /// Whose behaviour the legacy members show.
+    /// The implementation that the legacy members emulate.
     public var profile: CmanConfiguration.Profile
-    /// What goes wrong. Faults of machine `legacy + totem` hit the bridge.
+    /// The faults to inject. Faults of machine `legacy + totem` hit the bridge.
     public var mix: FaultMix
     /// Whether faults hit the bridge too.
     public var disturbsBridge: Bool
-    /// What happens to the bridge alone. If this is set, no native legacy member may be lost while it runs, so `mix` should only crash nodes.
+    /// Faults of the bridge alone. If this is set, no native legacy member may be lost while it runs, so `mix` should
+    /// only crash nodes.
     public var bridgeFaults: FaultMix?
-    /// Most nodes that move to the other side.
+    /// The maximum number of nodes that move to the other side.
     public var moves: Int
-    /// Most messages of a run.
+    /// The maximum number of messages in a run.
     public var messages: Int
     /// If set, a run fails when this calls the bridge healthy although it is not.
     package var healthVerdict: HealthVerdict?
 
     /// All members have found each other by then.
     static let formation = Interval.seconds(180)
-    /// How long what is left of faults may take until the operator looks.
+    /// How long the effects of faults may last before the operator intervenes.
     static let aftermath = Interval.seconds(120)
-    /// The longest time that the cluster may take to become whole again.
+    /// The longest time that the cluster may take to converge.
     private static let convergenceLimit = Interval.seconds(400)
-    /// How long a cluster that is whole again has to stay so.
+    /// How long a converged cluster must stay so.
     static let stability = Interval.seconds(30)
-    /// Datagrams that a whole run may take; the busiest healthy one takes a fifth of it.
+    /// The datagram limit of a run. The busiest healthy run uses a fifth of it.
     private static let deliveryLimit = 2_000_000
 
     /// Clusters of `legacy` and `totem` native members that suffer `mix`.

@@ -13,9 +13,10 @@ public enum KernelLoss: String, Sendable, Hashable, CaseIterable {
     case interruptedJoin
 }
 
-/// What takes the place of the bridge in a control run.
+/// The bridge's replacement in a control run.
 enum Control {
-    /// Nothing: to the others, the proxies are members that have lost power. It is used only where a fault silences the bridge anyway.
+    /// Nothing: to the other nodes, the proxies are members that have lost power. Used only where a fault silences the
+    /// bridge anyway.
     case powerFailure
     /// Kernels on the same host replace the proxies that are members.
     case kernels

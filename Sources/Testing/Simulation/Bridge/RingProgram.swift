@@ -5,10 +5,10 @@ import TotemWire
 import VirtualNetworking
 import WireFormat
 
-/// The native members of a ring in a bridged cluster, and one program on each of them: it listens on a port, sends from there, and hears what
-/// comes. Where cman runs above the ring, the port is cman's; otherwise a CPG group stands for it.
+/// The native members of a bridged cluster's ring, with one program on each that listens, sends and receives on a port.
+/// If cman runs above the ring the port is cman's; otherwise it is mapped to a CPG group.
 package struct RingProgram: Sendable {
-    /// A message that the program hears.
+    /// A message that the program receives.
     package struct Message {
         package var source: UInt32
         package var target: UInt32
@@ -18,9 +18,8 @@ package struct RingProgram: Sendable {
 
     private static let pid: UInt32 = 100
 
-    /// Whose protocol the ring speaks.
+    /// The generation whose protocol the ring speaks.
     package let generation: TotemGeneration
-    /// The port.
     package let port: UInt8
     private let transport: RingTransport
     private let clusterName: String
@@ -35,7 +34,7 @@ package struct RingProgram: Sendable {
     /// Whether cman runs above the ring. Daemons before corosync 2 are bridged only with it.
     package var hasCman: Bool { generation < .corosync2 }
 
-    /// The group that stands for the port.
+    /// The group that the port is mapped to.
     package var group: String { "cman.\(port)" }
 
     /// The cluster.conf of cman.
@@ -43,12 +42,12 @@ package struct RingProgram: Sendable {
         CmanOnTotemFile(version: 1, votes: Dictionary(uniqueKeysWithValues: transport.nodeIDs.map { ($0, 1) }))
     }
 
-    /// What Totem calls node `node`: in 2005 its address as a number.
+    /// The Totem id of `node`: in 2005 its address as a number.
     package func ringID(of node: UInt32) -> UInt32 {
         generation == .totem2005 ? transport.endpoint(of: node).address.ipv4Number ?? node : node
     }
 
-    /// The node that Totem calls `ringID`.
+    /// The node whose Totem id is `ringID`.
     package func node(onRing ringID: UInt32) -> UInt32 {
         generation == .totem2005 ? transport.nodeIDs.first { self.ringID(of: $0) == ringID } ?? ringID : ringID
     }
@@ -63,7 +62,7 @@ package struct RingProgram: Sendable {
         return result
     }
 
-    /// What the processor of `node` is told when it starts at `now`.
+    /// The configuration of the processor of `node` when it starts at `now`.
     package func configuration(of node: UInt32, timers: TotemTimers? = nil, at now: Instant) -> ProcessorConfiguration {
         let nodes = transport.nodeIDs
         var configuration = ProcessorConfiguration(nodeID: ringID(of: node), nodes: nodes.map(ringID(of:)))
@@ -117,7 +116,7 @@ package struct RingProgram: Sendable {
             var front = [UInt8](repeating: 0, count: CmanOnTotemHeader.byteCount)
             front.withUnsafeMutableBytes { buffer in
                 var writer = WireWriter(buffer)
-                // It has room for it.
+                // The buffer is large enough.
                 try? header.visit(&writer)
             }
             bytes = front + payload
@@ -135,7 +134,7 @@ package struct RingProgram: Sendable {
         if let failure { throw failure }
     }
 
-    /// What the program is told by `event`; nil when that is no message, or one that it cannot read.
+    /// The message that `event` delivers to the program; nil if there is none, or it is unreadable.
     package func message(_ event: ProcessorEvent, in effects: borrowing ProcessorEffects) -> Message? {
         switch event {
         case .cman(.data(let node, _, let target, _, let payload)): return Message(source: node, target: target, payload: payload)

@@ -38,7 +38,7 @@ struct StaleAcknowledgements {
 
     init(nodes: [UInt32]) { self.nodes = nodes }
 
-    /// `node` starts again.
+    /// Forgets `node`, which has restarted.
     mutating func forget(_ node: UInt32) { senders[node] = nil }
 
     /// `source` sends a datagram with `header` to `target`, or to all if that is 0.

@@ -1,15 +1,15 @@
 import EngineKit
 import VirtualNetworking
 
-/// Something that goes wrong, or right again.
+/// A fault, or the end of one.
 public enum Fault: Sendable, Hashable {
-    /// A host ends without a word.
+    /// A host crashes.
     case crash(host: Int)
-    /// A crashed host starts again, with what it had stored.
+    /// A crashed host restarts with its stored state.
     case restart(host: Int)
-    /// A host stands still (SIGSTOP).
+    /// A host is paused (SIGSTOP).
     case pause(host: Int)
-    /// A paused host goes on.
+    /// A paused host resumes.
     case resume(host: Int)
     /// Nothing passes between the hosts of the set and the others.
     case isolate(hosts: Set<Int>)
@@ -21,7 +21,7 @@ public enum Fault: Sendable, Hashable {
     case links(LinkProfile)
     /// One direction behaves like this.
     case link(LinkProfile, from: Int, to: Int)
-    /// The network is whole and loses nothing.
+    /// All partitions and packet loss end.
     case heal
 }
 
@@ -43,7 +43,7 @@ extension Fault: CustomStringConvertible {
 }
 
 extension VirtualNetwork {
-    /// Does to links and running hosts what `fault` says. Crashes and restarts are the business of whoever owns the engines.
+    /// Applies `fault` to links and running hosts. The owner of the engines handles crashes and restarts.
     public func apply(_ fault: Fault) {
         switch fault {
         case .crash, .restart: break

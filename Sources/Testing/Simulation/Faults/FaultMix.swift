@@ -1,9 +1,9 @@
 import EngineKit
 import VirtualNetworking
 
-/// What kinds of faults a random schedule is made of, and how many.
+/// The kinds and number of faults in a random schedule.
 public struct FaultMix: Sendable, Hashable {
-    /// How many faults are begun at the most.
+    /// The maximum number of faults.
     public var count: Int
     /// Faults begin within this time.
     public var span: Interval
@@ -13,7 +13,7 @@ public struct FaultMix: Sendable, Hashable {
     public var crashes = false
     /// Whether hosts are paused.
     public var pauses = false
-    /// Whether the network falls apart, in both directions or in one.
+    /// Whether the network is partitioned, in both directions or in one.
     public var partitions = false
     /// How many networks there are; of several, one fails now and then, always the same.
     public var networks = 1
@@ -22,7 +22,7 @@ public struct FaultMix: Sendable, Hashable {
     /// The longest jitter of a bad link.
     public var jitter = Interval.zero
 
-    /// The worst part of datagrams that a bad link damages, 0...1.
+    /// The highest fraction of datagrams that a bad link corrupts, 0...1.
     public var damage = 0.0
 
     /// Whether a host loses the others one after another, in one direction or in both, and regains them in another order.
@@ -34,7 +34,7 @@ public struct FaultMix: Sendable, Hashable {
     /// How far apart the links of a staggered cut fail, and recover.
     private static let stagger = Interval.milliseconds(1500)
 
-    /// Faults of no kind yet.
+    /// A mix with no kind of fault enabled.
     public init(count: Int, span: Interval, duration: ClosedRange<Interval>) {
         self.count = count
         self.span = span

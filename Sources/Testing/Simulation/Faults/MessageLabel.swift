@@ -1,8 +1,8 @@
 import CmanNode
 import WireFormat
 
-/// Names a message of the workload: who sent it, in which of its lives, and the how manieth it was. It travels at the start of
-/// the payload; the bytes behind it follow from it, so that a receiver can tell whether all of it is whole.
+/// Identifies a workload message by sender, incarnation and number. It is the start of the payload, and determines the
+/// remaining bytes, so that a receiver can verify the whole message.
 public struct MessageLabel: Hashable, Sendable, Comparable {
     /// Number of the sending host.
     public var host: UInt16
@@ -14,7 +14,7 @@ public struct MessageLabel: Hashable, Sendable, Comparable {
     /// Bytes that a label takes.
     public static let size = 8
 
-    /// Message `number` of `host` in its life `incarnation`.
+    /// Message `number` of `host` in `incarnation`.
     public init(host: Int, incarnation: Int, number: Int) {
         self.host = UInt16(truncatingIfNeeded: host)
         self.incarnation = UInt16(truncatingIfNeeded: incarnation)

@@ -1,7 +1,7 @@
 import EngineKit
 
-/// What a run does from outside, in order of time: faults, and commands to the engines. The same seed and the same script give
-/// the same run.
+/// The external inputs of a run, in time order: faults, and commands to the engines. The same seed and the same script
+/// give the same run.
 public struct Script<Command: Sendable & CustomStringConvertible>: Sendable {
     /// One thing to do.
     public enum Action: Sendable {
@@ -11,13 +11,11 @@ public struct Script<Command: Sendable & CustomStringConvertible>: Sendable {
 
     /// One thing to do and when.
     public struct Step: Sendable {
-        /// When it happens.
         public var time: Instant
-        /// What happens.
         public var action: Action
     }
 
-    /// What is done, oldest first.
+    /// The steps, oldest first.
     public private(set) var steps: [Step] = []
 
     /// A script that does nothing.
@@ -38,7 +36,7 @@ public struct Script<Command: Sendable & CustomStringConvertible>: Sendable {
         for (time, fault) in faults { add(fault, at: time) }
     }
 
-    /// Puts the steps in order; what is due at the same time stays in the order in which it was added.
+    /// Sorts the steps by time. Simultaneous steps keep the order in which they were added.
     public func sorted() -> Script {
         var copy = self
         copy.steps = steps.enumerated().sorted { ($0.element.time, $0.offset) < ($1.element.time, $1.offset) }.map(\.element)

@@ -4,7 +4,7 @@ import TotemNode
 /// Checks a history against extended virtual synchrony (Moser, Amir, Melliar-Smith, Agarwal: Extended Virtual Synchrony, 1994), with
 /// agreed delivery. It looks at what processes saw and knows nothing of how a ring works.
 public struct ExtendedVirtualSynchrony {
-    /// What a process saw between two regular configurations.
+    /// A process's history between two regular configurations.
     private struct Segment {
         var ring: TotemRingID
         var members: [UInt32]
@@ -30,8 +30,9 @@ public struct ExtendedVirtualSynchrony {
         self.history = history
     }
 
-    /// Everything in `history` that extended virtual synchrony forbids.
-    /// - Parameter expectsSelfDelivery: whether the run ended quietly, so that living processes must have got their own messages.
+    /// The violations of extended virtual synchrony in `history`.
+    /// - Parameter expectsSelfDelivery: whether the run ended quietly, so that live processes must have received their
+    ///   own messages.
     public static func violations(of history: RingHistory, expectsSelfDelivery: Bool) -> [Violation] {
         violations(of: history, expectsSelfDelivery: expectsSelfDelivery, groupJoins: nil)
     }
@@ -59,7 +60,7 @@ public struct ExtendedVirtualSynchrony {
 
     // MARK: Configurations
 
-    /// Cuts what a process saw at its regular configurations, and checks each configuration by itself.
+    /// Splits a process's history at its regular configurations, and checks each configuration separately.
     private mutating func split(_ process: ProcessID) {
         var done: [Segment] = []
         var current: Segment?
@@ -246,12 +247,12 @@ public struct ExtendedVirtualSynchrony {
         }
     }
 
-    /// Processes that move together from one regular configuration to the next deliver the same messages before the transitional
-    /// configuration and in it, and agree on who moves together.
+    /// Processes that move together from one regular configuration to the next deliver the same messages before the
+    /// transitional configuration and in it, and agree on the set that moves together.
     ///
-    /// A message in several packets whose first ones were sent in an earlier ring is lost on those who were not there
-    /// (docs/protocol/process-groups.md#reassembly), in the daemons too. So processes are compared by what was sent while they were
-    /// together.
+    /// A fragmented message whose first packets were sent in an earlier ring is lost to the processes that were not in
+    /// that ring (docs/protocol/process-groups.md#reassembly), in the daemons too. So processes are compared only on
+    /// the messages sent while they were together.
     private mutating func checkVirtualSynchrony() {
         struct Move: Hashable {
             var from: TotemRingID

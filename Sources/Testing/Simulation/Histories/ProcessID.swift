@@ -1,11 +1,10 @@
-/// One life of one host: a restarted host is another process.
+/// One incarnation of one host: a restarted host is a different process.
 public struct ProcessID: Hashable, Sendable, Comparable, CustomStringConvertible {
     /// Number of the host.
     public var host: Int
-    /// How often the host had been started when this life began, from 1.
+    /// The number of times that the host had been started, from 1.
     public var incarnation: Int
 
-    /// Life `incarnation` of `host`.
     public init(host: Int, incarnation: Int) {
         self.host = host
         self.incarnation = incarnation

@@ -1,9 +1,9 @@
 import EngineKit
 import TotemNode
 
-/// What the processes of a ring sent, delivered and were told about configurations, in the order in which each of them saw it.
+/// The messages and configurations that each process of a ring sent and delivered, in its own order.
 public struct RingHistory: Sendable {
-    /// What a process saw or did.
+    /// An event or action of a process.
     public enum Fact: Sendable, Hashable {
         /// It handed this message to its processor.
         case sent(MessageLabel)
@@ -13,15 +13,13 @@ public struct RingHistory: Sendable {
         case deliveredDamaged(from: UInt32)
         /// A transitional or regular configuration was delivered to it.
         case configuration(TotemMembership)
-        /// Something that only readers of a trace want to know.
+        /// Information for the trace only.
         case state(String)
     }
 
     /// A fact and when it happened.
     public struct Record: Sendable, Hashable {
-        /// When.
         public var time: Instant
-        /// What.
         public var fact: Fact
     }
 
@@ -29,7 +27,8 @@ public struct RingHistory: Sendable {
     public private(set) var records: [ProcessID: [Record]] = [:]
     /// Node id of each host.
     public let nodeIDs: [UInt32]
-    /// The node ids in the orders in which a token may pass them. While nodes are upgraded there are two: whoever begins a ring decides.
+    /// The possible token orders of the node ids. During an upgrade there are two, and the node that originates a ring
+    /// decides.
     public let ringOrders: [[UInt32]]
     /// Processes that ended, by a crash or by leaving.
     public private(set) var ended: Set<ProcessID> = []

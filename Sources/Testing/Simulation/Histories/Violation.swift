@@ -1,16 +1,15 @@
 import EngineKit
 import VirtualNetworking
 
-/// A promise that a run broke.
+/// A violation of an invariant in a run.
 public struct Violation: Sendable, Hashable, CustomStringConvertible {
     /// Which invariant, in a few words that stay the same from run to run.
     public var invariant: String
-    /// Who, when and how.
+    /// The processes, time and circumstances.
     public var detail: String
-    /// The behaviour of originals that explains it, where one does.
+    /// The known behaviour of the original implementations that explains it, if any.
     public var exception: HistoricalException?
 
-    /// `invariant` was broken as `detail` tells.
     public init(_ invariant: String, _ detail: String, exception: HistoricalException? = nil) {
         self.invariant = invariant
         self.detail = detail
@@ -20,11 +19,11 @@ public struct Violation: Sendable, Hashable, CustomStringConvertible {
     public var description: String { "\(invariant): \(detail)" }
 }
 
-/// What a run of a scenario gave.
+/// The result of one run of a scenario.
 public struct RunResult: Sendable {
-    /// Broken promises; empty when all is well.
+    /// Empty if the run passed.
     public var violations: [Violation]
-    /// What originals broke in a way that they are known to, sorted.
+    /// The known violations by original implementations that occurred, sorted.
     public var exceptions: [HistoricalException]
     /// Why the loss of a healthy kernel beside a failing bridge is no violation; nil if there was no such loss, or if it is one.
     public var kernelLoss: KernelLoss?
@@ -32,10 +31,9 @@ public struct RunResult: Sendable {
     public var digest: Digest
     /// Datagrams that reached a host.
     public var deliveries: Int
-    /// What the engines reported, for reading.
+    /// The engines' events, as text.
     public var trace: [String]
 
-    /// A result with all its values.
     public init(
         violations: [Violation],
         exceptions: [HistoricalException] = [],

@@ -7,7 +7,7 @@ import WireFormat
 final class LegacyCluster: EngineEnvironment {
     typealias Engine = CmanNode
 
-    /// Where everybody on one of the cluster's networks hears: its subnet broadcast, or with IPv6 a multicast group.
+    /// The group address of one of the cluster's networks: its subnet broadcast, or with IPv6 a multicast group.
     private func group(_ network: Int) -> Endpoint {
         switch family {
         case .ipv4: Endpoint(IPAddress(ipv4: 0x0A01_FFFF + UInt32(network) << 16), 6809)
@@ -22,7 +22,7 @@ final class LegacyCluster: EngineEnvironment {
     /// The longest time that a held acknowledgement is held.
     private static let holding = Interval.milliseconds(800)
 
-    /// What is scheduled.
+    /// A scheduled task.
     private enum Task {
         case script(Script<LegacyCommand>.Action)
         case acknowledge(host: Int, incarnation: Int, CmanTag)
@@ -40,7 +40,7 @@ final class LegacyCluster: EngineEnvironment {
     private var labels: [[CmanTag: MessageLabel]]
     /// The node that is being called has agreed on membership.
     private var hasNewView = false
-    /// Hosts that left in order and are not to come back.
+    /// Hosts that left cleanly and must stay down.
     private(set) var stayDown: Set<Int> = []
 
     init(profiles: [CmanConfiguration.Profile], networks: Int, family: IPAddress.Family = .ipv4, seed: UInt64) {
@@ -123,7 +123,7 @@ final class LegacyCluster: EngineEnvironment {
         }
     }
 
-    /// Lets `fault` happen, and notes who is stopped by it and who goes on.
+    /// Applies `fault`, and records the hosts that it pauses or resumes.
     func apply(_ fault: Fault) {
         let before = hosts.map { network.isPaused($0.number) }
         network.apply(fault)
@@ -170,7 +170,7 @@ final class LegacyCluster: EngineEnvironment {
         host.command { engine, now, effects in engine.join(at: now, into: &effects) }
     }
 
-    /// Ends a host without a word.
+    /// Stops a host without notifying the members.
     func end(_ host: EngineHost<LegacyCluster>) {
         guard host.engine != nil else { return }
         note(.state("ended"), of: host)
@@ -178,7 +178,7 @@ final class LegacyCluster: EngineEnvironment {
         host.crash()
     }
 
-    /// Lets every member enter a barrier that takes all of them.
+    /// Makes every member enter a barrier that needs all of them.
     func enterBarrier(_ name: String) {
         for host in hosts {
             let count = members(of: host).count
@@ -264,7 +264,8 @@ final class LegacyCluster: EngineEnvironment {
         }
     }
 
-    /// A view is what the node knows when all it had to do is done; one that is over by then is nobody's view.
+    /// Records a view only after the node has finished its work. A view that is already superseded by then does not
+    /// count.
     func settle(_ engine: inout CmanNode, on host: EngineHost<LegacyCluster>) {
         guard hasNewView else { return }
         hasNewView = false

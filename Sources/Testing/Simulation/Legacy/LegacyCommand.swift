@@ -1,8 +1,8 @@
-/// What the workload tells the members of a legacy cluster to do.
+/// A workload command for the members of a legacy cluster.
 public enum LegacyCommand: Sendable, Hashable, CustomStringConvertible {
     /// A host sends its next message of so many bytes to a port of another host, or of all.
     case send(host: Int, port: UInt8, to: Int?, length: Int)
-    /// A host leaves in order, removed or not, and stays away.
+    /// A host leaves cleanly, removed or not, and stays down.
     case leave(host: Int, removed: Bool)
     /// A host that left, or that was made to leave, joins again.
     case rejoin(host: Int)

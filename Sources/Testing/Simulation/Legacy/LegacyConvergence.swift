@@ -2,7 +2,7 @@ import CmanNode
 import EngineKit
 import VirtualNetworking
 
-/// The end of a run: the operator's part, and what a healthy cluster looks like.
+/// The end of a run: the operator's repairs, and the health checks of the cluster.
 extension LegacyCluster {
     /// How long a restarted host stays away: longer than it takes the others to notice.
     private static let reboot = Interval.seconds(45)
@@ -10,7 +10,7 @@ extension LegacyCluster {
     /// When the second host starts, should no cluster be left at all: once the first has formed one.
     private static let firstAlone = Interval.seconds(45)
 
-    /// Restarts every host that is not in the cluster that goes on: the quorate one, or the largest.
+    /// Restarts every host outside the surviving cluster, which is the quorate one or else the largest.
     func fence() {
         let settled = hosts.filter(isSettled)
         let cluster = settled.max { left, right in
@@ -43,8 +43,8 @@ extension LegacyCluster {
     /// Whether programs may send on all ports.
     var isQuorate: Bool { hosts.allSatisfy { $0.engine.map { $0.quorum.isQuorate } ?? true } }
 
-    /// What keeps the nodes that run from being one cluster.
-    /// - Parameter trustsQuorum: whether the quorum that an ENDTRANS told can be trusted; members take it as it comes.
+    /// The reasons why the running nodes are not one cluster.
+    /// - Parameter trustsQuorum: whether the quorum in an ENDTRANS can be trusted; members accept it unchecked.
     func convergenceViolations(trustsQuorum: Bool = true) -> [Violation] {
         if let host = network.stalledHost { return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")] }
         let running = hosts.filter { $0.engine != nil }
@@ -72,7 +72,7 @@ extension LegacyCluster {
         return stuck.isSuperset(of: [.kernel, .daemon]) && history.mastersMeet(.kernel, .daemon) ? .disputedElection : nil
     }
 
-    /// Members that were given up in a run in which nobody died.
+    /// Members that were declared dead in a run in which no node died.
     var deathViolations: [Violation] {
         history.processes.flatMap { process in
             (history.records[process] ?? []).compactMap { record in
@@ -82,7 +82,7 @@ extension LegacyCluster {
         }
     }
 
-    /// What kept barrier `name` from completing everywhere.
+    /// The reasons why barrier `name` did not complete everywhere.
     func barrierViolations(_ name: String) -> [Violation] {
         hosts.compactMap { host in
             guard host.engine != nil else { return nil }

@@ -18,7 +18,6 @@ public enum LegacyFamilies {
         mix.jitter = .milliseconds(30)
     }
 
-    /// Every family.
     public static let all: [LegacyScenario] = [
         LegacyScenario(name: "legacy-quiet", hosts: 3...3, mix: faults(0)),
         LegacyScenario(
@@ -57,13 +56,13 @@ public enum LegacyFamilies {
         LegacyScenario(name: "legacy-large", hosts: 32...32, mix: faults(8, everything), messages: 400, hasAdministration: true),
     ]
 
-    /// The profiles of those who wrote the protocol.
+    /// The profiles of the original implementations.
     private static let historical: [CmanConfiguration.Profile] = [.kernel, .daemon]
 
-    /// Clusters in which ours live with historical ones.
+    /// Clusters that mix Ringbridge nodes with original ones.
     public static let mixed: [LegacyScenario] = families("mixed", .drawn(historical + [.ringbridge]))
 
-    /// The same without ours: what historical clusters do by themselves.
+    /// The same without Ringbridge nodes, to show how the originals behave on their own.
     public static let historicalOnly: [LegacyScenario] = families("historical", .drawn(historical))
 
     private static func families(_ name: String, _ profiles: LegacyProfiles) -> [LegacyScenario] {

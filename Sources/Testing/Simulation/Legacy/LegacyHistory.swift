@@ -1,9 +1,9 @@
 import CmanNode
 import EngineKit
 
-/// What the members of a legacy cluster sent, received and were told, in the order in which each of them saw it.
+/// The messages and events of each member of a legacy cluster, in its own order.
 public struct LegacyHistory: Sendable {
-    /// What a process saw or did.
+    /// An event or action of a process.
     public enum Fact: Sendable, Hashable {
         /// It handed this message to its node, for port `port` of `target` (0 for all), when `members` were its members.
         case sent(MessageLabel, port: UInt8, target: UInt32, members: [UInt32])
@@ -17,7 +17,7 @@ public struct LegacyHistory: Sendable {
         case deliveredDamaged(from: UInt32)
         /// It became a member.
         case joined(id: UInt32)
-        /// It is no member any more.
+        /// It is no longer a member.
         case left(CmanLeaveReason)
         /// Another node is a member, or is none any more.
         case member(UInt32, isUp: Bool)
@@ -25,17 +25,15 @@ public struct LegacyHistory: Sendable {
         case view(generation: UInt32, members: [UInt32], quorum: CmanQuorum)
         /// A barrier that it entered ended.
         case barrier(String, CmanBarrierResult)
-        /// It is stopped, or goes on: what it holds to be true while it is stopped has no effect.
+        /// It is paused or resumed. Its view has no effect while it is paused.
         case runs(Bool)
-        /// Something that only readers of a trace want to know.
+        /// Information for the trace only.
         case state(String)
     }
 
     /// A fact and when it happened.
     public struct Record: Sendable, Hashable {
-        /// When.
         public var time: Instant
-        /// What.
         public var fact: Fact
     }
 
@@ -43,14 +41,14 @@ public struct LegacyHistory: Sendable {
     public private(set) var records: [ProcessID: [Record]] = [:]
     /// Node id of each host.
     public let nodeIDs: [UInt32]
-    /// Whose behaviour each host shows.
+    /// The implementation that each host emulates.
     public let profiles: [CmanConfiguration.Profile]
     /// Hosts whose messages reach legacy members through a proxy.
     var proxiedHosts = 0..<0
     /// When processes ended.
     public private(set) var ends: [ProcessID: Instant] = [:]
 
-    /// A history of hosts with these node ids, and of these profiles; ours when they are not given.
+    /// A history of hosts with these node ids and profiles. The default profile is Ringbridge's.
     public init(nodeIDs: [UInt32], profiles: [CmanConfiguration.Profile]? = nil) {
         self.nodeIDs = nodeIDs
         self.profiles = profiles ?? nodeIDs.map { _ in .ringbridge }

@@ -1,8 +1,9 @@
 import CmanNode
 import EngineKit
 
-/// Checks a history of a legacy cluster against what its programs may rely on (docs/protocol/cman-membership.md,
-/// docs/protocol/cman.md#user-messages). It looks at what processes saw and knows nothing of how they came to it.
+/// Checks a legacy cluster's history against the guarantees that its programs may rely on
+/// (docs/protocol/cman-membership.md, docs/protocol/cman.md#user-messages). It uses only what the processes observed,
+/// not their internal state.
 public struct LegacyInvariants {
     /// The network's duplicate of a datagram arrives within this time. A sender's own copy is at least 500 ms late.
     private static let longestJitter = Interval.milliseconds(20)
@@ -14,8 +15,8 @@ public struct LegacyInvariants {
         self.history = history
     }
 
-    /// Everything in `history` that must not be.
-    /// - Parameter expectsCompletion: whether the run ended quietly, so that nothing may wait any longer.
+    /// The violations in `history`.
+    /// - Parameter expectsCompletion: whether the run ended quietly, so that nothing may still be pending.
     public static func violations(of history: LegacyHistory, expectsCompletion: Bool) -> [Violation] {
         var checker = LegacyInvariants(history)
         checker.checkDeliveries()
@@ -25,7 +26,7 @@ public struct LegacyInvariants {
         return checker.violations
     }
 
-    /// What must not be in deliveries: foreign or damaged messages, copies, and messages out of order.
+    /// Violations in deliveries: foreign or damaged messages, duplicates, and messages out of order.
     public static func deliveryViolations(of history: LegacyHistory) -> [Violation] {
         var checker = LegacyInvariants(history)
         checker.checkDeliveries()
@@ -47,7 +48,7 @@ public struct LegacyInvariants {
 
     // MARK: Messages
 
-    /// What arrives was sent, to this node, and comes once and in the order of sending on each port.
+    /// Every delivered message was sent to this node, and arrives once and in sending order on its port.
     private mutating func checkDeliveries() {
         struct Stream: Hashable {
             var sender: ProcessID
@@ -163,7 +164,7 @@ public struct LegacyInvariants {
         }
     }
 
-    /// What was accepted for sending comes to an end, and so does every barrier.
+    /// Every accepted message and every barrier completes.
     private mutating func checkCompletion() {
         for process in history.processes where history.ends[process] == nil {
             var open: Set<MessageLabel> = []
@@ -182,7 +183,7 @@ public struct LegacyInvariants {
 
     // MARK: Membership
 
-    /// What a process holds to be true from one instant to another.
+    /// A process's view over an interval.
     private struct View {
         var process: ProcessID
         var node: UInt32
@@ -191,10 +192,10 @@ public struct LegacyInvariants {
         var generation: UInt32
         var members: [UInt32]
         var quorum: CmanQuorum
-        /// Nodes that the process was told are gone.
+        /// The nodes that were reported to the process as gone.
         var lost: Set<UInt32>
 
-        /// Whether both hold for some time. What a process gives up in the instant in which it goes on has had no effect.
+        /// Whether both hold for some time. A view that a process drops at the instant it resumes has had no effect.
         func overlaps(_ other: View) -> Bool { max(from, other.from) < min(to, other.to) }
     }
 
@@ -234,7 +235,7 @@ public struct LegacyInvariants {
         }
     }
 
-    /// Why an original, who has `view`, may miss members of `other` and agree on everything else.
+    /// Why an original with `view` may miss members of `other` while agreeing on everything else.
     private func disagreement(_ view: View, _ other: View) -> HistoricalException? {
         let members = Set(view.members.map { $0 == 0 ? view.node : $0 })
         let missing = Set(other.members).subtracting(members)
@@ -261,7 +262,7 @@ public struct LegacyInvariants {
         let end = history.ends[process] ?? Instant(nanoseconds: .max)
         var views: [View] = []
         var lost: Set<UInt32> = []
-        /// What it held when it was stopped.
+        /// Its view when it was paused.
         var suspended: View?
         for record in history.records[process] ?? [] {
             switch record.fact {

@@ -1,7 +1,7 @@
 import CmanNode
 import EngineKit
 
-/// Whose behaviour the members of a legacy cluster show.
+/// The implementations that the members of a legacy cluster emulate.
 public enum LegacyProfiles: Sendable, Hashable {
     /// All the same.
     case all(CmanConfiguration.Profile)

@@ -5,8 +5,9 @@ import WireFormat
 
 /// Clusters of legacy members.
 ///
-/// The protocol knows no merge: after a partition, and after nodes were taken for dead, an operator (or fencing) has to restart
-/// those that are not in the cluster that goes on. The run does that once, when the faults are over, and then expects one cluster.
+/// The protocol cannot merge. After a partition, and after nodes were declared dead, an operator (or fencing) must
+/// restart the nodes outside the surviving cluster. The run does that once, when the faults are over, and then expects
+/// one cluster.
 public struct LegacyScenario: Scenario {
     public let name: String
     /// Number of nodes; each seed draws one.
@@ -15,11 +16,11 @@ public struct LegacyScenario: Scenario {
     public var networks: Int { mix.networks }
     /// Whether addresses are those of IPv4, with broadcasts, or of IPv6, with multicasts.
     public var family: IPAddress.Family
-    /// Whose behaviour they show.
+    /// The implementations that the nodes emulate.
     public var profiles: LegacyProfiles
-    /// What goes wrong.
+    /// The faults to inject.
     public var mix: FaultMix
-    /// Most messages of a run.
+    /// The maximum number of messages in a run.
     public var messages: Int
     /// Whether nodes leave, are killed and are probed.
     public var hasAdministration: Bool
@@ -37,13 +38,15 @@ public struct LegacyScenario: Scenario {
     private static let startSpan = Interval.seconds(4)
     /// A cluster has formed by then.
     private static let formation = Interval.seconds(100)
-    /// How long what is left of faults may take until the operator looks: a death is seen after 26 s, a transition takes 15 s.
+    /// How long the effects of faults may last before the operator intervenes: a death is detected after 26 s, and a
+    /// transition takes 15 s.
     private static let aftermath = Interval.seconds(90)
-    /// The longest time that the cluster may take to become whole again.
+    /// The longest time that the cluster may take to converge.
     private static let convergenceLimit = Interval.seconds(240)
     /// How long nothing may change afterwards.
     private static let stability = Interval.seconds(60)
-    /// Datagrams that a whole run may take: everybody hears everybody. The busiest healthy run takes a fifth of it.
+    /// The datagram limit of a run, quadratic because every host hears every other. The busiest healthy run uses a
+    /// fifth of it.
     private func deliveryLimit(_ hosts: Int) -> Int { 8000 * hosts * hosts }
 
     /// Clusters of nodes that suffer `mix`.
@@ -71,7 +74,7 @@ public struct LegacyScenario: Scenario {
         self.isHarmless = isHarmless
     }
 
-    /// The profiles of the hosts of `seed`. What is drawn here is drawn from numbers of its own.
+    /// The hosts' profiles for `seed`, drawn from a separate random stream.
     private func drawProfiles(seed: UInt64) -> [CmanConfiguration.Profile] {
         var random = RandomSource(seed: ~seed)
         let count = hosts.lowerBound + (hosts.count > 1 ? random.below(hosts.count) : 0)
@@ -154,7 +157,7 @@ public struct LegacyScenario: Scenario {
             violations.append(Violation("traffic is bounded", "\(cluster.network.deliveries) datagrams", exception: exception))
         }
         if isHarmless { violations += cluster.deathViolations }
-        // Nothing is promised of what was said through a network that changes it.
+        // There are no guarantees on a network that corrupts datagrams.
         if mix.damage == 0 {
             violations += LegacyInvariants.violations(of: cluster.history, expectsCompletion: violations.isEmpty && cluster.isQuorate)
         }

@@ -2,14 +2,14 @@ import CmanNode
 import EngineKit
 import VirtualNetworking
 
-/// A legacy cluster that nothing happens to for a long time, but for a network that loses datagrams: nobody may be taken for dead.
+/// A long run of a legacy cluster whose only fault is packet loss. No node may be declared dead.
 public struct LegacySoak: Scenario {
     public let name: String
     /// Number of nodes.
     public var hosts: Int
-    /// How long it goes on.
+    /// The duration of the run.
     public var span: Interval
-    /// Part of the datagrams that every link loses, 0...1.
+    /// The fraction of datagrams that every link loses, 0...1.
     public var loss: Double
     /// Mean time between two messages of a program.
     public var pause: Interval

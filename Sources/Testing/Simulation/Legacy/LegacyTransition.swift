@@ -2,22 +2,23 @@ import CmanNode
 import EngineKit
 import VirtualNetworking
 
-/// How long a large legacy cluster takes for one transition, beside what the protocol itself needs.
+/// The duration of one transition in a large legacy cluster, compared with the protocol's minimum.
 ///
-/// Engines take no time here and every datagram is under way for the same time, so that a transition lasts as many delays as datagrams
-/// wait for each other.
+/// Engines take no time here and every datagram has the same delay, so a transition lasts one delay for each datagram
+/// in the longest dependency chain.
 public struct LegacyTransition: Sendable, Hashable {
-    /// What the transition is about.
+    /// The cause of the transition.
     public enum Kind: String, Sendable, Hashable, CaseIterable {
-        /// A node is let in, from its JOINREQ on.
+        /// A node joins; measured from its JOINREQ.
         case join
-        /// A member leaves in order, from its LEAVE on.
+        /// A member leaves cleanly; measured from its LEAVE.
         case leave
 
-        /// The longest chain of datagrams of which each has to wait for the one before, whoever implements the protocol
-        /// (docs/protocol/cman.md#acknowledgements, docs/protocol/cman-membership.md). A reliable message goes out when everybody has
-        /// acknowledged the one before it, and nobody is past the barrier without COMPLETE of the master, whose WAIT comes last. JOINACK
-        /// goes out with STARTTRANS. A view of several packets would need an acknowledgement more for each.
+        /// The longest chain of datagrams that depend on each other, in any implementation
+        /// (docs/protocol/cman.md#acknowledgements, docs/protocol/cman-membership.md). A reliable message goes out when
+        /// all members have acknowledged the previous one, and no member passes the barrier without COMPLETE from the
+        /// master, whose WAIT comes last. JOINACK goes out with STARTTRANS. A view of several packets would need one
+        /// more acknowledgement for each.
         public var chain: [String] {
             let first = self == .join ? ["JOINREQ"] : ["LEAVE", "NODEDOWN", "ACK"]
             let confirmation = self == .join ? ["JOINCONF", "CONFACK"] : []
@@ -26,11 +27,10 @@ public struct LegacyTransition: Sendable, Hashable {
         }
     }
 
-    /// What it was about.
     public var kind: Kind
     /// From the first datagram until the last node is back in normal operation.
     public var span: Interval
-    /// How long each datagram was under way.
+    /// The delay of each datagram.
     public var delay: Interval
 
     /// The time in multiples of what the protocol needs.
@@ -74,6 +74,6 @@ public struct LegacyTransition: Sendable, Hashable {
 }
 
 extension LegacyCluster {
-    /// What the first process of a host saw.
+    /// The history of a host's first process.
     fileprivate func records(of host: Int) -> [LegacyHistory.Record] { history.records[ProcessID(host: host, incarnation: 1)] ?? [] }
 }

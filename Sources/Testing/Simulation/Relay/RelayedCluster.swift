@@ -5,11 +5,11 @@ import TotemWire
 import VirtualNetworking
 import WireFormat
 
-/// What the workload does to a cluster that is being upgraded.
+/// A workload command for a cluster that is being upgraded.
 public enum RelayedCommand: Sendable, Hashable, CustomStringConvertible {
     /// A host sends its next message, of so many bytes.
     case send(host: Int, length: Int)
-    /// A host leaves in order, and comes back with the other corosync after `pause`.
+    /// A host leaves cleanly, and comes back with the other corosync after `pause`.
     case change(host: Int, isUpgraded: Bool, pause: Interval)
     /// The relay of a host crashes, and a new one takes its place at once; or it hangs until the guard replaces it.
     case replaceRelay(host: Int)
@@ -26,7 +26,7 @@ public enum RelayedCommand: Sendable, Hashable, CustomStringConvertible {
     }
 }
 
-/// Hosts on their way from corosync 2 to corosync 3: one ring, joined by relays.
+/// Hosts that are being upgraded from corosync 2 to corosync 3: one ring, joined by relays.
 final class RelayedCluster: EngineEnvironment {
     typealias Engine = RelayedNode
 
@@ -48,7 +48,7 @@ final class RelayedCluster: EngineEnvironment {
         case start(host: Int)
     }
 
-    /// Hosts with every node of `networks`; `upgraded` tells which of them are upgraded already.
+    /// One host for each node of `networks`. `upgraded` marks those that start upgraded.
     init(_ networks: RelayedNetworks, upgraded: [Bool], seed: UInt64) {
         var random = RandomSource(seed: seed)
         network = VirtualNetwork(seed: random.next())
@@ -98,7 +98,7 @@ final class RelayedCluster: EngineEnvironment {
         network.schedule(step: actions.count - 1, at: time)
     }
 
-    /// Ends every fault: the network is whole, paused hosts go on, and hosts that are down start.
+    /// Ends every fault: heals the network, resumes paused hosts and starts those that are down.
     func repair() {
         network.apply(.heal)
         for host in hosts {
@@ -133,7 +133,7 @@ final class RelayedCluster: EngineEnvironment {
         let isUpgraded = isUpgraded[host.number]
         if !isUpgraded { reopen() }
         var configuration = TotemConfiguration(nodeID: node, nodes: networks.nodes, generation: isUpgraded ? .corosync3 : .corosync2)
-        // Both must lose a token after the same time.
+        // Both generations must have the same token timeout.
         configuration.timers = TotemTimers(token: .milliseconds(1000))
         for id in networks.nodes { configuration.addresses[id] = networks.addresses(of: id) }
         configuration.storedRingSequence = storedRingSequences[host.number]
@@ -157,7 +157,7 @@ final class RelayedCluster: EngineEnvironment {
         host.command { engine, now, effects in engine.start(at: now, into: &effects) }
     }
 
-    /// What an administrator does before an old node comes back.
+    /// Reopens the upgrade, as an administrator does before a rollback.
     private func reopen() {
         for host in hosts where completions[host.number].phase == .committed {
             completions[host.number] = completions[host.number].reopened
@@ -177,7 +177,7 @@ final class RelayedCluster: EngineEnvironment {
         let payload = label.payload(length: length)
         let isSent = host.command { engine, now, effects in
             guard engine.send(payload, group: Self.group, at: now, into: &effects) else { return false }
-            // Before what came of it is told: a processor that is alone delivers at once.
+            // Record this before the effects are reported, because a processor that is alone delivers at once.
             history.add(.sent(label), of: process(host), at: now)
             return true
         }
@@ -226,9 +226,9 @@ final class RelayedCluster: EngineEnvironment {
         return Arrival(interface: RelayedNetworks.Entrance(port, on: network.number(ofNetworkWith: destination)).number)
     }
 
-    // MARK: Judging
+    // MARK: Checks
 
-    /// What keeps the cluster from being one ring of all hosts.
+    /// The reasons why the cluster is not one ring of all hosts.
     func convergenceViolations() -> [Violation] {
         if let host = network.stalledHost { return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")] }
         let (nodes, rings) = (networks.nodes, rings)

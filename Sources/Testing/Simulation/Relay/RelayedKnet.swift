@@ -5,7 +5,7 @@ import WireFormat
 
 /// knet on an upgraded host: below its processor, and in the relay, which plays every other host towards it, as `ringbridge relay` does.
 struct RelayedKnet {
-    /// Where a packet has come to.
+    /// A packet's arrival on this host.
     enum Event: Sendable {
         /// The processor gets a packet of a node.
         case received(ByteRange, from: UInt32)
@@ -26,11 +26,11 @@ struct RelayedKnet {
     private let networks: RelayedNetworks
     private let token: Interval
     private var daemon: KnetNode
-    /// The relay's, for each of the others.
+    /// The relay's emulation of each other node.
     private var parts: [EmulatedKnetPeer] = []
     private var effects = KnetNode.Output(capacity: 4096)
     private var partEffects = KnetNode.Output(capacity: 4096)
-    // The memory of what is being carried out.
+    // Reused storage for the effects being carried out.
     private var spare = KnetNode.Output(capacity: 4096)
     private var spareOfParts = KnetNode.Output(capacity: 4096)
 
@@ -99,15 +99,15 @@ struct RelayedKnet {
         settle(at: now, into: &output)
     }
 
-    /// Takes a datagram of another host.
+    /// Handles a datagram from another host.
     mutating func receive(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, at now: Instant, into output: inout Output) {
         daemon.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects)
         settle(at: now, into: &output)
     }
 
-    /// From now on the relay speaks for the others, or they speak for themselves.
+    /// Starts or stops the relay's emulation of the other nodes.
     mutating func setIntercepted(_ intercepts: Bool, at now: Instant, into output: inout Output) {
-        // The relay says goodbye before its rules go, and speaks again before they come.
+        // The relay stops emulating before its routing rules are removed, and resumes before they are added.
         for index in parts.indices {
             parts[index].setSilent(!intercepts, at: now, into: &partEffects)
             carryOutPart(index, at: now, into: &output)
@@ -118,7 +118,7 @@ struct RelayedKnet {
 
     // MARK: On this host
 
-    /// Carries out what the processor's host wants, and what comes of it.
+    /// Carries out the effects of the processor's knet host, and those that they cause.
     private mutating func settle(at now: Instant, into output: inout Output) {
         while !effects.isEmpty {
             var wanted = KnetNode.Output(capacity: 0)
@@ -154,7 +154,7 @@ struct RelayedKnet {
         carryOutPart(index, at: now, into: &output)
     }
 
-    /// Gives the processor's host what the relay says in the name of one of the others, and the relay what it heard.
+    /// Passes an emulated peer's datagrams to the processor's knet host, and the packets that it received to the relay.
     private mutating func carryOutPart(_ index: Int, at now: Instant, into output: inout Output) {
         var wanted = KnetNode.Output(capacity: 0)
         swap(&wanted, &partEffects)

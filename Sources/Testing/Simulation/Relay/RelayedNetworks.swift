@@ -3,9 +3,9 @@ import KnetNode
 import TotemNode
 import WireFormat
 
-/// Who is in a cluster that is being upgraded, and how its nodes reach each other.
+/// The nodes and networks of a cluster that is being upgraded.
 package struct RelayedNetworks: Sendable {
-    /// What datagrams are for.
+    /// The ports, by purpose.
     package enum Port: UInt16 {
         case old = 5405
         case new = 5407
@@ -17,7 +17,7 @@ package struct RelayedNetworks: Sendable {
         package var port: Port
         package var network: Int
 
-        /// Stands for it in `Arrival.interface`.
+        /// Its encoding in `Arrival.interface`.
         package var number: Int { network << 16 | Int(port.rawValue) }
 
         package init(_ port: Port, on network: Int) {
@@ -91,7 +91,7 @@ package struct RelayedNetworks: Sendable {
             },
             timers: KnetTimers(token: token)
         )
-        // Nothing that it could refuse is drawn.
+        // The simulation never generates an invalid configuration.
         return try? KnetNode(configuration: configuration, salts: RandomSource(seed: 0))
     }
 }

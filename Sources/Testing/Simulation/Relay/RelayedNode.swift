@@ -15,7 +15,7 @@ package struct RelayedNode: NodeEngine {
         package var target: Endpoint
     }
 
-    /// What the processor reports, with what the store held of it.
+    /// An event of the host, with the data that it needs from the effects' store.
     package enum Event: Sendable {
         case processor(TotemEvent, label: MessageLabel?)
         case relay(RelayEvent)
@@ -29,7 +29,7 @@ package struct RelayedNode: NodeEngine {
     /// Between an old processor and its networks.
     private(set) var ring: RedundantRing
     package let isUpgraded: Bool
-    /// What the host has recorded of the end of the upgrade.
+    /// The completion state that the host has recorded.
     private var completion: RelayCompletion
     /// nil on old hosts, and while it hangs.
     private var relay: RelayEngine?
@@ -45,7 +45,7 @@ package struct RelayedNode: NodeEngine {
     private var relayEffects = RelayEffects(capacity: 4096)
     private var ringEffects = RedundantRing.Output(capacity: 256)
     private var knetEffects = RelayedKnet.Output(capacity: 4096)
-    // The memory of what is being carried out.
+    // Reused storage for the effects being carried out.
     private var spareEffects = TotemEffects(capacity: 4096)
     private var spareRelayEffects = RelayEffects(capacity: 4096)
     private var spareKnetEffects = RelayedKnet.Output(capacity: 4096)
@@ -86,7 +86,7 @@ package struct RelayedNode: NodeEngine {
         settle(at: now, into: &output)
     }
 
-    /// Whether the guard has killed the daemon; whoever runs the host then ends it.
+    /// Whether the guard has killed the daemon. The caller then stops the host.
     package var hasFailed: Bool { guardian.hasFailedNode }
 
     private mutating func startRelay(inheritsDaemon: Bool, at now: Instant) {
@@ -188,7 +188,8 @@ package struct RelayedNode: NodeEngine {
                 break
             }
             relay?.receiveProbe(datagram, from: sender, link: entrance.network, at: now, into: &relayEffects)
-        // While the relay has its rules, the kernel takes the sender's address for its own host's, and drops what comes from outside.
+        // While the relay's routing rules exist, the kernel treats the sender's address as local, and drops packets
+        // that arrive with it from outside.
         case .new where isUpgraded && !isIntercepted:
             if knet == nil {
                 processor.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects)
@@ -202,13 +203,13 @@ package struct RelayedNode: NodeEngine {
 
     // MARK: On this host
 
-    /// Has everybody carry out what the others want, until only what leaves the host is left.
+    /// Passes effects between the host's components until only outgoing datagrams and events remain.
     private mutating func settle(at now: Instant, into output: inout Output) {
         while true {
             relay?.finishTurn(at: now, into: &relayEffects)
             guard !effects.isEmpty || !relayEffects.isEmpty || !ringEffects.isEmpty || !knetEffects.isEmpty else { return }
             carryOutProcessor(at: now, into: &output)
-            // There are no services to synchronise, so that everybody is done where the regular configuration stands in the order.
+            // There are no services, so synchronisation completes at the regular configuration.
             if processor.state == .operational { processor.completeSynchronisation() }
             carryOutRing(at: now, into: &output)
             carryOutRelay(at: now, into: &output)

@@ -9,12 +9,12 @@ package struct RelayedProcessor: Sendable {
     private static let pid: UInt32 = 100
     private static let group = "simulation"
 
-    // One of the two; what each does is written where it lies.
+    // Exactly one of the two is set; their methods are documented on their own types.
     private var bare: (any TotemProcessor)?
     private var member: ClusterProcessor?
     private var memberEffects = ProcessorEffects(capacity: 4096)
 
-    /// Whether votequorum said last that the cluster may work; false before, and without services.
+    /// Whether votequorum last reported quorum. False before its first report, and without services.
     package private(set) var isQuorate = false
     /// The expected votes that the next process of this node has to know.
     package private(set) var storedExpectedVotes: UInt32 = 0
@@ -83,10 +83,10 @@ package struct RelayedProcessor: Sendable {
         translate(into: &effects)
     }
 
-    /// A bare processor is told that nothing has to be synchronised; services do it themselves.
+    /// Completes synchronisation for a bare processor; services do it themselves.
     mutating func completeSynchronisation() { bare?.completeSynchronisation() }
 
-    /// Tells what a processor with services did as a bare one would.
+    /// Converts the effects of a processor with services to those of a bare one.
     private mutating func translate(into effects: inout TotemEffects) {
         guard !memberEffects.isEmpty else { return }
         for effect in memberEffects.effects {

@@ -2,14 +2,14 @@ import EngineKit
 import TotemNode
 import VirtualNetworking
 
-/// Clusters whose nodes are upgraded one after the other while they send, judged by extended virtual synchrony as rings of one kind are.
+/// Rolling upgrades under message load, checked against extended virtual synchrony like rings of a single generation.
 public struct RelayedScenario: Scenario {
     public private(set) var name: String
     /// Number of hosts.
     public var hosts: Int
-    /// What goes wrong.
+    /// The faults to inject.
     public var mix: FaultMix
-    /// Whether the order of addresses is against that of node ids.
+    /// Whether the address order is the reverse of the node id order.
     public var reversesAddresses = false
     /// How old nodes use their networks: with one that is not `none` there are two, which fail in turns.
     public var mode = RedundantRingMode.none
@@ -17,12 +17,12 @@ public struct RelayedScenario: Scenario {
     public var links = 0
     /// Whether every other node was upgraded before, and only two more are.
     public var isHalfway = false
-    /// Whether nodes also go back, and relays die.
+    /// Whether nodes are also rolled back, and relays die.
     public var isRestless = false
-    /// Most messages of a run.
+    /// The maximum number of messages in a run.
     public var messages = 150
 
-    /// Time for one node to move.
+    /// The time allowed for upgrading one node.
     private static let step = Interval.seconds(5)
 
     /// A cluster of `hosts` that suffers `mix`.
@@ -81,7 +81,7 @@ public struct RelayedScenario: Scenario {
         }
     }
 
-    /// The same with the order of addresses against that of node ids.
+    /// The same scenario with the address order reversed.
     fileprivate var reversed: RelayedScenario {
         var result = self
         (result.name, result.reversesAddresses) = (name + "-reversed", true)

@@ -1,7 +1,8 @@
 import EngineKit
 import RingRelay
 
-/// The guard of a simulated host. It looks only while the relay hangs, since a relay that beats gives it nothing to do.
+/// The guard of a simulated host. It polls only while the relay hangs, since it has nothing to do while the heartbeat
+/// runs.
 struct SimulatedGuard: Sendable {
     private let timeouts: GuardTimeouts
     private var rules = GuardRules()

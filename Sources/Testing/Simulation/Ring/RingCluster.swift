@@ -73,7 +73,7 @@ final class RingCluster<Dialect: TotemDialect>: EngineEnvironment {
         network.run(until: script.steps.last?.time ?? network.now, perform: perform)
     }
 
-    /// Ends every fault: the network is whole, paused hosts go on, and hosts that crashed start again.
+    /// Ends every fault: heals the network, resumes paused hosts and restarts crashed ones.
     func repair() {
         network.apply(.heal)
         for host in hosts {
@@ -127,7 +127,7 @@ final class RingCluster<Dialect: TotemDialect>: EngineEnvironment {
     private func send(_ length: Int, from host: EngineHost<RingCluster>) {
         let label = MessageLabel(host: host.number, incarnation: host.incarnation, number: sent[host.number] + 1)
         let payload = label.payload(length: length)
-        // Written down first, because a processor that is alone delivers at once.
+        // Record it first, because a processor that is alone delivers at once.
         let isSent = host.command { engine, now, effects in
             payload.withUnsafeBytes { bytes in
                 do throws(TotemSendError) {
@@ -179,7 +179,7 @@ final class RingCluster<Dialect: TotemDialect>: EngineEnvironment {
         }
     }
 
-    /// There are no services to synchronise, so that everybody is done where the regular configuration stands in the order.
+    /// There are no services, so synchronisation completes at the regular configuration.
     func settle(_ engine: inout TotemNode<Dialect>, on host: EngineHost<RingCluster>) {
         if engine.state == .operational { engine.completeSynchronisation() }
     }
@@ -188,9 +188,9 @@ final class RingCluster<Dialect: TotemDialect>: EngineEnvironment {
         Arrival(viaGroup: viaGroup)
     }
 
-    // MARK: Judging
+    // MARK: Checks
 
-    /// What keeps the cluster from being one ring of all hosts that run.
+    /// The reasons why the cluster is not one ring of all running hosts.
     func convergenceViolations() -> [Violation] {
         if let host = network.stalledHost { return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")] }
         let running = hosts.filter { $0.engine != nil }

@@ -3,11 +3,11 @@ import TotemNode
 import TotemWire
 import VirtualNetworking
 
-/// What the workload tells the processors of a ring to do.
+/// A workload command for the processors of a ring.
 public enum RingCommand: Sendable, Hashable, CustomStringConvertible {
     /// A host sends its next message, of so many bytes.
     case send(host: Int, length: Int)
-    /// A host leaves in order and stays away.
+    /// A host leaves cleanly and stays down.
     case leave(host: Int)
 
     public var description: String {
@@ -27,20 +27,20 @@ public struct RingScenario: Scenario {
     public var hosts: Int
     /// Their transport.
     public var transport: RingTransport.Kind
-    /// What goes wrong.
+    /// The faults to inject.
     public var mix: FaultMix
-    /// Most messages of a run.
+    /// The maximum number of messages in a run.
     public var messages = 200
-    /// Whether a processor leaves in order now and then.
+    /// Whether processors occasionally leave cleanly.
     public var leaves: Bool
     /// Whether every other processor has the other byte order.
     public var hasForeignHosts = false
 
     /// Faults begin this long after the processors were started.
     static let quietStart = Interval.seconds(2)
-    /// The longest time that a whole and healthy network may take to form one ring and to deliver what waits.
+    /// The longest time that a healthy network may take to form one ring and deliver the queued messages.
     static let convergenceLimit = Interval.seconds(90)
-    /// Datagrams that a whole run may take; the busiest healthy one takes less than a tenth of it.
+    /// The datagram limit of a run. The busiest healthy run uses less than a tenth of it.
     static let deliveryLimit = 500_000
     /// How long nothing may change afterwards.
     static let stability = Interval.seconds(10)

@@ -13,11 +13,10 @@ public struct RingTransport: Sendable, Hashable {
         case udpu
     }
 
-    /// Which of them.
     public var kind: Kind
     /// Node id of each host.
     public var nodeIDs: [UInt32]
-    /// Whether the node with the lowest id has the highest address, to tell the order of the one from that of the other.
+    /// Whether the node with the lowest id has the highest address, so that the two orders differ.
     public var reversesAddresses = false
     /// Whether node ids are the addresses as numbers, as in 2005.
     public var idsAreAddresses = false
