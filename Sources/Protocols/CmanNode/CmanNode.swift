@@ -86,7 +86,7 @@ public struct CmanNode: NodeEngine {
         random = RandomSource(seed: seed)
         queues = OutgoingQueues(bound: configuration.timers.queueLimit)
         var slots = DatagramSlots()
-        scratchSlot = slots.take()
+        scratchSlot = slots.allocate()
         self.slots = slots
         table = NodeTable(own: Self.ownRecord(configuration, ownAddresses))
         configVersion = configuration.configVersion

@@ -18,7 +18,7 @@ struct KnetLink: Sendable {
     private var pongs = 0
     /// When the peer last showed that it hears this host: by a pong, or by data, which it sends only while it gets
     /// pongs. Under load pongs wait behind data.
-    private var lastSign: Instant?
+    private var lastHeard: Instant?
     private var nextPing = Instant.zero
 
     init(to endpoint: Endpoint, _ settings: KnetLinkSettings) {
@@ -36,7 +36,7 @@ struct KnetLink: Sendable {
     }
 
     /// When the link times out. A link with high latency gets more time (`threads_heartbeat.c:194@kn125`).
-    private var end: Instant? { lastSign.map { $0 + settings.timers.pingTimeout + latency * 2 } }
+    private var end: Instant? { lastHeard.map { $0 + settings.timers.pingTimeout + latency * 2 } }
 
     /// Sends the next ping at once.
     mutating func pingAtOnce() { nextPing = .zero }
@@ -62,8 +62,8 @@ struct KnetLink: Sendable {
 
     /// Handles a pong; `isKnown` is whether the peer has registered this host's restart. Returns whether the link came
     /// up.
-    mutating func pongCame(roundTrip: Interval, isKnown: Bool, at now: Instant) -> Bool {
-        lastSign = now
+    mutating func receivePong(roundTrip: Interval, isKnown: Bool, at now: Instant) -> Bool {
+        lastHeard = now
         // Ignore a late pong, and a timestamp that cannot be this host's.
         guard .zero...settings.timers.pingTimeout ~= roundTrip else { return false }
         samples = min(samples + 1, max(1, settings.timers.pingPrecision))
@@ -75,9 +75,9 @@ struct KnetLink: Sendable {
 
     /// Handles received data. If pongs arrive too, the peer has already found the link working (`threads_rx.c:330@kn`).
     /// Returns whether the link came up.
-    mutating func dataCame(isKnown: Bool, at now: Instant) -> Bool {
+    mutating func receiveData(isKnown: Bool, at now: Instant) -> Bool {
         guard isUp || pongs > 0 && isKnown else { return false }
-        lastSign = now
+        lastHeard = now
         return !isUp && raise(at: now)
     }
 
@@ -90,7 +90,7 @@ struct KnetLink: Sendable {
     /// Takes the link down if it has timed out, and returns whether it did.
     mutating func expire(at now: Instant) -> Bool {
         guard let end, end <= now else { return false }
-        lastSign = nil
+        lastHeard = nil
         pongs = 0
         guard isUp else { return false }
         isUp = false

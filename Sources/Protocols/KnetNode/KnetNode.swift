@@ -52,7 +52,7 @@ public struct KnetNode: NodeEngine {
     /// peers drop that host's first packets as duplicates.
     public mutating func beginAnew(at now: Instant, into effects: inout Output) {
         sequence = 0
-        for peer in peers.indices { peers[peer].beginAnew() }
+        for peer in peers.indices { peers[peer].announceRestart() }
         advance(to: now, into: &effects)
     }
 

@@ -7,7 +7,7 @@ struct KnetPeer: Sendable {
     /// A peer resets its receive window for this host's id when the sequence number in pings *changes to* 0
     /// (docs/protocol/knet.md#duplicates). So it is sent pings with a non-zero number and with 0, until it has answered
     /// both in that order, on any link.
-    private enum Beginning {
+    private enum RestartHandshake {
         case unknown
         case numberIsAnswered
         case known
@@ -23,7 +23,7 @@ struct KnetPeer: Sendable {
     /// The links for the current message, one bit per link number.
     private(set) var route: UInt8 = 0
 
-    private var beginning = Beginning.unknown
+    private var restartHandshake = RestartHandshake.unknown
     /// The link that carried the latest message, with `KnetLinkMode.roundRobin`.
     private var latest = -1
 
@@ -53,20 +53,20 @@ struct KnetPeer: Sendable {
     // MARK: Announcing a restart
 
     /// This host has restarted, so the peer must reset its receive window.
-    mutating func beginAnew() {
-        beginning = .unknown
+    mutating func announceRestart() {
+        restartHandshake = .unknown
         for link in links.indices { links[link].pingAtOnce() }
     }
 
     /// Whether the peer has registered this host's restart. Until then it would drop data as duplicates, and pings must
     /// not carry the latest sequence number.
-    var knowsBeginning: Bool { beginning == .known }
+    var hasSeenRestart: Bool { restartHandshake == .known }
 
     /// Records the pong for a ping that carried `sequence`.
     mutating func hasAnswered(_ sequence: UInt16) {
-        switch beginning {
-        case .unknown where sequence != 0: beginning = .numberIsAnswered
-        case .numberIsAnswered where sequence == 0: beginning = .known
+        switch restartHandshake {
+        case .unknown where sequence != 0: restartHandshake = .numberIsAnswered
+        case .numberIsAnswered where sequence == 0: restartHandshake = .known
         default: break
         }
     }
@@ -76,7 +76,7 @@ struct KnetPeer: Sendable {
     /// Chooses the links for the next message (`host.c:662-727@kn125`).
     mutating func chooseRoute(_ mode: KnetLinkMode) {
         route = 0
-        guard knowsBeginning else { return }
+        guard hasSeenRestart else { return }
         switch mode {
         case .passive:
             var priority = -1

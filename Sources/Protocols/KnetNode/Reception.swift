@@ -18,7 +18,7 @@ extension KnetNode {
         room.withUnsafeMutableBytes { room in
             guard let packet = security.open(datagram, to: room) else { return effects.report(.refused(.unconfirmed, from: source)) }
             do throws(KnetRefusal) {
-                try take(packet, from: source, datagramSize: datagram.count, at: now, into: &effects)
+                try handlePacket(packet, from: source, datagramSize: datagram.count, at: now, into: &effects)
             } catch {
                 effects.report(.refused(error, from: source))
             }
@@ -26,7 +26,7 @@ extension KnetNode {
         swap(&room, &opened)
     }
 
-    private mutating func take(
+    private mutating func handlePacket(
         _ bytes: UnsafeRawBufferPointer,
         from source: Endpoint,
         datagramSize: Int,
@@ -39,10 +39,10 @@ extension KnetNode {
         switch packet.body {
         case .data(let data):
             guard let link = peers[peer].links.firstIndex(where: { $0.endpoint == source }) else { throw .wrongLink(host: packet.node) }
-            if peers[peer][link].dataCame(isKnown: peers[peer].knowsBeginning, at: now) {
+            if peers[peer][link].receiveData(isKnown: peers[peer].hasSeenRestart, at: now) {
                 effects.report(.linkUp(host: packet.node, link: UInt8(link)))
             }
-            try take(data, UnsafeRawBufferPointer(rebasing: bytes[data.payload.range]), from: peer, into: &effects)
+            try handleData(data, UnsafeRawBufferPointer(rebasing: bytes[data.payload.range]), from: peer, into: &effects)
         case .ping(let ping):
             let link = try self.link(ping.link, of: peer, at: source)
             if peers[peer].window.note(ping) { peers[peer].reassembly.removeAll(to: &buffers) }
@@ -50,8 +50,8 @@ extension KnetNode {
         case .pong(let ping):
             let link = try self.link(ping.link, of: peer, at: source)
             peers[peer].hasAnswered(ping.sequence)
-            let (roundTrip, isKnown) = (now - ping.sendingTime, peers[peer].knowsBeginning)
-            if peers[peer][link].pongCame(roundTrip: roundTrip, isKnown: isKnown, at: now) {
+            let (roundTrip, isKnown) = (now - ping.sendingTime, peers[peer].hasSeenRestart)
+            if peers[peer][link].receivePong(roundTrip: roundTrip, isKnown: isKnown, at: now) {
                 effects.report(.linkUp(host: packet.node, link: UInt8(link)))
             }
         case .pmtud(var probe):
@@ -73,7 +73,7 @@ extension KnetNode {
         return Int(number)
     }
 
-    private mutating func take(
+    private mutating func handleData(
         _ data: KnetData,
         _ payload: UnsafeRawBufferPointer,
         from peer: Int,

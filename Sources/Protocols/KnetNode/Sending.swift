@@ -23,7 +23,7 @@ extension KnetNode {
     ) -> Bool {
         guard 1...KnetFragments.messageLimit ~= message.count, let size = chooseRoutes(for: target) else { return false }
         sequence = sequence == .max ? 1 : sequence + 1
-        tellNumberIfDue(at: now, into: &effects)
+        announceSequenceIfDue(at: now, into: &effects)
         let count = (message.count + size - 1) / size
         var data = KnetData()
         data.sequence = sequence

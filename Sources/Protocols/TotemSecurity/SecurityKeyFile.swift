@@ -22,7 +22,7 @@ public enum SecurityKeyFile {
     public static let sizeLimit = KeyMaterial.knetKeyMaximum
 
     /// The maximum number of keys from one directory. Each costs time for every packet that matches none.
-    static let folderLimit = 256
+    static let directoryKeyLimit = 256
 
     /// Reads the key file `path` for packet analysis, and names the key after the file. Permissions are not checked.
     public static func load(path: String) throws(Failure) -> Loaded {
@@ -55,8 +55,8 @@ public enum SecurityKeyFile {
         for name in names where !name.hasPrefix(".") {
             let file = path.hasSuffix("/") ? path + name : "\(path)/\(name)"
             guard isRegularFile(file) else { continue }
-            guard keys.count < folderLimit else {
-                warnings.append("\(path): has more than \(folderLimit) key files; \(name) and the files after it are skipped")
+            guard keys.count < directoryKeyLimit else {
+                warnings.append("\(path): has more than \(directoryKeyLimit) key files; \(name) and the files after it are skipped")
                 break
             }
             do throws(Failure) {
@@ -71,10 +71,10 @@ public enum SecurityKeyFile {
     }
 
     private static func names(in path: String) throws(Failure) -> [String] {
-        guard let folder = opendir(path) else { throw Failure(path: path, reason: "cannot be read as a directory") }
-        defer { closedir(folder) }
+        guard let directory = opendir(path) else { throw Failure(path: path, reason: "cannot be read as a directory") }
+        defer { closedir(directory) }
         var names: [String] = []
-        while let entry = readdir(folder) {
+        while let entry = readdir(directory) {
             names.append(
                 withUnsafePointer(to: &entry.pointee.d_name) { $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) } }
             )

@@ -142,8 +142,8 @@ public struct SecurityOpener {
 
     /// Authenticates and decrypts.
     private func content(_ datagram: UnsafeRawBufferPointer, _ layout: EnvelopeLayout, key index: Int) -> EnvelopeContent? {
-        let isForAnybody = layout.scheme.cipher == .none && layout.scheme.envelope.hasKeylessCode
-        let name = isForAnybody ? nil : keys[index].key.name
+        let needsNoKey = layout.scheme.cipher == .none && layout.scheme.envelope.hasKeylessCode
+        let name = needsNoKey ? nil : keys[index].key.name
         if layout.scheme.cipher == .none {
             let plaintext = UnsafeRawBufferPointer(rebasing: datagram[layout.body.range])
             guard EnvelopeRecognition.isPlausible(plaintext, in: layout.scheme.envelope), keys[index].authenticates(datagram, layout) else {

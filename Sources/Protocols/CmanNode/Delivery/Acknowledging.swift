@@ -5,7 +5,7 @@ import WireFormat
 /// Sending and receiving acknowledgements (docs/protocol/cman.md#acknowledgements, docs/protocol/cman-messages.md#ack).
 extension CmanNode {
     /// Counts an acknowledgement that came in a header.
-    mutating func takeAcknowledgement(_ acknowledgement: UInt16, from index: Int, into effects: inout CmanEffects) {
+    mutating func receiveAcknowledgement(_ acknowledgement: UInt16, from index: Int, into effects: inout CmanEffects) {
         // Acknowledgements are compared with the last one only; see `checksAcknowledgements` for what that lets
         // through.
         guard table[index].lastAcknowledged != acknowledgement else { return }
@@ -26,12 +26,12 @@ extension CmanNode {
         }
         outstanding = nil
         timers[.retransmit] = nil
-        if current.message.isQuestion { questionEnded(current.message.target, isAnswered: true) }
+        if current.message.isLivenessProbe { livenessProbeEnded(current.message.target, isAnswered: true) }
         complete(current.message, into: &effects)
     }
 
     /// Stops waiting for the acknowledgement of a dead node.
-    mutating func forgiveAcknowledgement(of index: Int, into effects: inout CmanEffects) {
+    mutating func stopAwaitingAcknowledgement(of index: Int, into effects: inout CmanEffects) {
         guard rules.forgetsDeadNodes, let current = outstanding, table[index].lastSent == current.sequence,
             table[index].lastAcknowledged != current.sequence
         else { return }
@@ -69,7 +69,7 @@ extension CmanNode {
     /// ignored.
     public mutating func acknowledge(_ tag: CmanTag, at now: Instant, into effects: inout CmanEffects) {
         self.now = now
-        for index in table.records.indices where table[index].held?.tag == tag { giveHeldAcknowledgement(to: index, into: &effects) }
+        for index in table.records.indices where table[index].held?.tag == tag { sendHeldAcknowledgement(to: index, into: &effects) }
     }
 
     /// Sends all held acknowledgements and holds no further ones. This node is about to leave, so senders need not wait
@@ -77,11 +77,11 @@ extension CmanNode {
     package mutating func stopHolding(at now: Instant, into effects: inout CmanEffects) {
         self.now = now
         heldPorts = PortSet([])
-        for index in table.records.indices { giveHeldAcknowledgement(to: index, into: &effects) }
+        for index in table.records.indices { sendHeldAcknowledgement(to: index, into: &effects) }
     }
 
     /// Sends the held acknowledgement to the node at `index`, which would wait in vain once this node has left.
-    mutating func giveHeldAcknowledgement(to index: Int, into effects: inout CmanEffects) {
+    mutating func sendHeldAcknowledgement(to index: Int, into effects: inout CmanEffects) {
         guard let held = table[index].held else { return }
         table[index].held = nil
         table[index].lastAcknowledgeable = held.sequence

@@ -35,7 +35,7 @@ struct OutgoingMessage: Sendable {
     var target: MessageTarget
     var tag: CmanTag?
     /// The message probes a silent node.
-    var isQuestion = false
+    var isLivenessProbe = false
     /// The membership thread sleeps until it is sent.
     var blocksThread = false
     /// It goes to the address of its target node instead of the group.
@@ -66,14 +66,14 @@ struct DatagramSlots: Sendable {
     private var bytes: [UInt8] = []
     private var free: [Int] = []
 
-    mutating func take() -> Int {
+    mutating func allocate() -> Int {
         if let slot = free.popLast() { return slot }
         let slot = bytes.count / Self.size
         bytes.append(contentsOf: repeatElement(0, count: Self.size))
         return slot
     }
 
-    mutating func giveBack(_ slot: Int) {
+    mutating func release(_ slot: Int) {
         free.append(slot)
     }
 
@@ -115,7 +115,7 @@ struct OutgoingQueues: Sendable {
     }
 
     /// Gives the messages queued for ports up to 9 priority over all others.
-    mutating func hurry() { urgentBelow = nextNumber }
+    mutating func prioritiseProtectedPorts() { urgentBelow = nextNumber }
 
     /// The oldest message that may go out.
     mutating func takeNext(isBlocked: Bool) -> OutgoingMessage? {

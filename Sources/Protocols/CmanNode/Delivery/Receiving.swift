@@ -17,7 +17,7 @@ struct Sender: Sendable {
     /// When it was read.
     var received = Instant.zero
 
-    var isStranger: Bool { node == nil }
+    var isNonMember: Bool { node == nil }
 }
 
 /// The receive pipeline (docs/protocol/cman.md#receiving).
@@ -60,19 +60,19 @@ extension CmanNode {
             }
             guard case .left = role else { return }
             acknowledgeAfterLeaving(header, from: source, arrival, into: &effects)
-            if sharedLink != nil, case .joinReq = packet.body { tellToWait(source, into: &effects) }
+            if sharedLink != nil, case .joinReq = packet.body { sendWait(source, into: &effects) }
             return
         default: break
         }
         let index = senderIndex(of: header, source)
         if let index, table[index].isSelf {
-            if !configuration.addresses.contains(source) { hearsItself(in: packet.body, from: source, into: &effects) }
+            if !configuration.addresses.contains(source) { handleDuplicateID(in: packet.body, from: source, into: &effects) }
             return
         }
         if index == nil, configuration.addresses.contains(source) { return }
         if sharedLink != nil, let index, table[index].endpoints.contains(source) {
             overhear(packet, from: index, into: &effects)
-            takeProof(packet, from: index, into: &effects)
+            checkMembershipProof(packet, from: index, into: &effects)
         }
         if header.targetID > 0, UInt32(bitPattern: header.targetID) != id { return }
         var sender = Sender(
@@ -88,7 +88,7 @@ extension CmanNode {
                 effects.report(.refused(.wrongAddress(id: table[index].id, from: source)))
                 return
             }
-            if header.acknowledgement != 0 { takeAcknowledgement(header.acknowledgement, from: index, into: &effects) }
+            if header.acknowledgement != 0 { receiveAcknowledgement(header.acknowledgement, from: index, into: &effects) }
             if hasAddress, header.sourceID != 0 { table[index].lastHeard = now }
             if isCopy(header, from: index) {
                 acknowledgeDuplicate(header, from: index, sender, into: &effects)
@@ -141,7 +141,7 @@ extension CmanNode {
 
     /// Another node uses this node's id. The original ignores its packets. A node that notices the duplicate leaves if
     /// the cluster continues with the other node.
-    private mutating func hearsItself(in body: CmanBody, from source: Endpoint, into effects: inout CmanEffects) {
+    private mutating func handleDuplicateID(in body: CmanBody, from source: Endpoint, into effects: inout CmanEffects) {
         effects.report(.refused(.wrongAddress(id: id, from: source)))
         guard rules.givesWayToDouble, case .hello(let hello) = body, hello.flags & CmanHello.quorateFlag != 0, case .member = role,
             !quorumNow.isQuorate
@@ -231,7 +231,7 @@ extension CmanNode {
             remember(header, index: index)
             receiveProtocolMessage(packet, from: sender, into: &effects)
         case CmanPort.membership:
-            guard canTakeMembershipMessage(packet.body) else {
+            guard canAcceptMembershipMessage(packet.body) else {
                 // The message is neither recorded nor acknowledged, so the sender retransmits it.
                 effects.report(.refused(.unexpected(message: packet.body.name.description, detail: "too many wait", from: sender.endpoint)))
                 return
@@ -272,7 +272,7 @@ extension CmanNode {
         if rules.acknowledgesFirst { acknowledge(packet.header, delivered: true, to: sender, into: &effects) }
         switch packet.body {
         case .listenReq(let query): answerListenerQuery(query, from: sender, into: &effects)
-        case .listenResp(let answer): takeListenerAnswer(answer, from: sender, into: &effects)
+        case .listenResp(let answer): receiveListenerAnswer(answer, from: sender, into: &effects)
         case .portClosed(let message):
             if sender.id != 0 { effects.report(.portClosed(node: sender.id, port: message.port)) }
         case .barrier(let message): receiveBarrier(message, from: sender, into: &effects)
@@ -289,7 +289,7 @@ extension CmanNode {
         into effects: inout CmanEffects
     ) {
         let header = packet.header
-        if rules.refusesStrangers, sender.isStranger {
+        if rules.refusesStrangers, sender.isNonMember {
             // Without a node record, retransmissions cannot be distinguished from new messages.
             effects.report(.refused(.stranger(message: packet.body.name.description, from: sender.endpoint)))
             return

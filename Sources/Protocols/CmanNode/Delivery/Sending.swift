@@ -23,12 +23,12 @@ extension CmanNode {
         to target: MessageTarget,
         flags: CmanFlags = [],
         sourcePort: UInt8? = nil,
-        isQuestion: Bool = false,
+        isLivenessProbe: Bool = false,
         expiry: MessageExpiry? = nil,
         into effects: inout CmanEffects
     ) -> Bool {
         guard let kind = body.kind else { return false }
-        let slot = flags.contains(.noAck) ? scratchSlot : slots.take()
+        let slot = flags.contains(.noAck) ? scratchSlot : slots.allocate()
         var packet = CmanPacket()
         packet.header = header(port: kind.port, sourcePort: sourcePort ?? kind.port, flags: flags)
         packet.body = body
@@ -37,7 +37,7 @@ extension CmanNode {
         }
         guard let length else {
             // Only a node list could exceed a slot, and those are split beforehand.
-            if slot != scratchSlot { slots.giveBack(slot) }
+            if slot != scratchSlot { slots.release(slot) }
             return false
         }
         let message = OutgoingMessage(
@@ -48,7 +48,7 @@ extension CmanNode {
             flags: flags,
             target: target,
             tag: nil,
-            isQuestion: isQuestion,
+            isLivenessProbe: isLivenessProbe,
             blocksThread: blocksThread(body),
             isDirect: goesDirectly(body),
             expiry: expiry ?? self.expiry(of: body)
@@ -76,7 +76,7 @@ extension CmanNode {
             return true
         }
         guard queues.append(message) else {
-            slots.giveBack(message.slot)
+            slots.release(message.slot)
             effects.report(.refused(.unexpected(message: "queue", detail: "full, a message is dropped", from: configuration.ownEndpoint)))
             return false
         }
@@ -110,7 +110,7 @@ extension CmanNode {
         let isWithheld = message.tag != nil && !maySendData
         if !isWithheld { transmit(message, into: &effects) }
         guard !message.flags.contains(.noAck) else {
-            if message.slot != scratchSlot { slots.giveBack(message.slot) }
+            if message.slot != scratchSlot { slots.release(message.slot) }
             return
         }
         let expected = markReceivers(of: message)
@@ -222,7 +222,7 @@ extension CmanNode {
 
     /// Called when all remaining recipients have acknowledged a message.
     mutating func complete(_ message: OutgoingMessage, into effects: inout CmanEffects) {
-        slots.giveBack(message.slot)
+        slots.release(message.slot)
         if let tag = message.tag { effects.report(.sent(tag)) }
         if case .withRollCall(let node) = message.expiry { noteRollCallAnswered(for: node) }
     }
@@ -251,8 +251,8 @@ extension CmanNode {
     /// Declares the nodes dead that did not acknowledge.
     private mutating func giveUpWaiting(for current: OutstandingMessage, into effects: inout CmanEffects) {
         outstanding = nil
-        guard !current.message.isQuestion else {
-            questionEnded(current.message.target, isAnswered: false)
+        guard !current.message.isLivenessProbe else {
+            livenessProbeEnded(current.message.target, isAnswered: false)
             complete(current.message, into: &effects)
             return
         }
@@ -280,7 +280,7 @@ extension CmanNode {
     }
 
     private mutating func fail(_ message: OutgoingMessage, into effects: inout CmanEffects) {
-        slots.giveBack(message.slot)
+        slots.release(message.slot)
         if let tag = message.tag { effects.report(.sendFailed(tag, .notMember)) }
     }
 }

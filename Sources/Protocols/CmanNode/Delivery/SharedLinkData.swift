@@ -18,7 +18,7 @@ extension CmanNode {
     }
 
     /// Looks for proof of this node's membership in a packet from the node at `index`, regardless of its target.
-    mutating func takeProof(_ packet: CmanPacket, from index: Int, into effects: inout CmanEffects) {
+    mutating func checkMembershipProof(_ packet: CmanPacket, from index: Int, into effects: inout CmanEffects) {
         switch packet.body {
         case .hello(let hello):
             guard hasOwnLink(table[index].id) else { return }

@@ -60,7 +60,7 @@ extension CmanNode {
             deliverToItself(payload, from: sourcePort, to: port, tag: tag, into: &effects)
             return tag
         }
-        let slot = slots.take()
+        let slot = slots.allocate()
         slots.withMutableBytes(slot) {
             UnsafeMutableRawBufferPointer(rebasing: $0[CmanHeader.size..<CmanHeader.size + payload.count]).copyMemory(from: payload)
         }
@@ -77,7 +77,7 @@ extension CmanNode {
         if outstanding == nil, !mustWait {
             _ = sendOrQueue(message, into: &effects)
         } else if !queues.append(message) {
-            slots.giveBack(slot)
+            slots.release(slot)
             throw .queueFull
         }
         return tag

@@ -22,8 +22,8 @@ extension CmanNode {
             effects.report(.refused(.unexpected(message: "joinreq", detail: "from a member", from: sender.endpoint)))
             return
         }
-        if let objection = objection(to: request, from: sender) {
-            effects.report(.refused(.unexpected(message: "joinreq", detail: objection, from: sender.endpoint)))
+        if let refusalReason = refusalReason(to: request, from: sender) {
+            effects.report(.refused(.unexpected(message: "joinreq", detail: refusalReason, from: sender.endpoint)))
             answerJoin(.nak, to: sender, into: &effects)
             return
         }
@@ -53,7 +53,7 @@ extension CmanNode {
     }
 
     /// The reason to refuse a node, checked in the order of docs/protocol/cman-membership.md#refusals; nil to admit it.
-    private func objection(to request: CmanJoinRequest, from sender: Sender) -> String? {
+    private func refusalReason(to request: CmanJoinRequest, from sender: Sender) -> String? {
         if request.major != CmanJoinRequest.majorVersion { return "protocol version \(request.major)" }
         if !request.unreadAddresses.isEmpty { return "address length \(request.addressLength)" }
         // No member could read a STARTTRANS or a view that lists so many addresses.
@@ -135,7 +135,7 @@ extension CmanNode {
 
     /// Abandons the current join. A node that was never a member is forgotten, because no other member knows it.
     /// `sendingWait` sends it back to listening.
-    mutating func removeJoiner(tellingItToWait: Bool, into effects: inout CmanEffects) {
+    mutating func removeJoiner(sendingWait: Bool, into effects: inout CmanEffects) {
         defer {
             transition.joiner = nil
             transition.joinerEndpoint = nil
@@ -143,7 +143,7 @@ extension CmanNode {
         // A node that was already reported as a member is not a joiner, regardless of STARTTRANS.
         guard let joiner = transition.joiner, joiner != id, let index = table.index(ofID: joiner), !table[index].isReported else { return }
         if rules.endTransSettlesJoiners, table[index].isSettled { return }
-        if tellingItToWait, let endpoint = transition.joinerEndpoint { tellToWait(endpoint, into: &effects) }
+        if sendingWait, let endpoint = transition.joinerEndpoint { sendWait(endpoint, into: &effects) }
         if table[index].incarnation == 0 {
             table.remove(at: index)
         } else {

@@ -47,7 +47,7 @@ extension CmanNode {
             startTransition(.newMaster, subject: id, into: &effects)
             return false
         }
-        if transition.reason == .newNode { removeJoiner(tellingItToWait: true, into: &effects) }
+        if transition.reason == .newNode { removeJoiner(sendingWait: true, into: &effects) }
         change(to: .client(master: winner, view: ViewComparison()), into: &effects)
         if winner == other { return true }
         // A third node wins, and must be notified that it is master.
@@ -63,9 +63,9 @@ extension CmanNode {
         into effects: inout CmanEffects
     ) {
         if reason == .restart, givesUpVoting(into: &effects) { return }
-        if reason == .newNode { takeJoiner(from: message, into: &effects) }
+        if reason == .newNode { recordJoiner(from: message, into: &effects) }
         transition.reason = reason == .newNode ? .newNode : transition.joiner == nil ? .removeNode : transition.reason
-        transition.patience = 0
+        transition.clientTimeouts = 0
         transition.heldVote = nil
         table.forEach { $0.hasAnswered = false }
         enterTransition(.client(master: master, view: ViewComparison()), into: &effects)
@@ -76,18 +76,18 @@ extension CmanNode {
     }
 
     /// Notes the node that joins, as STARTTRANS or NOMINATE describe it.
-    private mutating func takeJoiner(from message: CmanTransitionStart, into effects: inout CmanEffects) {
+    private mutating func recordJoiner(from message: CmanTransitionStart, into effects: inout CmanEffects) {
         let known = table.index(ofName: message.nodeName)
         if let known, table[known].isSelf {
             // The joiner is this node, which an earlier master admitted. It is a member now, so there is no joiner.
-            removeJoiner(tellingItToWait: false, into: &effects)
+            removeJoiner(sendingWait: false, into: &effects)
             return
         }
         if let known, table[known].id == transition.joiner, !table[known].isReported {
             // The current master does not count the node as a member.
             table[known].state = .joining
         }
-        removeJoiner(tellingItToWait: false, into: &effects)
+        removeJoiner(sendingWait: false, into: &effects)
         transition.joiner =
             addJoiner(
                 name: message.nodeName,
@@ -114,10 +114,10 @@ extension CmanNode {
             effects.report(.refused(.unexpected(message: "nominate", detail: "reason \(message.reason)", from: sender.endpoint)))
             return
         }
-        removeJoiner(tellingItToWait: true, into: &effects)
+        removeJoiner(sendingWait: true, into: &effects)
         var subject = id
         if reason == .newNode {
-            takeJoiner(from: message, into: &effects)
+            recordJoiner(from: message, into: &effects)
             subject = transition.joiner ?? id
         }
         startTransition(reason, subject: subject, into: &effects)
@@ -191,11 +191,11 @@ extension CmanNode {
             if transition.joiner != message.newNodeID, let overheard = transition.overheard,
                 UInt32(bitPattern: overheard.nodeID) == message.newNodeID
             {
-                takeJoiner(from: overheard, into: &effects)
+                recordJoiner(from: overheard, into: &effects)
             }
             confirmJoiner()
         } else {
-            removeJoiner(tellingItToWait: false, into: &effects)
+            removeJoiner(sendingWait: false, into: &effects)
         }
         currentGeneration = message.generation
         awaitCompletion(
@@ -231,19 +231,19 @@ extension CmanNode {
             masterIsDead(master, into: &effects)
             return
         }
-        transition.patience += 1
-        if rules.resolvesStuckTransitions, transition.patience > configuration.timers.transitionRestarts {
+        transition.clientTimeouts += 1
+        if rules.resolvesStuckTransitions, transition.clientTimeouts > configuration.timers.transitionRestarts {
             // The master responds, but runs no transition that includes this node. A client tolerates as many timeouts
             // as a master has restarts.
             become(.left, reason: .inconsistent, into: &effects)
             return
         }
-        if id == 0, rules.joinsPersistently, transition.patience > 1 {
+        if id == 0, rules.joinsPersistently, transition.clientTimeouts > 1 {
             // The master is alive and has finished without this node, which will never be assigned an id.
             joinAgain(into: &effects)
             return
         }
-        if rules.resolvesStuckTransitions, transition.patience > 1 + seniors {
+        if rules.resolvesStuckTransitions, transition.clientTimeouts > 1 + lowerMemberCount {
             takeOver(into: &effects)
         } else {
             sendMasterHello(to: master, into: &effects)
@@ -258,15 +258,15 @@ extension CmanNode {
 
     /// The number of members with a lower id. If they are originals that hang, each next member takes over one timeout
     /// later. The count is capped so that the last of many acts before it gives up itself.
-    private var seniors: Int {
+    private var lowerMemberCount: Int {
         let lower = table.records.count { $0.state == .member && $0.id != 0 && $0.id < id }
         return min(lower, configuration.timers.transitionRestarts - 2)
     }
 
     private mutating func takeOver(into effects: inout CmanEffects) {
-        transition.patience = 0
+        transition.clientTimeouts = 0
         // A master that backed down has forgotten its joiner, and RESTART does not describe the joiner again.
-        removeJoiner(tellingItToWait: true, into: &effects)
+        removeJoiner(sendingWait: true, into: &effects)
         transition.reason = .check
         startTransition(.restart, subject: id, into: &effects)
     }

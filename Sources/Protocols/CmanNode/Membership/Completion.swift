@@ -29,7 +29,7 @@ extension CmanNode {
             return
         }
         // This node's own COMPLETE may still be queued, and all other nodes wait for it.
-        if rules.completesFirst { queues.hurry() }
+        if rules.completesFirst { queues.prioritiseProtectedPorts() }
         noteDeviceVotes(outcome)
         finishTransition(
             CmanQuorum(quorum: outcome.quorum, totalVotes: outcome.totalVotes, expectedVotes: membersExpectedVotes),
@@ -57,7 +57,7 @@ extension CmanNode {
             transition.joinerEndpoint = nil
             transition.reason = .check
         } else {
-            removeJoiner(tellingItToWait: false, into: &effects)
+            removeJoiner(sendingWait: false, into: &effects)
         }
         startTransition(.restart, subject: id, into: &effects)
     }
@@ -70,7 +70,7 @@ extension CmanNode {
             transition.joinerEndpoint = nil
             if transition.reason == .newNode { transition.reason = .check }
         } else if outcome.isMaster {
-            removeJoiner(tellingItToWait: false, into: &effects)
+            removeJoiner(sendingWait: false, into: &effects)
         }
         if outcome.isMaster {
             change(to: .master(.start), into: &effects)

@@ -43,14 +43,14 @@ extension CmanNode {
     }
 
     /// Ends the membership, or the attempt to get one.
-    mutating func become(_ final: MembershipRole, reason: CmanLeaveReason, sayingLeave: Bool = true, into effects: inout CmanEffects) {
+    mutating func become(_ final: MembershipRole, reason: CmanLeaveReason, sendingLeave: Bool = true, into effects: inout CmanEffects) {
         switch role {
         case .idle, .left, .rejected: return
         default: break
         }
-        for index in table.records.indices { giveHeldAcknowledgement(to: index, into: &effects) }
-        let isOwnWish = reason == .down || reason == .removed
-        if sayingLeave, id != 0, isOwnWish || rules.saysLeaveWhenKilled {
+        for index in table.records.indices { sendHeldAcknowledgement(to: index, into: &effects) }
+        let isVoluntary = reason == .down || reason == .removed
+        if sendingLeave, id != 0, isVoluntary || rules.saysLeaveWhenKilled {
             sendLeave(reason == .killed && rules.saysDownWhenKilled ? .down : reason, into: &effects)
         }
         releaseJoiners(into: &effects)
@@ -98,11 +98,11 @@ extension CmanNode {
             return
         }
         guard sharedLink == nil else { return callRoll(for: index, .leave(reason: message.reason), into: &effects) }
-        takeLeave(of: index, reason: message.reason, into: &effects)
+        announceLeave(of: index, reason: message.reason, into: &effects)
     }
 
     /// Announces that the node at `index` has left.
-    mutating func takeLeave(of index: Int, reason: UInt8, into effects: inout CmanEffects) {
+    mutating func announceLeave(of index: Int, reason: UInt8, into effects: inout CmanEffects) {
         table[index].leaveReason = reason
         transition.allowsDecrease =
             reason == CmanLeaveReason.removed.rawValue && (!rules.guardsDecrease || calculateQuorum(allowDecrease: false).isQuorate)
@@ -139,12 +139,12 @@ extension CmanNode {
             become(
                 .left,
                 reason: CmanLeaveReason(rawValue: message.reason & 0x0F) ?? .dead,
-                sayingLeave: !rules.refusesStrangers,
+                sendingLeave: !rules.refusesStrangers,
                 into: &effects
             )
             return
         }
-        if transition.joiner == message.nodeID { removeJoiner(tellingItToWait: false, into: &effects) }
+        if transition.joiner == message.nodeID { removeJoiner(sendingWait: false, into: &effects) }
         guard let index = table.index(ofID: message.nodeID), table[index].state != .dead else { return }
         table[index].leaveReason = message.reason
         markDead(index, into: &effects)
@@ -209,7 +209,7 @@ extension CmanNode {
             table[index].isReported = false
             effects.report(.memberDown(table[index].member, CmanLeaveReason(rawValue: table[index].leaveReason & 0x0F) ?? .dead))
         }
-        forgiveAcknowledgement(of: index, into: &effects)
+        stopAwaitingAcknowledgement(of: index, into: &effects)
         forgetProbes(of: table[index].id, into: &effects)
     }
 

@@ -20,7 +20,7 @@ extension CmanNode {
         checkQuorumDevice(into: &effects)
         guard role.isMember, sharedLink == nil else { return }
         findSilentNode(into: &effects)
-        if rules.asksSilentNodes, role.isMember { askSilentNodes(into: &effects) }
+        if rules.asksSilentNodes, role.isMember { probeSilentNodes(into: &effects) }
     }
 
     /// Silence counts only while this node runs. Otherwise a node that was stopped would kill all its peers when it
@@ -58,7 +58,7 @@ extension CmanNode {
 
     /// Looks for a node that was silent for too long; one at a time, because its death begins a transition.
     private mutating func findSilentNode(into effects: inout CmanEffects) {
-        guard let index = table.positions(newestFirst: rules.listsNewestFirst).first(where: isDeadlySilent) else { return }
+        guard let index = table.positions(newestFirst: rules.listsNewestFirst).first(where: hasTimedOut) else { return }
         let node = table[index].id
         table[index].leaveReason = CmanLeaveReason.dead.rawValue
         transition.allowsDecrease = false
@@ -68,25 +68,25 @@ extension CmanNode {
 
     /// Probes nodes whose HELLOs may only have been lost, early enough for a reply. The probe is a HELLO that requires
     /// an acknowledgement.
-    private mutating func askSilentNodes(into effects: inout CmanEffects) {
+    private mutating func probeSilentNodes(into effects: inout CmanEffects) {
         let timers = configuration.timers
-        let patience = timers.deadNode - timers.retransmit * Int64(2 * (timers.maxRetries + 1))
+        let probeThreshold = timers.deadNode - timers.retransmit * Int64(2 * (timers.maxRetries + 1))
         for index in table.records.indices {
             let record = table[index]
-            guard record.state == .member, !record.isSelf, !record.isAsked, hasPassed(patience, since: record.lastHello) else { continue }
+            guard record.state == .member, !record.isSelf, !record.awaitsProbeReply, hasPassed(probeThreshold, since: record.lastHello) else { continue }
             // If the queue is full, the probe is retried with this node's next HELLO.
-            table[index].isAsked = send(.hello(hello(flags: 0)), to: .node(record.id), isQuestion: true, into: &effects)
+            table[index].awaitsProbeReply = send(.hello(hello(flags: 0)), to: .node(record.id), isLivenessProbe: true, into: &effects)
         }
     }
 
     /// Ends a probe. If it was not acknowledged, the normal dead-node timeout applies.
-    mutating func questionEnded(_ target: MessageTarget, isAnswered: Bool) {
+    mutating func livenessProbeEnded(_ target: MessageTarget, isAnswered: Bool) {
         guard case .node(let id) = target, let index = table.index(ofID: id) else { return }
-        table[index].isAsked = false
+        table[index].awaitsProbeReply = false
         if isAnswered { table[index].lastHello = now }
     }
 
-    private func isDeadlySilent(_ index: Int) -> Bool {
+    private func hasTimedOut(_ index: Int) -> Bool {
         let record = table[index]
         return !record.isSelf && record.state != .dead && hasPassed(configuration.timers.deadNode, since: record.lastHello)
     }
@@ -125,6 +125,6 @@ extension CmanNode {
             return
         }
         table[index].lastHello = now
-        table[index].isAsked = false
+        table[index].awaitsProbeReply = false
     }
 }

@@ -200,7 +200,7 @@ extension CmanNode {
             isAdmitted = rules.joinsPersistently
             timers[.membership] = now + configuration.timers.join
             change(to: .joinAck(from: sender.endpoint), into: &effects)
-            takeEarlyConfirmations(behind: sender, into: &effects)
+            processEarlyConfirmations(behind: sender, into: &effects)
         case .nak where !(rules.joinsPersistently && sender.arrival.viaGroup):
             become(.rejected, reason: .rejected, into: &effects)
         case .nak, .wait:
@@ -259,7 +259,7 @@ extension CmanNode {
     }
 
     /// Parts from the same member with a later sequence number than its OK are meant for this node.
-    private mutating func takeEarlyConfirmations(behind answer: Sender, into effects: inout CmanEffects) {
+    private mutating func processEarlyConfirmations(behind answer: Sender, into effects: inout CmanEffects) {
         let early = earlyConfirmations
         earlyConfirmations.removeAll()
         for (list, sender) in early

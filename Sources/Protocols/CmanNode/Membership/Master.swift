@@ -214,7 +214,7 @@ extension CmanNode {
         startTransition(.removeNode, subject: joiner, into: &effects)
         transition.joiner = joiner
         transition.joinerEndpoint = endpoint
-        removeJoiner(tellingItToWait: true, into: &effects)
+        removeJoiner(sendingWait: true, into: &effects)
     }
 
     // MARK: Views
@@ -279,7 +279,7 @@ extension CmanNode {
         if transition.reason == .newNode || !rules.endTransSettlesJoiners {
             confirmJoiner()
         } else {
-            removeJoiner(tellingItToWait: true, into: &effects)
+            removeJoiner(sendingWait: true, into: &effects)
         }
         let quorum = quorumAfterTransition()
         currentGeneration &+= 1

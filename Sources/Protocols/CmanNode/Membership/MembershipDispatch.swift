@@ -24,7 +24,7 @@ struct DeferredMessages: Sendable {
 /// Dispatches messages by state (docs/protocol/cman-membership.md#acceptance-matrix).
 extension CmanNode {
     /// False if the queue of deferred messages is full.
-    func canTakeMembershipMessage(_ body: CmanBody) -> Bool {
+    func canAcceptMembershipMessage(_ body: CmanBody) -> Bool {
         !deferred.isFull
     }
 
@@ -108,7 +108,7 @@ extension CmanNode {
     /// The target of a reply to `sender`; nil if it gets none.
     func answerTarget(_ sender: Sender) -> MessageTarget? {
         if sender.id != 0 { return .node(sender.id) }
-        if sender.isStranger { return .address(sender.endpoint) }
+        if sender.isNonMember { return .address(sender.endpoint) }
         switch rules.answerToIDZero {
         case .address: return .address(sender.endpoint)
         case .broadcast: return .everyone

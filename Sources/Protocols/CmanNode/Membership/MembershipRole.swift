@@ -105,7 +105,7 @@ struct TransitionRecord: Sendable {
     /// Restarts in a row.
     var restarts = 0
     /// How often a client's watchdog has expired although the master is alive.
-    var patience = 0
+    var clientTimeouts = 0
     /// When it began, for the silence of `isSilentWhileJoining`.
     var began = Instant.zero
     /// The generation at that time.

@@ -22,7 +22,7 @@ struct NodeRecord: Sendable {
     /// The view in its latest HELLOs, if that differs from this node's. Kept only on a shared link.
     var foreignView: ForeignView?
     /// The node was probed, and has not acknowledged yet.
-    var isAsked = false
+    var awaitsProbeReply = false
     /// Sequence number of the last reliable message from it; 0 before the first.
     var lastReceived: UInt16 = 0
     /// That number is from an earlier run of this node.

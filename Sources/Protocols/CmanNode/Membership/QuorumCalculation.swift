@@ -97,8 +97,8 @@ extension CmanNode {
         return true
     }
 
-    /// Whether a reconfiguration is allowed: it must neither lose quorum nor allow a split brain (cnxman.c:1412-1415,
-    /// 1622-1625@cman-kernel).
+    /// Whether a reconfiguration is allowed: it must neither lose quorum nor allow a split brain
+    /// (cnxman.c:1412-1415, 1622-1625@cman-kernel).
     private func isAcceptable(_ trial: CmanQuorum) -> Bool { trial.quorum >= trial.totalVotes / 2 && trial.quorum <= trial.totalVotes }
 
     mutating func receiveReconfig(_ message: CmanReconfig, from sender: Sender, into effects: inout CmanEffects) {

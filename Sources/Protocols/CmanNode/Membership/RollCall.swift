@@ -28,9 +28,9 @@ extension CmanNode {
         let node = table[index].id
         guard !isDeparting(node) else { return }
         sharedLink?.rollCalls.append(RollCall(node: node, cause: cause, deadline: now + configuration.timers.retransmit))
-        forgiveAcknowledgement(of: index, into: &effects)
+        stopAwaitingAcknowledgement(of: index, into: &effects)
         send(.listenResp(CmanListenQuery()), to: .everyone, expiry: .withRollCall(node), into: &effects)
-        queues.hurry()
+        queues.prioritiseProtectedPorts()
     }
 
     /// Every member has acknowledged the ping for `node`.
@@ -58,7 +58,7 @@ extension CmanNode {
             return true
         }
         switch call.cause {
-        case .leave(let reason): takeLeave(of: index, reason: reason, into: &effects)
+        case .leave(let reason): announceLeave(of: index, reason: reason, into: &effects)
         case .kill: expel(index, into: &effects)
         }
         return true

@@ -150,11 +150,11 @@ extension CmanNode {
     /// Members do not watch for silence during a transition, so its master has to. The new one finds out whether the
     /// silent node is dead.
     private mutating func handOver(to master: UInt32, into effects: inout CmanEffects) {
-        removeJoiner(tellingItToWait: true, into: &effects)
+        removeJoiner(sendingWait: true, into: &effects)
         // The new master may not have seen any of the generations that this node started.
         currentGeneration = transition.firstGeneration
         transition.reason = .check
-        transition.patience = 0
+        transition.clientTimeouts = 0
         change(to: .client(master: master, view: ViewComparison()), into: &effects)
         timers[.transition] = now + configuration.timers.transition
         send(.nominate(Self.check), to: .node(master), flags: .noAck, into: &effects)
@@ -208,13 +208,13 @@ extension CmanNode {
     ///
     /// A member that has given up the nodes on the shared link rejects a view that still has them, and their votes
     /// would get it killed. Without them the master restarts the transition, and by then it knows of their deaths.
-    private func doubters(of master: UInt32) -> [NodeRecord] {
+    private func pendingVoters(of master: UInt32) -> [NodeRecord] {
         table.records.filter { $0.state == .member && !$0.isSelf && $0.id != master && hasOwnLink($0.id) && !$0.hasAnswered }
     }
 
     /// The master for which the held vote is due, because the other members have voted.
     private var dueVote: UInt32? {
-        guard let master = transition.heldVote, case .client(master, _) = role, doubters(of: master).isEmpty else { return nil }
+        guard let master = transition.heldVote, case .client(master, _) = role, pendingVoters(of: master).isEmpty else { return nil }
         return master
     }
 
@@ -250,7 +250,7 @@ extension CmanNode {
     mutating func givesUpVoting(into effects: inout CmanEffects) -> Bool {
         guard let master = transition.heldVote else { return false }
         transition.abstentions += 1
-        guard transition.abstentions > 1 || doubters(of: master).contains(where: isQuiet) else { return false }
+        guard transition.abstentions > 1 || pendingVoters(of: master).contains(where: isQuiet) else { return false }
         become(.left, reason: .inconsistent, into: &effects)
         return true
     }

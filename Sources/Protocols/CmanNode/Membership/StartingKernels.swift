@@ -28,7 +28,7 @@ extension CmanNode {
     }
 
     /// Sends JOINACK WAIT, after which a kernel that has asked to join gives up within 16 s. Any other node ignores it.
-    mutating func tellToWait(_ endpoint: Endpoint, into effects: inout CmanEffects) {
+    mutating func sendWait(_ endpoint: Endpoint, into effects: inout CmanEffects) {
         var message = CmanJoinAck()
         message.type = CmanJoinAnswer.wait.rawValue
         send(.joinAck(message), to: .address(endpoint), flags: .noAck, into: &effects)
@@ -41,7 +41,7 @@ extension CmanNode {
             guard isOrphaned || record.state == .member && isQuiet(record), let endpoint = record.endpoints.first else {
                 continue
             }
-            tellToWait(endpoint, into: &effects)
+            sendWait(endpoint, into: &effects)
         }
     }
 }

@@ -93,7 +93,7 @@ extension CmanNode {
         send(.listenResp(answer), to: target, into: &effects)
     }
 
-    mutating func takeListenerAnswer(_ answer: CmanListenQuery, from sender: Sender, into effects: inout CmanEffects) {
+    mutating func receiveListenerAnswer(_ answer: CmanListenQuery, from sender: Sender, into effects: inout CmanEffects) {
         guard let index = probes.firstIndex(where: { $0.tag == answer.tag && $0.node == sender.id }) else { return }
         let probe = probes.remove(at: index)
         effects.report(.listener(node: probe.node, port: probe.port, isListening: answer.listening != 0))

@@ -130,7 +130,7 @@ public struct KnetDefragmenter {
     // MARK: Fragments
 
     private mutating func addFragment(_ fragment: UnsafeRawBufferPointer, _ data: KnetData, _ path: Path) -> Outcome {
-        var entry = take(data.sequence, path) ?? Unfinished(path: path, sequence: data.sequence, fragments: begin(data))
+        var entry = removeUnfinished(data.sequence, path) ?? Unfinished(path: path, sequence: data.sequence, fragments: begin(data))
         let count = Int(data.fragmentCount)
         let isOfOneMessage = entry.fragments.count == count
         switch isOfOneMessage ? entry.fragments.add(fragment, sequence: Int(data.fragmentSequence)) : .contradictory {
@@ -157,7 +157,7 @@ public struct KnetDefragmenter {
         KnetFragments(count: Int(data.fragmentCount), buffer: spareBuffers.popLast() ?? [])
     }
 
-    private mutating func take(_ sequence: UInt16, _ path: Path) -> Unfinished? {
+    private mutating func removeUnfinished(_ sequence: UInt16, _ path: Path) -> Unfinished? {
         guard let index = unfinished.firstIndex(where: { $0.sequence == sequence && $0.path == path }) else { return nil }
         bytesHeld -= unfinished[index].fragments.bytesHeld
         return unfinished.remove(at: index)

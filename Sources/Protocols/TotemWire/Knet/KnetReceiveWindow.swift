@@ -55,15 +55,15 @@ package struct KnetReceiveWindow: Sendable {
             highest = nil
             return true
         }
-        var beginsAnew = false
+        var hasRestarted = false
         if ping.sequence != lastUntimed {
             lastUntimed = ping.sequence
-            beginsAnew = !hasDataSincePing
+            hasRestarted = !hasDataSincePing
             hasDataSincePing = false
         }
-        if beginsAnew { clear() }
+        if hasRestarted { clear() }
         _ = lookUp(ping.sequence)
-        return beginsAnew
+        return hasRestarted
     }
 
     package mutating func reset() {

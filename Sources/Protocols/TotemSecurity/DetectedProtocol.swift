@@ -2,7 +2,7 @@ import WireFormat
 
 /// The protocol of a datagram on a ring's port, judging by its first bytes. This is enough to explain to an operator
 /// why a node is not in the ring.
-package enum RingSpeech: Sendable, Hashable, CustomStringConvertible {
+package enum DetectedProtocol: Sendable, Hashable, CustomStringConvertible {
     /// corosync 3 over udp or udpu.
     case corosync3
     /// corosync 3 over knet, plain.

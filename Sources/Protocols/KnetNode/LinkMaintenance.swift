@@ -7,9 +7,9 @@ import WireFormat
 extension KnetNode {
     /// Announces the current sequence number on every link after each 8191 messages, so that a peer that received none
     /// of them stays in step (docs/protocol/knet.md#duplicates).
-    mutating func tellNumberIfDue(at now: Instant, into effects: inout Output) {
+    mutating func announceSequenceIfDue(at now: Instant, into effects: inout Output) {
         guard sequence.isMultiple(of: 8191) else { return }
-        for peer in peers.indices where peers[peer].knowsBeginning {
+        for peer in peers.indices where peers[peer].hasSeenRestart {
             for link in peers[peer].links.indices {
                 transmit(.ping(KnetPing(link: link, sequence: sequence, isTimed: false, at: now)), to: peer, link, into: &effects)
             }
@@ -19,7 +19,7 @@ extension KnetNode {
     /// Sends a link's periodic ping. A peer that has not registered this host's restart gets the two pings that reset
     /// its window (`KnetPeer`).
     mutating func ping(_ peer: Int, _ link: Int, at now: Instant, into effects: inout Output) {
-        let isKnown = peers[peer].knowsBeginning
+        let isKnown = peers[peer].hasSeenRestart
         if !isKnown { transmit(.ping(KnetPing(link: link, sequence: 1, isTimed: true, at: now)), to: peer, link, into: &effects) }
         let number = isKnown ? sequence : 0
         transmit(.ping(KnetPing(link: link, sequence: number, isTimed: true, at: now)), to: peer, link, into: &effects)
