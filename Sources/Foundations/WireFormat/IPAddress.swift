@@ -173,7 +173,8 @@ extension IPAddress: LosslessStringConvertible {
         }
         func group(_ index: Int) -> UInt64 { (index < 4 ? high : low) >> UInt64(48 - 16 * (index & 3)) & 0xFFFF }
         // Omit the first longest run of two or more zero groups.
-        var (longest, run) = (0..<0, 0)
+        var longest = 0..<0
+        var run = 0
         for index in 0..<8 {
             run = group(index) == 0 ? run + 1 : 0
             if run > max(longest.count, 1) { longest = index + 1 - run..<index + 1 }

@@ -113,7 +113,10 @@ public struct WireReader: WireVisitor {
         // Most tokens have an empty retransmit list. The call gets a copy, so that this reader stays in registers.
         guard count != 0 || !elements.isEmpty else { return }
         var reader = self
-        defer { (position, byteOrder) = (reader.position, reader.byteOrder) }
+        defer {
+            position = reader.position
+            byteOrder = reader.byteOrder
+        }
         try reader.take(name, &elements, count: count)
     }
 

@@ -87,7 +87,8 @@ public struct CmanSocketAddress: WireStructure, Hashable {
             try visitor.field("flowinfo", &flowInformation, order: .big, .decimal)
             var bytes = InlineArray<16, UInt8> { UInt8(truncatingIfNeeded: ($0 < 8 ? high : low) >> (56 - 8 * UInt64($0 % 8))) }
             try visitor.field("ip", &bytes, .ipAddress)
-            (high, low) = (0, 0)
+            high = 0
+            low = 0
             for index in 0..<8 {
                 high = high << 8 | UInt64(bytes[index])
                 low = low << 8 | UInt64(bytes[index + 8])

@@ -50,7 +50,8 @@ extension KnetNode {
         case .pong(let ping):
             let link = try self.link(ping.link, of: peer, at: source)
             peers[peer].hasAnswered(ping.sequence)
-            let (roundTrip, isKnown) = (now - ping.sendingTime, peers[peer].hasSeenRestart)
+            let roundTrip = now - ping.sendingTime
+            let isKnown = peers[peer].hasSeenRestart
             if peers[peer][link].receivePong(roundTrip: roundTrip, isKnown: isKnown, at: now) {
                 effects.report(.linkUp(host: packet.node, link: UInt8(link)))
             }

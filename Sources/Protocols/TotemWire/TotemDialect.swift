@@ -111,7 +111,9 @@ public struct TotemIdentity: Sendable, Hashable {
     /// The processor of node `nodeID`.
     @inlinable
     public init(nodeID: UInt32) {
-        (family, high, low) = (0, 0, UInt64(nodeID))
+        family = 0
+        high = 0
+        low = UInt64(nodeID)
     }
 
     /// The processor at `address`; of an IPv4 address four bytes count.

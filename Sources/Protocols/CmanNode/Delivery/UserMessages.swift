@@ -27,7 +27,8 @@ extension CmanNode {
         into effects: inout CmanEffects
     ) throws(CmanSendError) -> CmanTag {
         guard payload.count <= Self.maximumPayload else { throw .tooLarge(payload.count) }
-        let isRestricted = configuration.profile == .ringbridge && !configuration.allowsUnsafeSizes && (node != id || id == 0)
+        let isLocal = node == id && id != 0
+        let isRestricted = configuration.profile == .ringbridge && !configuration.allowsUnsafeSizes && !isLocal
         if isRestricted, Self.unsafePayloads.contains(payload.count) { throw .tooLarge(payload.count) }
         return try send(payload, from: sourcePort, to: port, node: node, flags: [], at: now, into: &effects)
     }

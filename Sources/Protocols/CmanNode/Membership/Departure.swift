@@ -31,7 +31,10 @@ extension CmanNode {
     }
 
     /// Whether a leave command has nothing to wait for.
-    var canLeave: Bool { rules.leaveUnderWay == .atOnce || !role.isInTransition && outstanding == nil && !awaitsAnswer }
+    var canLeave: Bool {
+        if rules.leaveUnderWay == .atOnce { return true }
+        return !role.isInTransition && outstanding == nil && !awaitsAnswer
+    }
 
     /// A kernel whose LISTENRESP crosses a LEAVE ignores the acknowledgement, and delays its NODEDOWN by a timeout.
     private var awaitsAnswer: Bool { sharedLink != nil && !probes.isEmpty }
@@ -171,7 +174,8 @@ extension CmanNode {
 
     /// Sends NODEDOWN for the node at `index`.
     mutating func announceDeath(_ index: Int, into effects: inout CmanEffects) {
-        let (node, reason) = (table[index].id, table[index].leaveReason)
+        let node = table[index].id
+        let reason = table[index].leaveReason
         markDead(index, into: &effects)
         var message = CmanNodeDown()
         message.nodeID = node

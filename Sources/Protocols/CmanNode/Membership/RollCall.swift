@@ -47,9 +47,8 @@ extension CmanNode {
         else { return false }
         guard role.takesPart, let index = table.index(ofID: call.node), table[index].state == .member else { return true }
         guard now < call.deadline else {
-            let (detail, source) = (
-                "not passed on, because a member did not answer in time", table[index].endpoints.first ?? configuration.ownEndpoint
-            )
+            let detail = "not passed on, because a member did not answer in time"
+            let source = table[index].endpoints.first ?? configuration.ownEndpoint
             effects.report(.refused(.unexpected(message: call.cause == .kill ? "kill" : "leave", detail: detail, from: source)))
             // After a stall of this process, the node may have rejoined.
             guard now - call.deadline <= configuration.timers.retransmit else { return true }

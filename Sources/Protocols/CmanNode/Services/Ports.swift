@@ -77,7 +77,8 @@ extension CmanNode {
 
     /// Whether an application, or the node itself, listens on `port`.
     public func isListening(_ port: UInt8) -> Bool {
-        port == CmanPort.membership || port == CmanPort.serviceManager && rules.servesServiceManager || ports.contains(port)
+        let isBuiltIn = port == CmanPort.membership || (port == CmanPort.serviceManager && rules.servesServiceManager)
+        return isBuiltIn || ports.contains(port)
     }
 
     mutating func answerListenerQuery(_ query: CmanListenQuery, from sender: Sender, into effects: inout CmanEffects) {

@@ -43,22 +43,23 @@ public struct DLMRequest: WireStructure {
     @inlinable
     public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
         // lockqueue.c:559-588, 628-790, ast.c:116-157@dlm-kernel
-        let asks = kind == .lookup || kind == .lockRequest || kind == .convertRequest || kind == .unlockRequest
+        let isRequest = kind == .lookup || kind == .lockRequest || kind == .convertRequest || kind == .unlockRequest
         let isGrant = kind == .lockGrant
         let isNotice = kind == .sendBlockingAST || kind == .sendCompletionAST
         try visitor.field("remlkid", &remoteLockID, .hexadecimal, isSet: kind != .removeResourceData)
-        try visitor.field("remparid", &remoteParentID, .hexadecimal, isSet: asks)
-        try visitor.field("request.flags", &flags, .hexadecimal, isSet: asks || isGrant)
+        try visitor.field("remparid", &remoteParentID, .hexadecimal, isSet: isRequest)
+        try visitor.field("request.flags", &flags, .hexadecimal, isSet: isRequest || isGrant)
         let hasRange = (kind == .lockRequest || kind == .convertRequest) && flags & Self.rangeFlag != 0
         try visitor.field("range_start", &rangeStart, .hexadecimal, isSet: hasRange)
         try visitor.field("range_end", &rangeEnd, .hexadecimal, isSet: hasRange)
         try visitor.status(&status, isSet: isNotice)
-        try visitor.field("pid", &pid, .decimal, isSet: asks)
+        try visitor.field("pid", &pid, .decimal, isSet: isRequest)
         try visitor.field("lvbseq", &valueBlockSequence, .decimal, isSet: isGrant)
-        try visitor.field("rqmode", &requestedMode, .labelled(DLMLabels.mode), isSet: asks || kind == .sendBlockingAST)
-        try visitor.field("asts", &notices, .decimal, isSet: asks)
-        try visitor.valueBlock("lvb", &valueBlock, isSet: asks || (isGrant && flags & Self.valueBlockFlag != 0))
-        let hasPad = (isGrant || isNotice) && (V.purpose == .read ? visitor.remaining == 1 : V.purpose == .describe || pad != nil)
+        try visitor.field("rqmode", &requestedMode, .labelled(DLMLabels.mode), isSet: isRequest || kind == .sendBlockingAST)
+        try visitor.field("asts", &notices, .decimal, isSet: isRequest)
+        try visitor.valueBlock("lvb", &valueBlock, isSet: isRequest || (isGrant && flags & Self.valueBlockFlag != 0))
+        let isPadPresent = V.purpose == .read ? visitor.remaining == 1 : V.purpose == .describe || pad != nil
+        let hasPad = (isGrant || isNotice) && isPadPresent
         try visitor.field("name", &name, count: hasPad ? 0 : visitor.remaining, .text)
         if hasPad {
             var byte = pad ?? 0

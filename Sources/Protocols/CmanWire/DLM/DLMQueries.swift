@@ -61,7 +61,8 @@ public struct DLMQueryReply: WireStructure {
         let isFound = hasResource
         try visitor.valueBlock("valblk", &valueBlock, isSet: isFound)
         guard V.purpose == .read else { return try visitor.list("locks", &locks, count: locks.count) }
-        let (offset, available) = (visitor.offset, visitor.remaining)
+        let offset = visitor.offset
+        let available = visitor.remaining
         let expected = Int(announced)
         // The kernel counts 20 bytes for a lock and writes 24, so that its records lack their end
         // (queries.c:225@dlm-kernel).

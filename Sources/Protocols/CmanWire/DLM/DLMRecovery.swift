@@ -113,7 +113,8 @@ public struct DLMResourceName: WireStructure {
 
     /// How many names `bytes` hold before the length that ends the list; nil if the list has no end.
     static func count(in bytes: UnsafeRawBufferPointer) -> Int? {
-        var (offset, count) = (0, 0)
+        var offset = 0
+        var count = 0
         while offset + 2 <= bytes.count {
             let length = UInt16(bigEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt16.self))
             if length == 0 || length == .max { return count }

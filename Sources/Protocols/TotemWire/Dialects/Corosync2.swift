@@ -86,7 +86,8 @@ public enum Corosync2: TotemDialect {
             try visitor.field("no_addrs", &count)
             var addresses: InlineArray<2, TotemIPAddress> = [first, second]
             try visitor.list("addr", &addresses)
-            (first, second) = (addresses[0], addresses[1])
+            first = addresses[0]
+            second = addresses[1]
             if V.purpose == .read { try check(at: start) }
         }
 

@@ -63,7 +63,8 @@ public enum OpenAIS080: TotemDialect {
         public mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
             var addresses: InlineArray<2, TotemIPAddress> = [first, second]
             try visitor.list("addr", &addresses)
-            (first, second) = (addresses[0], addresses[1])
+            first = addresses[0]
+            second = addresses[1]
         }
     }
 }

@@ -37,7 +37,8 @@ public struct EVSMulticast: ServiceStructure, Hashable {
             try visitor.field("group_entries", &entries)
             var length = UInt32(truncatingIfNeeded: msgLength)
             try visitor.field("msg_len", &length)
-            (groupEntries, msgLength) = (UInt64(entries), UInt64(length))
+            groupEntries = UInt64(entries)
+            msgLength = UInt64(length)
         } else {
             try visitor.field("group_entries", &groupEntries)
             try visitor.field("msg_len", &msgLength)
