@@ -30,7 +30,7 @@ public struct CaptureFilter: Hashable, Sendable {
 
     /// All cluster traffic on the default ports; all IP fragments, because only the first one has a port; and ICMP
     /// errors, which explain why packets do not arrive. Each matches with no, one or two VLAN tags.
-    public static let clusterTraffic = taking(
+    public static let clusterTraffic = matching(
         udp: [ClusterPorts.totem],
         or: "tcp port \(ClusterPorts.quorumDevice) or tcp port \(ClusterPorts.lockManager) or sctp port \(ClusterPorts.lockManager)"
     )
@@ -38,10 +38,10 @@ public struct CaptureFilter: Hashable, Sendable {
     /// The traffic that explains a membership change: `clusterTraffic` plus further UDP ports and ARP, but without the
     /// DLM, whose traffic would crowd out the rest.
     package static func membership(udp: [ClosedRange<UInt16>], quorumDevice: UInt16) -> CaptureFilter {
-        taking(udp: [ClusterPorts.totem] + udp, or: "tcp port \(quorumDevice) or arp")
+        matching(udp: [ClusterPorts.totem] + udp, or: "tcp port \(quorumDevice) or arp")
     }
 
-    private static func taking(udp: [ClosedRange<UInt16>], or other: String) -> CaptureFilter {
+    private static func matching(udp: [ClosedRange<UInt16>], or other: String) -> CaptureFilter {
         let ranges = udp.map { "udp portrange \($0.lowerBound)-\($0.upperBound)" }
         let ports = (["udp port \(ClusterPorts.cman)"] + ranges + [other]).joined(separator: " or ")
         // Destination unreachable, time exceeded and parameter problem (RFC 792). ICMPv6 errors have types below 128

@@ -134,7 +134,7 @@ public struct Decapsulator: Sendable {
     /// Strips the headers from `packet` and overwrites `result`, which may be reused from another packet.
     @inline(__always)
     public mutating func decapsulate(_ packet: CapturedPacket, into result: inout Decapsulation) {
-        if !result.takeWholeDatagram(packet) { result = decapsulateAny(packet) }
+        if !result.parseWholeDatagram(packet) { result = decapsulateAny(packet) }
     }
 
     @inline(never)
@@ -170,7 +170,7 @@ extension Decapsulation {
     /// The fast path for the most common frame: an unfragmented UDP datagram over IPv4 without options on untagged
     /// Ethernet. Returns false and changes nothing for any other or malformed frame.
     @inline(__always)
-    fileprivate mutating func takeWholeDatagram(_ packet: CapturedPacket) -> Bool {
+    fileprivate mutating func parseWholeDatagram(_ packet: CapturedPacket) -> Bool {
         let size = EthernetHeader.size + IPv4Header.size + UDPHeader.size
         guard packet.linkType == .ethernet, packet.bytes.count >= size else { return false }
         var ethernet = EthernetHeader()

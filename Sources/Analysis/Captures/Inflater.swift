@@ -24,7 +24,7 @@ final class Inflater: FileInflater {
             throw CaptureError(path: name, reason: "not enough memory to decompress it")
         }
         input.copyMemory(from: beginning)
-        give(beginning.count)
+        setInput(beginning.count)
     }
 
     deinit {
@@ -33,7 +33,7 @@ final class Inflater: FileInflater {
         input.deallocate()
     }
 
-    private func give(_ count: Int) {
+    private func setInput(_ count: Int) {
         stream.pointee.next_in = input.baseAddress?.assumingMemoryBound(to: UInt8.self)
         stream.pointee.avail_in = UInt32(count)
     }
@@ -50,7 +50,7 @@ final class Inflater: FileInflater {
                     if isBetweenMembers { break }
                     throw CaptureError(path: name, reason: "the compressed data is truncated")
                 }
-                give(count)
+                setInput(count)
             }
             if isBetweenMembers {
                 // Like gzip, ignore trailing garbage after the last member.

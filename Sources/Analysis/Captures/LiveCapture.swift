@@ -34,7 +34,7 @@ public final class LiveCapture: PacketSource {
     private let linkType: LinkType
     private let stop: StopSignals
     private var frame = 0
-    private var hasSaidIdle = false
+    private var hasReportedIdle = false
     private var hasEnded = false
 
     /// How long the kernel may buffer packets to deliver them in a batch, in milliseconds.
@@ -97,12 +97,12 @@ public final class LiveCapture: PacketSource {
     public func receive() throws(CaptureError) -> PacketArrival {
         while !hasEnded {
             if frame % Self.packetsBetweenSignals == 0, stop.isPending { break }
-            if let packet = try packetAtHand() {
-                hasSaidIdle = false
+            if let packet = try availablePacket() {
+                hasReportedIdle = false
                 return .packet(packet)
             }
-            guard hasSaidIdle else {
-                hasSaidIdle = true
+            guard hasReportedIdle else {
+                hasReportedIdle = true
                 return .idle
             }
             hasEnded = waitForPackets()
@@ -112,7 +112,7 @@ public final class LiveCapture: PacketSource {
     }
 
     /// The next packet, if one is available without waiting. Its bytes are valid until the next call.
-    package func packetAtHand() throws(CaptureError) -> CapturedPacket? {
+    package func availablePacket() throws(CaptureError) -> CapturedPacket? {
         var header: UnsafeMutablePointer<pcap_pkthdr>?
         var data: UnsafePointer<UInt8>?
         switch pcap_next_ex(handle, &header, &data) {

@@ -13,11 +13,11 @@ public final class LiveCaptures: PacketSource {
     /// The capture whose packet was returned last. Its bytes are valid until that capture is read again.
     private var last: Int?
     private var frame = 0
-    private var hasSaidIdle = false
+    private var hasReportedIdle = false
 
     /// How long a packet waits for older packets from other interfaces. It must exceed the time for which the kernel
     /// may buffer them.
-    private static let patience = 2 * Int(LiveCapture.batchTime)
+    private static let reorderTimeout = 2 * Int(LiveCapture.batchTime)
 
     /// Starts to capture on all `interfaces` until one of `stop` is pending.
     public init(interfaces: [String], options: LiveCapture.Options = .init(), stop: StopSignals) throws(CaptureError) {
@@ -39,23 +39,23 @@ public final class LiveCaptures: PacketSource {
         while !stop.isPending {
             let now = Self.milliseconds()
             for (index, capture) in captures.enumerated() where heads[index] == nil {
-                heads[index] = try capture.packetAtHand().map { ($0, now) }
+                heads[index] = try capture.availablePacket().map { ($0, now) }
             }
             let oldest = heads.indices.filter { heads[$0] != nil }.min { time(of: $0) < time(of: $1) }
             guard let oldest, let head = heads[oldest] else {
-                guard hasSaidIdle else {
-                    hasSaidIdle = true
+                guard hasReportedIdle else {
+                    hasReportedIdle = true
                     return .idle
                 }
                 wait(atMost: LiveCapture.signalInterval)
                 continue
             }
-            let rest = head.since + Self.patience - now
+            let rest = head.since + Self.reorderTimeout - now
             guard rest <= 0 || heads.allSatisfy({ $0 != nil }) else {
                 wait(atMost: Int32(rest))
                 continue
             }
-            hasSaidIdle = false
+            hasReportedIdle = false
             last = oldest
             frame += 1
             var packet = head.packet

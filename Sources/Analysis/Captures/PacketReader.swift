@@ -14,7 +14,7 @@ public final class PacketReader: PacketSource {
     private let format: CaptureFormat
     private var frame = 0
     private var hasEnded = false
-    private var hasSaidIdle = false
+    private var hasReportedIdle = false
 
     /// Opens the file `path`; `-` is the standard input.
     public init(path: String) throws(CaptureError) {
@@ -58,19 +58,19 @@ public final class PacketReader: PacketSource {
     public func receiveHeld(_ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
         guard !hasEnded else { return true }
         return switch format {
-        case .pcap(let pcap): try pcap.takeHeld(behind: &frame, from: stream, body)
-        case .pcapng(let pcapng): try pcapng.takeHeld(behind: &frame, body)
+        case .pcap(let pcap): try pcap.forEachBufferedPacket(after: &frame, from: stream, body)
+        case .pcapng(let pcapng): try pcapng.forEachBufferedPacket(after: &frame, body)
         }
     }
 
     @inline(__always)
     public func receive() throws(CaptureError) -> PacketArrival {
         if hasEnded { return .end }
-        if stream.mayWait, !hasSaidIdle, !format.hasNext(in: stream) {
-            hasSaidIdle = true
+        if stream.mayWait, !hasReportedIdle, !format.hasNext(in: stream) {
+            hasReportedIdle = true
             return .idle
         }
-        hasSaidIdle = false
+        hasReportedIdle = false
         do throws(CaptureError) {
             guard let packet = try format.next(frame + 1, from: stream) else {
                 hasEnded = true

@@ -103,7 +103,7 @@ struct PcapFormat {
     /// Passes the packets after number `frame` to `body` and counts them, as long as they are fully buffered and well
     /// formed. Returns false if `body` stopped the iteration.
     @inline(__always)
-    func takeHeld(behind frame: inout Int, from stream: CaptureStream, _ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
+    func forEachBufferedPacket(after frame: inout Int, from stream: CaptureStream, _ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
         let held = stream.bytes(stream.held)
         var place = 0
         // One value is reused for all packets, because each new one would need its comment list destroyed.

@@ -43,7 +43,7 @@ final class PcapngFormat {
 
     private func hold(_ count: Int) throws(CaptureError) -> Bool { try stream.hold(count) }
 
-    private func take<S: WireStructure>(_ type: S.Type, size: Int) throws(CaptureError) -> S {
+    private func readStructure<S: WireStructure>(_ type: S.Type, size: Int) throws(CaptureError) -> S {
         guard try stream.hold(size) else { throw error("the file ends inside a block") }
         let value = S(stream.bytes(size), byteOrder)
         stream.advance(size)
@@ -73,17 +73,17 @@ final class PcapngFormat {
             switch header.type {
             case PcapngBlockType.interface: try describeInterface()
             case PcapngBlockType.enhancedPacket:
-                let packet = try takeBody(PcapngEnhancedPacket.self, size: PcapngEnhancedPacket.size)
+                let packet = try readBody(PcapngEnhancedPacket.self, size: PcapngEnhancedPacket.size)
                 let interface = try interface(Int(packet.interface))
                 lastTime = interface.time.nanoseconds(high: packet.timeHigh, low: packet.timeLow)
                 return try self.packet(frame, interface, captured: packet.capturedLength, original: packet.originalLength)
             case PcapngBlockType.packet:
-                let packet = try takeBody(PcapngPacket.self, size: PcapngPacket.size)
+                let packet = try readBody(PcapngPacket.self, size: PcapngPacket.size)
                 let interface = try interface(Int(packet.interface))
                 lastTime = interface.time.nanoseconds(high: packet.timeHigh, low: packet.timeLow)
                 return try self.packet(frame, interface, captured: packet.capturedLength, original: packet.originalLength)
             case PcapngBlockType.simplePacket:
-                let original = try takeBody(CaptureNumber.self, size: CaptureNumber.size).value
+                let original = try readBody(CaptureNumber.self, size: CaptureNumber.size).value
                 let interface = try interface(0)
                 // A simple packet block has no captured length; the interface's snap length limits it (section 4.4).
                 let captured = interface.snapLength > 0 ? min(Int(original), interface.snapLength) : Int(original)
@@ -97,7 +97,7 @@ final class PcapngFormat {
     /// Passes the packets after number `frame` to `body` and counts them, as long as they are the common case: a fully
     /// buffered, well-formed enhanced packet block without options. Returns false if `body` stopped the iteration.
     @inline(__always)
-    func takeHeld(behind frame: inout Int, _ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
+    func forEachBufferedPacket(after frame: inout Int, _ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
         let (held, byteOrder, section) = (stream.bytes(stream.held), byteOrder, section)
         /// Reads a buffered structure.
         @inline(always)
@@ -151,9 +151,9 @@ final class PcapngFormat {
     }
 
     /// Reads a structure from the body of the block.
-    private func takeBody<S: WireStructure>(_ type: S.Type, size: Int) throws(CaptureError) -> S {
+    private func readBody<S: WireStructure>(_ type: S.Type, size: Int) throws(CaptureError) -> S {
         guard rest >= size else { throw error("a block of \(blockLength) bytes is too short for what it should hold") }
-        let value = try take(type, size: size)
+        let value = try readStructure(type, size: size)
         rest -= size
         return value
     }
@@ -162,7 +162,7 @@ final class PcapngFormat {
     private func endBlock() throws(CaptureError) {
         guard try stream.skip(rest) else { throw error("the file ends inside a block") }
         rest = 0
-        let length = try take(CaptureNumber.self, size: CaptureNumber.size).value
+        let length = try readStructure(CaptureNumber.self, size: CaptureNumber.size).value
         guard length == blockLength else {
             throw error("a block has the length \(blockLength) at its beginning and \(length) at its end")
         }
@@ -179,7 +179,7 @@ final class PcapngFormat {
         }
         byteOrder = order
         try beginBlock(PcapngBlockHeader(stream.bytes(PcapngBlockHeader.size), order))
-        let header = try takeBody(PcapngSectionHeader.self, size: PcapngSectionHeader.size)
+        let header = try readBody(PcapngSectionHeader.self, size: PcapngSectionHeader.size)
         guard header.majorVersion == 1 else {
             throw error("pcapng version \(header.majorVersion).\(header.minorVersion) is not supported, only 1")
         }
@@ -190,7 +190,7 @@ final class PcapngFormat {
     // MARK: Interfaces
 
     private func describeInterface() throws(CaptureError) {
-        let description = try takeBody(PcapngInterfaceDescription.self, size: PcapngInterfaceDescription.size)
+        let description = try readBody(PcapngInterfaceDescription.self, size: PcapngInterfaceDescription.size)
         var interface = CaptureInterface(
             name: "",
             linkType: LinkType(number: Int32(description.linkType)),
@@ -198,7 +198,7 @@ final class PcapngFormat {
         )
         var time = PcapngTime()
         while rest >= PcapngOptionHeader.size {
-            let option = try takeBody(PcapngOptionHeader.self, size: PcapngOptionHeader.size)
+            let option = try readBody(PcapngOptionHeader.self, size: PcapngOptionHeader.size)
             if option.code == PcapngInterfaceOption.end { break }
             let length = Int(option.length)
             // Options are padded to four bytes, but a writer may omit the padding of the last one.
@@ -262,7 +262,7 @@ final class PcapngFormat {
         guard length <= rest else { throw error("a packet of \(length) bytes in a block that has \(rest) left") }
         guard try hold(length) else { throw error("the file ends inside a packet") }
         // Options follow the padded packet; most packets have none.
-        let comments = rest > (length + 3) & ~3 ? try comments(behind: length) : []
+        let comments = rest > (length + 3) & ~3 ? try comments(after: length) : []
         let bytes = stream.bytes(length)
         stream.advance(length)
         rest -= length
@@ -279,7 +279,7 @@ final class PcapngFormat {
     }
 
     /// The comments in the options after a packet of `length` bytes. Buffers the packet along with them.
-    private func comments(behind length: Int) throws(CaptureError) -> [String] {
+    private func comments(after length: Int) throws(CaptureError) -> [String] {
         guard rest <= PacketReader.frameLimit + Self.optionsLimit, try hold(rest) else { return [] }
         let block = stream.bytes(rest)
         var place = (length + 3) & ~3

@@ -65,7 +65,7 @@ package struct SCTPMessages: Sendable {
         if chunk.begins, chunk.ends { return .whole }
         direction.fragments[chunk.sequence] = chunk
         direction.bytes += chunk.value.count
-        if let message = Self.takeMessage(around: chunk.sequence, from: &direction) { return .completed(message) }
+        if let message = Self.removeMessage(around: chunk.sequence, from: &direction) { return .completed(message) }
         while direction.fragments.count > Self.fragmentLimit || direction.bytes > Self.byteLimit,
             let oldest = direction.fragments.keys.max(by: { Self.age($0, at: chunk) < Self.age($1, at: chunk) })
         {
@@ -87,7 +87,7 @@ package struct SCTPMessages: Sendable {
     }
 
     /// The message that the fragment `sequence` belongs to, if all its fragments are there. They have consecutive numbers.
-    private static func takeMessage(around sequence: UInt32, from direction: inout Direction) -> [UInt8]? {
+    private static func removeMessage(around sequence: UInt32, from direction: inout Direction) -> [UInt8]? {
         var (first, last) = (sequence, sequence)
         while direction.fragments[first]?.begins == false {
             first &-= 1

@@ -59,7 +59,7 @@ struct CarriedMessageDissector {
             return nil
         }
         guard let group = header.names.first?.withUnsafeBytes({ ServiceGroup(name: $0) }) else { return nil }
-        result.tree.takeApartLastField()
+        result.tree.markLastFieldAsDissected()
         return (group, header.message)
     }
 

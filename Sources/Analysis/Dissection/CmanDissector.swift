@@ -31,7 +31,7 @@ struct CmanDissector {
         if let failure {
             result.problems.add { $0.append(failure.description) }
         } else {
-            judge(packet, into: result)
+            reportAnomalies(packet, into: result)
         }
         if failure == nil, result.interest.contains(.facts) { result.facts.cman = packet }
         explain(recognition, into: result)
@@ -148,7 +148,7 @@ struct CmanDissector {
         into result: Dissection
     ) -> Message? {
         var message = message
-        result.tree.takeApartLastField()
+        result.tree.markLastFieldAsDissected()
         result.upperProtocols.append(name)
         result.tree.beginProtocol(name, at: packet.payload.start)
         var dissector = WireDissector(payload, offset: packet.payload.start, sink: result.tree)
@@ -163,7 +163,7 @@ struct CmanDissector {
     }
 
     /// Reports anomalies in a packet that was parsed successfully.
-    private func judge(_ packet: CmanPacket, into result: Dissection) {
+    private func reportAnomalies(_ packet: CmanPacket, into result: Dissection) {
         if packet.header.flags.areBigEndian {
             result.notes.add {
                 $0.append("flags in the byte order of a big-endian sender: ")

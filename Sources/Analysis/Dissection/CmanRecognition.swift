@@ -149,7 +149,7 @@ extension CmanConversations.Memory {
         } else {
             let rest = possible.intersection(evidence.generations)
             possible = rest.isEmpty ? evidence.generations : rest
-            if let told = claim, !possible.isSuperset(of: told) { claim = nil }
+            if let claimed = claim, !possible.isSuperset(of: claimed) { claim = nil }
         }
         guard !hasShortHeader, payload.count > CmanHeader.size + 1, payload[0] == CmanPort.membership else { return }
         switch payload[CmanHeader.size] {

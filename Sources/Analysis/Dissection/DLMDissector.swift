@@ -40,12 +40,12 @@ struct DLMDissector {
             streams[arrival.stream] = Stream()
             streams[arrival.stream].isSynchronised = beginning == .connection
         }
-        takeRecords(of: arrival.stream, into: result)
+        dissectRecords(of: arrival.stream, into: result)
         var hasSkipped = false
         while let gap = connections.skipGap(of: arrival.stream, time: result.time) {
             streams[arrival.stream].isSynchronised = false
             if streams[arrival.stream].generation != nil { noteGap(gap.missing, unused: gap.unused, into: result) }
-            takeRecords(of: arrival.stream, into: result)
+            dissectRecords(of: arrival.stream, into: result)
             hasSkipped = true
         }
         // An empty segment in either direction is irrelevant to the DLM, unless it ends the wait for a gap.
@@ -69,7 +69,7 @@ struct DLMDissector {
     }
 
     /// Consumes the complete records of the stream.
-    private mutating func takeRecords(of number: Int, into result: Dissection) {
+    private mutating func dissectRecords(of number: Int, into result: Dissection) {
         guard !streams[number].isForeign else {
             let ready = connections.withBytes(of: number) { $0.count }
             return connections.consume(ready, of: number)

@@ -226,10 +226,10 @@ public final class Dissection {
     }
 
     /// Whether more than the type of the outer message is requested.
-    var looksInside: Bool { wantsFields || !interest.isDisjoint(with: [.origin, .carried, .text]) }
+    var wantsMessageBody: Bool { wantsFields || !interest.isDisjoint(with: [.origin, .carried, .text]) }
 
     /// Whether carried messages must be dissected. The notes about a packet depend on them.
-    var looksForCarried: Bool { !interest.isDisjoint(with: [.carried, .text, .fields]) }
+    var wantsCarriedMessages: Bool { !interest.isDisjoint(with: [.carried, .text, .fields]) }
 
     /// Configures this result for a dissector with `extent`.
     @inline(never)

@@ -365,12 +365,12 @@ public final class FieldTree: FieldSink {
             if case .unsigned(let number) = value.content, value.format == FormatNumber.decimal {
                 guard body(.unsigned(number), FieldReader.Style()) else { return }
             } else {
-                guard handOver(value, body) else { return }
+                guard emitSelected(value, body) else { return }
             }
         }
     }
 
-    private func handOver(_ value: SelectedValues.Value, _ body: (FieldDatum, FieldReader.Style) -> Bool) -> Bool {
+    private func emitSelected(_ value: SelectedValues.Value, _ body: (FieldDatum, FieldReader.Style) -> Bool) -> Bool {
         let format = formats[Int(value.format)]
         let style = FieldReader.Style(format: format, width: Int(value.width))
         switch value.content {
@@ -383,7 +383,7 @@ public final class FieldTree: FieldSink {
     }
 
     /// Marks the last field as dissected further.
-    func takeApartLastField() {
+    func markLastFieldAsDissected() {
         for index in nodes.indices.reversed() {
             guard case .field = entries.base[index].kind else { continue }
             entries.base[index].isTakenApart = true
@@ -392,7 +392,7 @@ public final class FieldTree: FieldSink {
     }
 
     /// Marks the fields called `name` that begin at one of `offsets`, among the packet's first `count` nodes.
-    func takeApart(fields name: StaticString, at offsets: Set<Int>, among count: Int) {
+    func markAsDissected(fields name: StaticString, at offsets: Set<Int>, among count: Int) {
         for index in 0..<count where entries.base[index].name.isEqual(to: name) && offsets.contains(entries.base[index].range.start) {
             entries.base[index].isTakenApart = true
         }

@@ -25,16 +25,16 @@ public struct PacketDissector {
     }
 
     /// The parts of each packet to dissect.
-    public var interest = Interest.everything { didSet { settle() } }
+    public var interest = Interest.everything { didSet { updateExtent() } }
     /// The fields whose values a result stores by name. The parts of a packet that they need are dissected too. Unless
     /// `interest` includes all fields, a result has only these.
-    public var selection: FieldSelection? { didSet { settle() } }
+    public var selection: FieldSelection? { didSet { updateExtent() } }
     /// Whether results have the frame's bytes and the fields of its headers too (`Dissection.headers`).
-    public var keepsFrames = false { didSet { settle() } }
+    public var keepsFrames = false { didSet { updateExtent() } }
 
     private var extent = DissectionExtent(interest: .everything, selection: nil, keepsFrames: false)
 
-    private mutating func settle() {
+    private mutating func updateExtent() {
         extent = DissectionExtent(interest: interest, selection: selection, keepsFrames: keepsFrames)
     }
 
@@ -104,7 +104,7 @@ public struct PacketDissector {
     @inline(always)
     private mutating func dissect(datagram payload: UnsafeRawBufferPointer, into result: Dissection) {
         result.message = "unknown"
-        if result.looksForCarried { noteRecording(of: payload, into: result) }
+        if result.wantsCarriedMessages { noteRecording(of: payload, into: result) }
         let outcome = totem.dissect(payload, into: result)
         if case .recognised = outcome { return }
         dissect(noTotem: payload, outcome, into: result)

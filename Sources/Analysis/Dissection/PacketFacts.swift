@@ -63,24 +63,24 @@ public struct PacketFacts: Sendable {
         if cman != nil { cman = nil }
     }
 
-    mutating func take<Dialect: TotemDialect>(_ token: borrowing OrfToken<Dialect>) {
+    mutating func record<Dialect: TotemDialect>(_ token: borrowing OrfToken<Dialect>) {
         (sequence, tokenSequence) = (token.sequence, token.tokenSequence)
         (allReceivedUpTo, loweredBy) = (token.allReceivedUpTo, token.allReceivedUpToAddress)
         for item in token.retransmitList { requested.append(item.sequence) }
     }
 
-    mutating func take<Dialect: TotemDialect>(_ join: MemberJoin<Dialect>) {
+    mutating func record<Dialect: TotemDialect>(_ join: MemberJoin<Dialect>) {
         for processor in join.processors { processors.append(processor.nodeID) }
         for processor in join.failed { failed.append(processor.nodeID) }
         isLeave = join.isLeave && Dialect.generation != .totem2005
     }
 
-    mutating func take<Dialect: TotemDialect>(_ token: CommitToken<Dialect>) {
+    mutating func record<Dialect: TotemDialect>(_ token: CommitToken<Dialect>) {
         tokenSequence = token.tokenSequence
         for address in token.addresses { processors.append(address.nodeID) }
     }
 
-    mutating func take(_ ping: KnetPing) {
+    mutating func record(_ ping: KnetPing) {
         link = ping.link
         pingTime = withUnsafeBytes(of: ping.time) { bytes in
             bytes.loadUnaligned(as: UInt64.self) &* 1_000_000_007 ^ bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self)

@@ -14,19 +14,19 @@ struct PayloadDigest: Sendable {
             // The last 32 bytes may overlap the previous block.
             let last = place + (bytes.count &- 32)
             while place < last {
-                take(place, &left, &right)
+                absorb(place, &left, &right)
                 place += 32
             }
-            take(last, &left, &right)
+            absorb(last, &left, &right)
         } else {
-            left = takingShort(bytes, left)
+            left = absorbingShort(bytes, left)
         }
         return Self.mix(left ^ seeds.2, right ^ seeds.0)
     }
 
     /// Mixes in the 32 bytes at `place`, which must be readable.
     @inline(__always)
-    private func take(_ place: UnsafeRawPointer, _ left: inout UInt64, _ right: inout UInt64) {
+    private func absorb(_ place: UnsafeRawPointer, _ left: inout UInt64, _ right: inout UInt64) {
         let words = place.loadUnaligned(as: (UInt64, UInt64, UInt64, UInt64).self)
         left = Self.mix(words.0 ^ left, words.1 ^ seeds.0)
         right = Self.mix(words.2 ^ right, words.3 ^ seeds.1)
@@ -34,7 +34,7 @@ struct PayloadDigest: Sendable {
 
     /// Mixes in fewer than 32 bytes.
     @inline(never)
-    private func takingShort(_ bytes: UnsafeRawBufferPointer, _ start: UInt64) -> UInt64 {
+    private func absorbingShort(_ bytes: UnsafeRawBufferPointer, _ start: UInt64) -> UInt64 {
         var state = start
         var place = 0
         while place &+ 8 <= bytes.count {

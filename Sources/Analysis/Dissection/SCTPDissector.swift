@@ -19,13 +19,13 @@ struct SCTPDissector {
             switch messages.insert(chunk, of: packet) {
             case .whole:
                 let message = UnsafeRawBufferPointer(rebasing: bytes[chunk.valueOffset..<chunk.valueOffset + chunk.value.count])
-                if Self.takeRecords(of: message, into: result) { takenApart.insert(chunk.valueOffset) }
-            case .completed(let message): _ = message.withUnsafeBytes { Self.takeRecords(of: $0, into: result) }
+                if Self.dissectRecords(of: message, into: result) { takenApart.insert(chunk.valueOffset) }
+            case .completed(let message): _ = message.withUnsafeBytes { Self.dissectRecords(of: $0, into: result) }
             case .fragment: break
             case .repeated: isRepeated = true
             }
         }
-        result.tree.takeApart(fields: SCTPChunk.valueName, at: takenApart, among: result.ownNodes)
+        result.tree.markAsDissected(fields: SCTPChunk.valueName, at: takenApart, among: result.ownNodes)
         if result.carries.isEmpty {
             result.message = DLMDissector.segmentName
             result.detail.append(data.reduce(0) { $0 + $1.value.count })
@@ -59,7 +59,7 @@ struct SCTPDissector {
     }
 
     /// Adds the records of `message` to the packet's carried messages. Returns false if some bytes belong to no record.
-    private static func takeRecords(of message: UnsafeRawBufferPointer, into result: Dissection) -> Bool {
+    private static func dissectRecords(of message: UnsafeRawBufferPointer, into result: Dissection) -> Bool {
         var rest = message
         while !rest.isEmpty {
             // The layouts before dlm-2 were never sent over SCTP.

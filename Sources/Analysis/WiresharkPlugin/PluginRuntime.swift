@@ -4,7 +4,7 @@ enum PluginRuntime {
     static var beforeLayouts: String { text([PackageResources.reading_lua]) }
 
     /// The code that uses the layouts.
-    static var behindLayouts: String {
+    static var afterLayouts: String {
         text([
             PackageResources.recognition_lua, PackageResources.services_lua, PackageResources.rings_lua, PackageResources.totem_lua,
             PackageResources.knet_lua, PackageResources.cman_lua, PackageResources.entry_lua,

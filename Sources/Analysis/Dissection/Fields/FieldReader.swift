@@ -126,37 +126,37 @@ struct FieldReader {
         case .frameCalendarTime: built(body) { $0.append(monthAndTime: CalendarTime(nanoseconds: packet.time)) }
         case .frameRelativeTime: _ = body(.time(packet.relativeTime), Style())
         case .frameTimeDelta: _ = body(.time(packet.timeSincePrevious), Style())
-        case .frameInterface, .interface: Self.hand(packet.interfaceName, to: body)
+        case .frameInterface, .interface: Self.emit(packet.interfaceName, to: body)
         case .frameComment:
             for var comment in packet.comments {
                 guard comment.withUTF8({ body(.text(UnsafeRawBufferPointer($0)), Style(format: .text)) }) else { return }
             }
-        case .file: Self.hand(packet.fileName, to: body)
+        case .file: Self.emit(packet.fileName, to: body)
         case .frameLength: _ = body(.unsigned(UInt64(packet.frameLength.original)), Style())
         case .frameRecordedLength: _ = body(.unsigned(UInt64(packet.frameLength.recorded)), Style())
         case .frameProtocols: built(body) { $0.append(protocolsOf: packet, separator: ":") }
         case .source: if packet.content.source != nil { built(body) { $0.append(source: packet.content) } }
         case .destination: if packet.content.destination != nil { built(body) { $0.append(destination: packet.content) } }
         case .protocols:
-            for layer in packet.content.protocols { guard Self.hand(layer.name, to: body) else { return } }
-            for name in packet.upperProtocols { guard Self.hand(name, to: body) else { return } }
-        case .dialect: if let dialect = packet.dialect { _ = Self.hand(dialect.name, to: body) }
-        case .alternatives: for dialect in packet.alternatives { guard Self.hand(dialect.name, to: body) else { return } }
-        case .message: _ = Self.hand(packet.message, to: body)
+            for layer in packet.content.protocols { guard Self.emit(layer.name, to: body) else { return } }
+            for name in packet.upperProtocols { guard Self.emit(name, to: body) else { return } }
+        case .dialect: if let dialect = packet.dialect { _ = Self.emit(dialect.name, to: body) }
+        case .alternatives: for dialect in packet.alternatives { guard Self.emit(dialect.name, to: body) else { return } }
+        case .message: _ = Self.emit(packet.message, to: body)
         case .node: if let node = packet.node { _ = body(.unsigned(UInt64(node)), Style()) }
         case .ring: if let ring = packet.ring { built(body) { $0.append(ring) } }
         case .length: if packet.content.kind == .datagram { _ = body(.unsigned(UInt64(packet.content.length)), Style()) }
-        case .carriedMessage: for carried in packet.carries { guard Self.hand(carried.message, to: body) else { return } }
+        case .carriedMessage: for carried in packet.carries { guard Self.emit(carried.message, to: body) else { return } }
         case .carriedSender: for carried in packet.carries { guard body(.unsigned(UInt64(carried.sender)), Style()) else { return } }
         case .summary: built(body) { packet.appendSummary(to: &$0) }
-        case .problems: hand(packet.problems, to: body)
-        case .notes: hand(packet.notes, to: body)
-        case .ipSource, .ipv6Source: _ = Self.hand(packet.content.source, of: key == .ipSource ? .ipv4 : .ipv6, to: body)
+        case .problems: emit(packet.problems, to: body)
+        case .notes: emit(packet.notes, to: body)
+        case .ipSource, .ipv6Source: _ = Self.emit(packet.content.source, of: key == .ipSource ? .ipv4 : .ipv6, to: body)
         case .ipDestination, .ipv6Destination:
-            _ = Self.hand(packet.content.destination, of: key == .ipDestination ? .ipv4 : .ipv6, to: body)
+            _ = Self.emit(packet.content.destination, of: key == .ipDestination ? .ipv4 : .ipv6, to: body)
         case .ipAddress, .ipv6Address:
             let family: IPAddress.Family = key == .ipAddress ? .ipv4 : .ipv6
-            if Self.hand(packet.content.source, of: family, to: body) { _ = Self.hand(packet.content.destination, of: family, to: body) }
+            if Self.emit(packet.content.source, of: family, to: body) { _ = Self.emit(packet.content.destination, of: family, to: body) }
         case .udpSourcePort, .tcpSourcePort:
             if key.hasPorts(packet.content) { _ = body(.unsigned(UInt64(packet.content.sourcePort)), Style()) }
         case .udpDestinationPort, .tcpDestinationPort:
@@ -167,21 +167,21 @@ struct FieldReader {
         }
     }
 
-    private static func hand(_ address: IPAddress?, of family: IPAddress.Family, to body: Body) -> Bool {
+    private static func emit(_ address: IPAddress?, of family: IPAddress.Family, to body: Body) -> Bool {
         guard let address, address.family == family else { return true }
         return body(.address(address), Style(format: .ipAddress))
     }
 
-    private static func hand(_ text: StaticString, to body: Body) -> Bool {
+    private static func emit(_ text: StaticString, to body: Body) -> Bool {
         body(.text(UnsafeRawBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)), Style(format: .text))
     }
 
-    private static func hand(_ text: String?, to body: Body) {
+    private static func emit(_ text: String?, to body: Body) {
         guard var text else { return }
         text.withUTF8 { _ = body(.text(UnsafeRawBufferPointer($0)), Style(format: .text)) }
     }
 
-    private func hand(_ list: TextList, to body: Body) {
+    private func emit(_ list: TextList, to body: Body) {
         for index in 0..<list.count {
             guard list[index].withUnsafeBytes({ body(.text($0), Style(format: .text)) }) else { return }
         }

@@ -37,7 +37,7 @@ struct FilterParser {
 
     private mutating func expression() throws(FilterError) -> Int {
         var left = try conjunction()
-        while scanner.take("||") || scanner.take(word: "or") {
+        while scanner.consume("||") || scanner.consume(word: "or") {
             let right = try conjunction()
             left = try add(.or(left, right))
         }
@@ -46,7 +46,7 @@ struct FilterParser {
 
     private mutating func conjunction() throws(FilterError) -> Int {
         var left = try term()
-        while scanner.take("&&") || scanner.take(word: "and") {
+        while scanner.consume("&&") || scanner.consume(word: "and") {
             let right = try term()
             left = try add(.and(left, right))
         }
@@ -57,14 +57,14 @@ struct FilterParser {
         depth += 1
         defer { depth -= 1 }
         guard depth <= Self.depthLimit else { throw scanner.failure("the filter has too many brackets", scanner.here) }
-        if scanner.take("!") || scanner.take(word: "not") {
+        if scanner.consume("!") || scanner.consume(word: "not") {
             let operand = try term()
             return try add(.not(operand))
         }
         let bracket = scanner.here
-        if scanner.take("(") {
+        if scanner.consume("(") {
             let inside = try expression()
-            guard scanner.take(")") else { throw scanner.failure("the bracket that opens here is not closed", bracket) }
+            guard scanner.consume(")") else { throw scanner.failure("the bracket that opens here is not closed", bracket) }
             return inside
         }
         tests.append(try test())
@@ -87,58 +87,58 @@ struct FilterParser {
     private mutating func test() throws(FilterError) -> FilterTest {
         var quantifier: Bool?
         if let next = scanner.peekName(), catalogue.reference(next.name) == nil {
-            if scanner.take(word: "any") { quantifier = false } else if scanner.take(word: "all") { quantifier = true }
+            if scanner.consume(word: "any") { quantifier = false } else if scanner.consume(word: "all") { quantifier = true }
         }
-        guard let (name, range) = scanner.takeName() else {
+        guard let (name, range) = scanner.readName() else {
             throw scanner.failure(scanner.isAtEnd ? "the filter ends too early" : "the name of a field is expected here", scanner.here)
         }
         guard let field = catalogue.reference(name) else { throw unknown(name, range) }
         let values = FilterValues(field: field, nameRange: range, scanner: scanner, catalogue: catalogue)
 
-        if scanner.take(word: "contains") {
-            let literal = try scanner.takeValue()
+        if scanner.consume(word: "contains") {
+            let literal = try scanner.readLiteral()
             return FilterTest(field: field, isForAll: quantifier ?? false, relation: .contains(SearchedBytes(try values.searched(literal))))
         }
         if let word = scanner.peekName(), word.name == "matches" {
             throw scanner.failure("matches is not supported; use contains", word.range)
         }
-        if scanner.take(word: "in") {
+        if scanner.consume(word: "in") {
             return FilterTest(field: field, isForAll: quantifier ?? false, relation: .isIn(try items(values)))
         }
-        if let (comparison, isForAll) = takeComparison() {
-            let constant = try values.constant(try scanner.takeValue(), comparison)
+        if let (comparison, isForAll) = readComparison() {
+            let constant = try values.constant(try scanner.readLiteral(), comparison)
             return FilterTest(field: field, isForAll: quantifier ?? isForAll, relation: .compares(comparison, constant))
         }
         scanner.skipSpace()
         let rest = scanner.here
-        if !scanner.take("&&"), scanner.take("&") {
-            return FilterTest(field: field, isForAll: quantifier ?? false, relation: try values.bits(try scanner.takeValue()))
+        if !scanner.consume("&&"), scanner.consume("&") {
+            return FilterTest(field: field, isForAll: quantifier ?? false, relation: try values.bits(try scanner.readLiteral()))
         }
         scanner.rewind(to: rest.lowerBound)
         return FilterTest(field: field, isForAll: false, relation: .isPresent)
     }
 
-    private mutating func takeComparison() -> (FilterTest.Comparison, isForAll: Bool)? {
-        if let found = scanner.takeOne(of: Self.comparisons) { return found }
+    private mutating func readComparison() -> (FilterTest.Comparison, isForAll: Bool)? {
+        if let found = scanner.consumeFirst(of: Self.comparisons) { return found }
         guard let word = scanner.peekName(), let found = Self.comparisonWords[word.name.lowercased()] else { return nil }
-        _ = scanner.takeName()
+        _ = scanner.readName()
         return found
     }
 
     private mutating func items(_ values: FilterValues) throws(FilterError) -> [(first: FilterConstant, last: FilterConstant)] {
-        guard scanner.take("{") else { throw scanner.failure("in needs values in braces, as in {1, 3, 5..9}", scanner.here) }
+        guard scanner.consume("{") else { throw scanner.failure("in needs values in braces, as in {1, 3, 5..9}", scanner.here) }
         var items: [(first: FilterConstant, last: FilterConstant)] = []
         repeat {
-            let literal = try scanner.takeValue()
-            if scanner.take("..") {
+            let literal = try scanner.readLiteral()
+            if scanner.consume("..") {
                 let first = try values.constant(literal, .greaterOrEqual)
-                items.append((first, try values.constant(try scanner.takeValue(), .lessOrEqual)))
+                items.append((first, try values.constant(try scanner.readLiteral(), .lessOrEqual)))
             } else {
                 let constant = try values.constant(literal, .equal)
                 items.append((constant, constant))
             }
-            _ = scanner.take(",")
-        } while !scanner.take("}")
+            _ = scanner.consume(",")
+        } while !scanner.consume("}")
         return items
     }
 

@@ -26,7 +26,7 @@ struct FilterScanner {
     var isAtEnd: Bool { position >= bytes.count }
 
     /// Consumes `symbol` if it comes next.
-    mutating func take(_ symbol: String) -> Bool {
+    mutating func consume(_ symbol: String) -> Bool {
         skipSpace()
         guard bytes[position...].starts(with: symbol.utf8) else { return false }
         position += symbol.utf8.count
@@ -34,8 +34,8 @@ struct FilterScanner {
     }
 
     /// Consumes the first of `symbols` that comes next. Longer symbols must precede their prefixes in the list.
-    mutating func takeOne<Value>(of symbols: [(String, Value)]) -> Value? {
-        symbols.first { take($0.0) }?.1
+    mutating func consumeFirst<Value>(of symbols: [(String, Value)]) -> Value? {
+        symbols.first { self.consume($0.0) }?.1
     }
 
     private static func isNameByte(_ byte: UInt8) -> Bool {
@@ -55,27 +55,27 @@ struct FilterScanner {
         return (String(decoding: bytes[position..<end], as: UTF8.self), position..<end)
     }
 
-    mutating func takeName() -> (name: String, range: Range<Int>)? {
+    mutating func readName() -> (name: String, range: Range<Int>)? {
         guard let next = peekName() else { return nil }
         position = next.range.upperBound
         return next
     }
 
     /// Consumes `word` if it comes next.
-    mutating func take(word: String) -> Bool {
+    mutating func consume(word: String) -> Bool {
         guard let next = peekName(), next.name.lowercased() == word else { return false }
         position = next.range.upperBound
         return true
     }
 
     /// Reads a literal: quoted text, or everything up to a space, comma, bracket or range.
-    mutating func takeValue() throws(FilterError) -> FilterLiteral {
+    mutating func readLiteral() throws(FilterError) -> FilterLiteral {
         skipSpace()
         guard position < bytes.count else { throw failure("a value is missing at the end", here) }
-        if bytes[position] == UInt8(ascii: "\"") { return try takeQuoted(isRaw: false) }
+        if bytes[position] == UInt8(ascii: "\"") { return try readQuoted(isRaw: false) }
         if bytes[position...].starts(with: "r\"".utf8) {
             position += 1
-            return try takeQuoted(isRaw: true)
+            return try readQuoted(isRaw: true)
         }
         let start = position
         while position < bytes.count, !" \t\n\r,{}()&|\"".utf8.contains(bytes[position]), !bytes[position...].starts(with: "..".utf8) {
@@ -85,7 +85,7 @@ struct FilterScanner {
         return FilterLiteral(bytes: Array(bytes[start..<position]), isQuoted: false, range: start..<position)
     }
 
-    private mutating func takeQuoted(isRaw: Bool) throws(FilterError) -> FilterLiteral {
+    private mutating func readQuoted(isRaw: Bool) throws(FilterError) -> FilterLiteral {
         let start = position
         position += 1
         var value: [UInt8] = []
@@ -101,14 +101,14 @@ struct FilterScanner {
                     value.append(bytes[position])
                     position += 1
                 }
-            case UInt8(ascii: "\\"): try takeEscape(into: &value)
+            case UInt8(ascii: "\\"): try readEscape(into: &value)
             default: value.append(byte)
             }
         }
         throw failure("the text has no closing quotation mark", start..<bytes.count)
     }
 
-    private mutating func takeEscape(into value: inout [UInt8]) throws(FilterError) {
+    private mutating func readEscape(into value: inout [UInt8]) throws(FilterError) {
         let start = position - 1
         guard position < bytes.count else { throw failure("the text has no closing quotation mark", start..<position) }
         let byte = bytes[position]
@@ -124,15 +124,15 @@ struct FilterScanner {
         case UInt8(ascii: "r"): value.append(13)
         case UInt8(ascii: "0")...UInt8(ascii: "7"):
             position -= 1
-            value.append(UInt8(truncatingIfNeeded: takeDigits(radix: 8, atMost: 3) ?? 0))
+            value.append(UInt8(truncatingIfNeeded: readDigits(radix: 8, atMost: 3) ?? 0))
         case UInt8(ascii: "x"):
-            guard let number = takeDigits(radix: 16, atMost: 2) else {
+            guard let number = readDigits(radix: 16, atMost: 2) else {
                 throw failure("\\x needs one or two hexadecimal digits", start..<position)
             }
             value.append(UInt8(truncatingIfNeeded: number))
         case UInt8(ascii: "u"), UInt8(ascii: "U"):
             let digits = byte == UInt8(ascii: "u") ? 4 : 8
-            guard let number = takeDigits(radix: 16, atMost: digits), let scalar = Unicode.Scalar(number) else {
+            guard let number = readDigits(radix: 16, atMost: digits), let scalar = Unicode.Scalar(number) else {
                 throw failure("there is no such character", start..<position)
             }
             value.append(contentsOf: String(scalar).utf8)
@@ -141,7 +141,7 @@ struct FilterScanner {
         }
     }
 
-    private mutating func takeDigits(radix: UInt32, atMost count: Int) -> UInt32? {
+    private mutating func readDigits(radix: UInt32, atMost count: Int) -> UInt32? {
         var number: UInt32 = 0
         let start = position
         while position < bytes.count, position - start < count,

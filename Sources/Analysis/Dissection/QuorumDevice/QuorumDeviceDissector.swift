@@ -36,7 +36,7 @@ struct QuorumDeviceDissector {
         connection.lastFrame = result.frame
         result.upperProtocols.append(QuorumDeviceMessage.protocolName)
         let wasConnecting = connection.client.isConnecting
-        let novelty = isFromClient ? connection.client.take(result) : connection.server.take(result)
+        let novelty = isFromClient ? connection.client.record(result) : connection.server.record(result)
         if content.flags.contains(.acknowledge) {
             if isFromClient {
                 connection.server.acknowledge(content.acknowledgement, at: result.time)
@@ -44,7 +44,7 @@ struct QuorumDeviceDissector {
                 connection.client.acknowledge(content.acknowledgement, at: result.time)
             }
         }
-        if !connection.isEncrypted { takeMessages(payload, &connection, isFromClient: isFromClient, into: result) }
+        if !connection.isEncrypted { dissectMessages(payload, &connection, isFromClient: isFromClient, into: result) }
         if result.carries.isEmpty, content.length > 0 { Self.describe(payload, isEncrypted: connection.isEncrypted, into: result) }
         Self.describeState(isFromClient: isFromClient, wasConnecting: wasConnecting, into: result)
         Self.note(novelty, into: result)
@@ -71,7 +71,7 @@ struct QuorumDeviceDissector {
 
     // MARK: Messages
 
-    private mutating func takeMessages(
+    private mutating func dissectMessages(
         _ payload: UnsafeRawBufferPointer,
         _ connection: inout Connection,
         isFromClient: Bool,
@@ -92,17 +92,17 @@ struct QuorumDeviceDissector {
             synchronised.remove(stream)
             return streams.consume(.max, of: stream)
         }
-        takeMessages(of: stream, &connection, isFromClient: isFromClient, into: result)
+        dissectMessages(of: stream, &connection, isFromClient: isFromClient, into: result)
         while let gap = streams.skipGap(of: stream, time: result.time) {
             synchronised.remove(stream)
             result.notes.add("", gap.missing, " bytes of the stream are not recorded")
-            takeMessages(of: stream, &connection, isFromClient: isFromClient, into: result)
+            dissectMessages(of: stream, &connection, isFromClient: isFromClient, into: result)
         }
     }
 
     /// Consumes the complete messages of a stream. Bytes that begin no message are dropped; the next segment usually
     /// begins with one.
-    private mutating func takeMessages(of stream: Int, _ connection: inout Connection, isFromClient: Bool, into result: Dissection) {
+    private mutating func dissectMessages(of stream: Int, _ connection: inout Connection, isFromClient: Bool, into result: Dissection) {
         var isSynchronised = synchronised.contains(stream)
         let taken = streams.withBytes(of: stream) { bytes in
             var offset = 0

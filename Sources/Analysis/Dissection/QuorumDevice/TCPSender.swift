@@ -38,7 +38,7 @@ struct TCPSender {
     var isConnecting: Bool { opening.map { $0 &+ 1 == next } == true && acknowledged == nil }
 
     /// Records a segment from this sender.
-    mutating func take(_ packet: Dissection) -> Novelty {
+    mutating func record(_ packet: Dissection) -> Novelty {
         let content = packet.content
         let opens = content.flags.contains(.synchronise)
         if opens { opening = content.sequence }

@@ -53,7 +53,7 @@ enum GenerationEvidence {
         } else if kind == .token || kind == .commitToken {
             guard source.port == destination.port else { return nil }
             self = .unicast
-        } else if !destination.address.isForMany {
+        } else if !destination.address.isMulticastOrBroadcast {
             self = .unicast
         } else if kind == .mcast {
             self.init(mcast: bytes, byteOrder)
@@ -80,7 +80,7 @@ enum GenerationEvidence {
 
 extension IPAddress {
     /// Whether it is a multicast or the broadcast address.
-    package var isForMany: Bool {
+    package var isMulticastOrBroadcast: Bool {
         if let number = ipv4Number { return number >> 28 == 0xE || number == .max }
         return (ipv6Numbers?.high ?? 0) >> 56 == 0xFF
     }

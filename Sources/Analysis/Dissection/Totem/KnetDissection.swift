@@ -33,10 +33,10 @@ extension TotemDissector {
         case .data(let data): dissect(data, of: packet.node, bytes, from: source, to: destination, into: result)
         case .ping(let ping):
             if result.content.problem == nil { knet.note(ping, from: packet.node, at: source.address, to: destination.address) }
-            if result.interest.contains(.facts) { result.facts.take(ping) }
+            if result.interest.contains(.facts) { result.facts.record(ping) }
             append(ping, into: result)
         case .pong(let pong):
-            if result.interest.contains(.facts) { result.facts.take(pong) }
+            if result.interest.contains(.facts) { result.facts.record(pong) }
             append(pong, into: result)
         case .pmtud(let probe), .pmtudReply(let probe):
             result.detail.append("link ")
@@ -150,7 +150,7 @@ extension TotemDissector {
             result.notes.add { $0.append("carries no corosync data") }
             return
         }
-        if result.wantsFields { result.tree.takeApartLastField() }
+        if result.wantsFields { result.tree.markLastFieldAsDissected() }
         beginBytes(message, data.compression == 0 ? nil : .decompressed, into: result)
         self.isCopy = isCopy
         defer { self.isCopy = false }

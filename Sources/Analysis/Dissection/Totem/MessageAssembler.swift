@@ -120,7 +120,7 @@ struct MessageAssembler {
     }
 
     /// Removes a complete message, if there is one, and passes its bytes to `body`.
-    mutating func takeWhole(_ body: (McastPosition, UnsafeRawBufferPointer) -> Void) -> Bool {
+    mutating func removeCompleteMessage(_ body: (McastPosition, UnsafeRawBufferPointer) -> Void) -> Bool {
         guard wholeRuns > 0, let index = runs.firstIndex(where: \.isWhole) else { return false }
         contents[index].withUnsafeBytes { body(runs[index].last, $0) }
         remove(at: index)
@@ -187,7 +187,7 @@ struct RingHistories {
 
     /// Makes `ring` the current one. A new ring may evict the least recently used.
     @inline(__always)
-    mutating func turn(to ring: RingKey) {
+    mutating func switchRing(to ring: RingKey) {
         uses += 1
         if current.ring != ring || uses == 1 { find(ring) }
         current.lastUse = uses

@@ -13,14 +13,14 @@ extension TotemDissector {
         into result: Dissection
     ) {
         result.upperProtocols.append(ProcessGroupPacket.protocolName)
-        guard result.wantsFields || result.looksForCarried else { return }
+        guard result.wantsFields || result.wantsCarriedMessages else { return }
         // Swapped out, because delivering a message can re-enter this function.
         var packet = ProcessGroupPacket()
         swap(&packet, &pieces)
         defer { swap(&packet, &pieces) }
         var failure: WireError?
         if result.wantsFields {
-            result.tree.takeApartLastField()
+            result.tree.markLastFieldAsDissected()
             result.tree.beginProtocol(ProcessGroupPacket.protocolName, at: start)
             var dissector = WireDissector(bytes, offset: start, byteOrder: position.byteOrder, sink: result.tree)
             do throws(WireError) { try packet.visit(&dissector) } catch { failure = error }
@@ -29,7 +29,7 @@ extension TotemDissector {
             var reader = WireReader(bytes, offset: start, byteOrder: position.byteOrder)
             do throws(WireError) { try packet.visit(&reader) } catch { failure = error }
         }
-        guard result.looksForCarried else { return }
+        guard result.wantsCarriedMessages else { return }
         if let failure {
             result.problems.add { $0.append(failure.description) }
             return
@@ -44,7 +44,7 @@ extension TotemDissector {
             return
         }
         // The bytes of fragments stay visible, because they may never form a complete message.
-        if result.wantsFields, packet.continuation == 0, packet.fragmented == 0 { result.tree.takeApartLastField() }
+        if result.wantsFields, packet.continuation == 0, packet.fragmented == 0 { result.tree.markLastFieldAsDissected() }
         deliver(packet, position, bytes, isNew: isNew, into: result)
     }
 
@@ -93,7 +93,7 @@ extension TotemDissector {
     /// Delivers the messages that the mcast at `position` has completed.
     mutating func deliverWhole(after position: McastPosition, into result: Dissection) {
         assembler.join(after: position, rings: rings)
-        while assembler.takeWhole({ position, message in
+        while assembler.removeCompleteMessage({ position, message in
             carried.deliver(message, at: position, index: 0, into: result)
         }) {}
     }

@@ -79,7 +79,7 @@ struct TotemDissector {
     /// Describes a datagram that cannot be decrypted. Returns false if random-looking bytes are the only evidence of a
     /// cluster, because QUIC, RTP and WireGuard have them too.
     mutating func describe(_ suspicion: EnvelopeSuspicion, into result: Dissection) -> Bool {
-        guard suspicion.isToldByHeader || isClusterPort(result.content.sourcePort) || isClusterPort(result.content.destinationPort) else {
+        guard suspicion.isIdentifiedByHeader || isClusterPort(result.content.sourcePort) || isClusterPort(result.content.destinationPort) else {
             return false
         }
         result.message = Self.encryptedMessage
@@ -179,7 +179,7 @@ struct TotemDissector {
         case .unknownKey(let suspicion):
             return .encrypted(suspicion)
         case .opened(let content):
-            let apart = takeDigestApart(content, &arrival, into: result)
+            let apart = splitOffDigest(content, &arrival, into: result)
             return dissect(apart, payload, arrival, into: result) ? .recognised : .foreign
         case .damaged(let scheme, let keyName):
             describe(scheme, keyName, payload, into: result)
@@ -203,7 +203,7 @@ struct TotemDissector {
     }
 
     /// An unencrypted packet of corosync 2 may still end with a digest.
-    private func takeDigestApart(_ content: EnvelopeContent, _ arrival: inout Arrival, into result: Dissection) -> EnvelopeContent {
+    private func splitOffDigest(_ content: EnvelopeContent, _ arrival: inout Arrival, into result: Dissection) -> EnvelopeContent {
         guard content.scheme == .corosync2Plain, arrival.conversation.unverifiedHash != SecurityHash.none, result.content.problem == nil,
             let hash = UnverifiedDigest.hash(behind: content.plaintext) ?? arrival.conversation.unverifiedHash
         else { return content }
@@ -326,7 +326,7 @@ struct TotemDissector {
 
 extension EnvelopeSuspicion {
     /// Whether the datagram begins with a header that no other protocol has.
-    fileprivate var isToldByHeader: Bool { envelopes == [.corosync22] || envelopes == [.corosync23] }
+    fileprivate var isIdentifiedByHeader: Bool { envelopes == [.corosync22] || envelopes == [.corosync23] }
 }
 
 extension SecurityEnvelope {

@@ -69,8 +69,7 @@ enum TotemForm {
         // corosync 2 has a count in front of the addresses of a processor.
         return switch kind {
         case .token: isFamily(at: 28)
-        // An IPv4 address of 2005 can look like a family, so the family in the ring id must fit too, with or without
-        // the recovery flag.
+        // An IPv4 address of 2005 can look like a family, so the family in the ring id must fit too.
         case .mcast: (isFamily(at: 12) && isFamily(at: 64)) || (isFamily(at: 13) && isFamily(at: 65))
         case .mergeDetect: count >= 82 && (isFamily(at: 12) || isFamily(at: 13))
         case .join: count != 148 && (isFamily(at: 12) || isFamily(at: 13))

@@ -21,7 +21,7 @@ extension TotemDissector {
         do throws(WireError) {
             let (kind, byteOrder) = if let identified { identified } else { try TotemPacket<Dialect>.identify(bytes) }
             result.message = kind.name
-            guard result.looksInside else { return }
+            guard result.wantsMessageBody else { return }
             switch kind {
             case .token: try dissect(&last.pointee.token, bytes, byteOrder, into: result)
             case .mcast: try dissect(mcastOf: Dialect.self, bytes, byteOrder, into: result)
@@ -31,12 +31,12 @@ extension TotemDissector {
             case .holdCancel: try dissect(holdCancelOf: Dialect.self, bytes, byteOrder, into: result)
             }
         } catch {
-            giveUp(bytes, for: error, into: result)
+            reportUnreadable(bytes, for: error, into: result)
         }
     }
 
     @inline(never)
-    private func giveUp(_ bytes: UnsafeRawBufferPointer, for error: WireError, into result: Dissection) {
+    private func reportUnreadable(_ bytes: UnsafeRawBufferPointer, for error: WireError, into result: Dissection) {
         result.problems.add { $0.append(error.description) }
         endProtocol(at: bytes.count, into: result)
     }
@@ -52,7 +52,7 @@ extension TotemDissector {
         guard let end = try read(&detect, of: dialect, bytes, byteOrder, into: result) else {
             return describe(detect.ring, into: result)
         }
-        conclude(dialect, detect.header, detect.ring, end: end, of: bytes, into: result)
+        finishMessage(dialect, detect.header, detect.ring, end: end, of: bytes, into: result)
         result.detail.append(RingID(detect.ring))
     }
 
@@ -64,8 +64,8 @@ extension TotemDissector {
         into result: Dissection
     ) throws(WireError) {
         guard let end = try read(&join, of: Dialect.self, bytes, byteOrder, into: result) else { return }
-        conclude(Dialect.self, join.header, nil, end: end, of: bytes, into: result)
-        if result.interest.contains(.facts) { result.facts.take(join) }
+        finishMessage(Dialect.self, join.header, nil, end: end, of: bytes, into: result)
+        if result.interest.contains(.facts) { result.facts.record(join) }
         result.detail.append(join)
         // A LEAVE has no node id in its header (docs/protocol/totem-ring.md#leave).
         if join.isLeave { result.node = join.systemFrom.nodeID }
@@ -83,8 +83,8 @@ extension TotemDissector {
         guard let end = try read(&token, of: Dialect.self, bytes, byteOrder, into: result) else {
             return describe(token.ring, into: result)
         }
-        conclude(Dialect.self, token.header, token.ring, end: end, of: bytes, into: result)
-        if result.interest.contains(.facts) { result.facts.take(token) }
+        finishMessage(Dialect.self, token.header, token.ring, end: end, of: bytes, into: result)
+        if result.interest.contains(.facts) { result.facts.record(token) }
         result.detail.append(token)
     }
 
@@ -99,7 +99,7 @@ extension TotemDissector {
         guard let end = try read(&cancel, of: dialect, bytes, byteOrder, into: result) else {
             return describe(cancel.ring, into: result)
         }
-        conclude(dialect, cancel.header, cancel.ring, end: end, of: bytes, into: result)
+        finishMessage(dialect, cancel.header, cancel.ring, end: end, of: bytes, into: result)
         result.detail.append(RingID(cancel.ring))
     }
 
@@ -119,7 +119,7 @@ extension TotemDissector {
         _ byteOrder: ByteOrder,
         into result: Dissection
     ) {
-        guard result.isCut, result.looksInside else { return }
+        guard result.isCut, result.wantsMessageBody else { return }
         var header = Dialect.Header()
         var token = OrfToken<Dialect>()
         var (headerReader, reader) = (WireReader(bytes, byteOrder: byteOrder), WireReader(bytes, byteOrder: byteOrder))
@@ -161,14 +161,14 @@ extension TotemDissector {
             return dissectPart(of: Dialect.self, bytes, byteOrder, into: result)
         }
         result.node = token.header.sender ?? result.content.senderNumber
-        if result.interest.contains(.facts) { result.facts.take(token) }
+        if result.interest.contains(.facts) { result.facts.record(token) }
         if result.interest.contains(.text) {
             result.detail.append(token)
             if result.problems.isEmpty {
                 note(tokenOf: RingKey(token.ring, in: Dialect.generation), from: result.node ?? 0, token.tokenSequence, into: result)
             }
         }
-        conclude(Dialect.self, token.header, token.ring, end: end, of: bytes, into: result)
+        finishMessage(Dialect.self, token.header, token.ring, end: end, of: bytes, into: result)
     }
 
     private mutating func dissect<Dialect: TotemDialect>(
@@ -236,7 +236,7 @@ extension TotemDissector {
     }
 
     /// The final steps for all messages that carry no payload.
-    private func conclude<Dialect: TotemDialect>(
+    private func finishMessage<Dialect: TotemDialect>(
         _ dialect: Dialect.Type,
         _ header: Dialect.Header,
         _ ring: Dialect.Ring?,
@@ -266,7 +266,7 @@ extension TotemDissector {
     private mutating func note(tokenOf ring: RingKey, from sender: UInt32, _ sequence: UInt32, into result: Dissection) {
         guard !isCopy else { return }
         let destination = result.content.destination ?? IPAddress(ipv4: 0)
-        rings.turn(to: ring)
+        rings.switchRing(to: ring)
         let token = TokenRecord(frame: result.frame, sender: sender, sequence: sequence, destination: destination)
         guard let first = rings.current.repeated(token) else { return }
         result.note(first.destination == destination ? .token : .copy, of: first.frame)
@@ -322,7 +322,7 @@ extension TotemDissector {
         let isRecovery = mcast.header.encapsulated == Mcast<Dialect>.encapsulatedInRecovery
         if result.interest.contains(.facts) { (result.facts.sequence, result.facts.recovers) = (mcast.sequence, isRecovery) }
         let isNew =
-            isWhole && !isCopy && result.looksForCarried
+            isWhole && !isCopy && result.wantsCarriedMessages
             && remember(position, bytes, mcast.payload, isInStream: !isRecovery, in: position.ring, into: result)
         if isRecovery {
             dissectRecovery(mcast, bytes, outer: position, outerIsNew: isNew, into: result)
@@ -352,7 +352,7 @@ extension TotemDissector {
         var end = mcast.payload.start
         do throws(WireError) {
             if result.wantsFields {
-                result.tree.takeApartLastField()
+                result.tree.markLastFieldAsDissected()
                 var dissector = WireDissector(bytes, offset: mcast.payload.start, byteOrder: byteOrder, sink: result.tree)
                 defer { end = dissector.offset }
                 try dissector.structure("recovered", &recovered)
@@ -393,7 +393,7 @@ extension TotemDissector {
             isInStream: isInStream,
             destination: destination
         )
-        rings.turn(to: position.ring)
+        rings.switchRing(to: position.ring)
         guard let known = rings.current.record(position.sequence) else {
             noteGap(before: position, rings.current, into: result)
             rings.current.insert(record)
@@ -412,7 +412,7 @@ extension TotemDissector {
             case .recovery: "recovery: repeats frame "
             case .retransmission: "retransmission: repeats frame "
             case .copy, .token:
-                destination.address.isForMany ? "copy on another ring: repeats frame " : "copy for another receiver: repeats frame "
+                destination.address.isMulticastOrBroadcast ? "copy on another ring: repeats frame " : "copy for another receiver: repeats frame "
             }
         result.notes.add(note, known.frame)
         return false

@@ -257,7 +257,7 @@ final class LayoutLearner {
             var values = choices.values
             values[number] = value
             var run = self.run(walk, ProbeRun(chosen: values, fill: fill))
-            if run.refuses(number), run.count > number + 1, let other = saved(number, values, fill, variable, walk, choices) {
+            if run.refuses(number), run.count > number + 1, let other = retriedWalk(number, values, fill, variable, walk, choices) {
                 run = other
             }
             if run.refuses(number), let error = run.error {
@@ -274,7 +274,7 @@ final class LayoutLearner {
     }
 
     /// Retries a rejected walk with the named values of later fields, in case only the combination was invalid.
-    private func saved(
+    private func retriedWalk(
         _ number: Int,
         _ values: [Int: UInt64],
         _ fill: UInt64,

@@ -14,7 +14,7 @@ struct LengthLearner {
     mutating func rules(for steps: [LayoutStep]) -> [LayoutStep] {
         guard !base.lengths.isEmpty else { return steps }
         var rules = learnedRules()[...]
-        return steps.map { $0.taking(&rules) }
+        return steps.map { $0.applying(&rules) }
     }
 
     /// A few values of a field that lead into this branch.
@@ -120,7 +120,7 @@ extension LayoutStep {
     }
 
     /// The step with each of its lengths replaced by the next of `rules`.
-    fileprivate func taking(_ rules: inout ArraySlice<LengthRule>) -> LayoutStep {
+    fileprivate func applying(_ rules: inout ArraySlice<LengthRule>) -> LayoutStep {
         switch self {
         case .repeated(.bytes(let name, _, let style), _):
             let bytes = LayoutStep.bytes(name, rules.removeFirst(), style)

@@ -70,9 +70,9 @@ struct TrialRunner: Sendable {
             func build(of node: UInt32) -> String? { timeline.build(of: node, at: packet.time) }
             guard packet.content.kind == .datagram, let source = packet.content.source else { return }
             if senders[source] == nil { senders[source] = UInt32(source.description.split(separator: ".").last ?? "") ?? 0 }
-            if let build = build(of: senders[source] ?? 0) { wire[build, default: WireSurvey()].take(packet) }
+            if let build = build(of: senders[source] ?? 0) { wire[build, default: WireSurvey()].record(packet) }
             for carried in packet.carries {
-                if let build = build(of: carried.sender) { wire[build, default: WireSurvey()].take(carried, in: packet) }
+                if let build = build(of: carried.sender) { wire[build, default: WireSurvey()].record(carried, in: packet) }
             }
             let step = trial.scenario.rawValue + ": " + timeline.step(at: packet.time)
             reader.read(packet, from: senders[source] ?? 0, step: step, build: build)

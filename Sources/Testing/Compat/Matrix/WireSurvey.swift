@@ -30,7 +30,7 @@ struct WireSurvey: Sendable, Equatable {
 
     /// Records the features that the sender of a datagram is responsible for: everything but the messages that it
     /// carries.
-    mutating func take(_ packet: Dissection) {
+    mutating func record(_ packet: Dissection) {
         let message = packet.message.description
         note(.kind, message)
         if let dialect = packet.dialect { note(.dialect, "any", dialect.name.description) }
@@ -39,21 +39,21 @@ struct WireSurvey: Sendable, Equatable {
         }
         // The length of these messages depends on the load, or on the current contents of their lists.
         if !Self.variable.contains(message) { note(.length, message, "\(packet.content.length)") }
-        takeFields(0..<packet.ownNodes, of: packet.tree, message: message)
+        recordFields(0..<packet.ownNodes, of: packet.tree, message: message)
     }
 
     /// Records a message above Totem.
-    mutating func take(_ carried: CarriedMessage, in packet: Dissection) {
+    mutating func record(_ carried: CarriedMessage, in packet: Dissection) {
         let message = carried.message.description
         note(.kind, message)
         guard let first = carried.contentNodes.first, message != "cpg.mcast" else { return }
         note(.length, message, "\(packet.tree.withBytes(ofNode: first) { $0.count })")
-        takeFields(carried.contentNodes, of: packet.tree, message: message)
+        recordFields(carried.contentNodes, of: packet.tree, message: message)
     }
 
     private static let variable: Set<String> = ["mcast", "data", "encrypted", "pmtud", "join", "commit-token"]
 
-    private mutating func takeFields(_ range: Range<Int>, of tree: FieldTree, message: String) {
+    private mutating func recordFields(_ range: Range<Int>, of tree: FieldTree, message: String) {
         var index = range.lowerBound
         while index < range.upperBound {
             defer { index += 1 }

@@ -10,7 +10,7 @@ struct ByteChecks {
     /// The first packet whose re-encoded bytes differ.
     private var different: String?
 
-    mutating func take(_ packet: Dissection) {
+    mutating func record(_ packet: Dissection) {
         guard packet.dialect != nil && packet.ownNodes > 0 || !packet.carries.isEmpty else { return }
         packets += 1
         if unaccounted == nil, packet.problems.isEmpty, let byte = packet.tree.firstUnaccountedByte() {

@@ -1,7 +1,7 @@
 /// Compares the reported departures of nodes with the packets.
 struct DepartureCheck {
     /// How long a daemon may take to announce its leave after the command, in seconds.
-    private static let goodbye = 5.0
+    private static let leaveTimeout = 5.0
     /// The packets of a killed daemon may be captured this many seconds after the kill was logged.
     private static let latency = 0.5
 
@@ -20,7 +20,7 @@ struct DepartureCheck {
 
     /// The evidence against `departure`; nil if there is none.
     private func difference(_ departure: Departure) -> String? {
-        let window = (departure.at - Self.latency)...(departure.at + Self.goodbye)
+        let window = (departure.at - Self.latency)...(departure.at + Self.leaveTimeout)
         let cman = (timeline.cman.leaves + timeline.totem.cmanLeaves).first { $0.node == departure.node && window.contains($0.at) }
         let totem = timeline.totemLeaves.first { $0.node == departure.node && window.contains($0.at) }
         switch departure.manner {
@@ -36,17 +36,17 @@ struct DepartureCheck {
                 return nil
             }
             // openais 0.80 and 2005 have no LEAVE of their own, and a node that was alone has no peer to notify.
-            let saysGoodbye = timeline.dialects.keys.contains {
+            let announcesLeave = timeline.dialects.keys.contains {
                 $0.hasPrefix("cman") || ["corosync-1", "corosync-2", "corosync-3"].contains($0)
             }
-            if saysGoodbye, totem == nil { return "the capture has no LEAVE from it" }
+            if announcesLeave, totem == nil { return "the capture has no LEAVE from it" }
             return nil
         }
     }
 
     private func nextSending(of node: UInt32, in window: ClosedRange<Double>) -> Double? {
         for address in timeline.addresses[node] ?? [] {
-            if let time = timeline.sendings[address]?.first(where: { window.contains($0) }) { return time }
+            if let time = timeline.sendTimes[address]?.first(where: { window.contains($0) }) { return time }
         }
         return nil
     }

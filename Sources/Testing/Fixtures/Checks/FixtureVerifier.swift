@@ -35,10 +35,10 @@ public struct FixtureVerifier: Sendable {
         var timeline = CaptureTimeline(nodes: fixture.settings.nodes)
         var evidence = EvidenceCollector(requirements?.requirements ?? [])
         try CaptureReading.forEachPacket(of: fixture) { packet in
-            bytes.take(packet)
-            summary.take(packet)
-            timeline.take(packet)
-            evidence.take(packet)
+            bytes.record(packet)
+            summary.record(packet)
+            timeline.record(packet)
+            evidence.record(packet)
         }
         func add(_ check: String, _ outcome: CheckOutcome) {
             if let reason = fixture.settings.skips[check] {
@@ -54,9 +54,9 @@ public struct FixtureVerifier: Sendable {
         add("roundtrip", bytes.roundTrip)
         add("summary", summary.outcome)
         add("counts", CountCheck(timeline: timeline).outcome(expected))
-        let isTold = !expected.isDraft && expected.source != "decoder"
+        let isIndependent = !expected.isDraft && expected.source != "decoder"
         if !expected.behaviour.isEmpty { add("behaviour", BehaviourCheck(timeline: timeline).outcome(expected.behaviour)) }
-        if isTold {
+        if isIndependent {
             add("views", membership.views(expected.views))
             add("formations", membership.formations(expected.formations, incompleteLogs: expected.incompleteLogs))
             add("departures", DepartureCheck(timeline: timeline).outcome(expected.departures))

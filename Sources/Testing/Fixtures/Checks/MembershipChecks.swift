@@ -24,7 +24,7 @@ struct MembershipChecks {
             switch isVisible {
             case true?: continue
             case nil: invisible += 1
-            case false?: return .failed("\(Self.describe(view)), but the packets show \(packetsSay(view))")
+            case false?: return .failed("\(Self.describe(view)), but the packets show \(describePackets(view))")
             }
         }
         let compared = expected.count - invisible
@@ -40,7 +40,7 @@ struct MembershipChecks {
         return text
     }
 
-    private func packetsSay(_ view: MembershipView) -> String {
+    private func describePackets(_ view: MembershipView) -> String {
         if let latest = timeline.cman.views.last(where: { $0.node == view.node && $0.at <= view.at + Self.slack }) {
             let quorum = latest.isQuorate.map { $0 ? " quorate" : " inquorate" } ?? ""
             return "\(latest.members) generation \(latest.generation.map { String($0) } ?? "?")\(quorum) at \(yamlSeconds(latest.at)) s"
@@ -62,8 +62,8 @@ struct MembershipChecks {
         }
         guard candidates.contains(where: agrees) else { return false }
         guard let isQuorate = expected.isQuorate else { return true }
-        let told = own.filter { $0.isQuorate != nil && agrees($0) }
-        let near = [told.last { $0.at <= expected.at }, told.first { $0.at > expected.at && $0.at < expected.at + Self.helloPeriod }]
+        let withQuorum = own.filter { $0.isQuorate != nil && agrees($0) }
+        let near = [withQuorum.last { $0.at <= expected.at }, withQuorum.first { $0.at > expected.at && $0.at < expected.at + Self.helloPeriod }]
         let opinions = near.compactMap { $0?.isQuorate }
         return opinions.isEmpty || opinions.contains(isQuorate)
     }

@@ -14,7 +14,7 @@ struct SummaryCheck {
         hasSummary = summary != nil
     }
 
-    mutating func take(_ packet: Dissection) {
+    mutating func record(_ packet: Dissection) {
         guard hasSummary, difference == nil else { return }
         text.removeAll()
         TextRenderer().append(packet, to: &text)

@@ -4,34 +4,34 @@ import FoundationEssentials
 public struct Fixture: Sendable {
     /// `<dialect>/<name>`.
     public let name: String
-    public let folder: String
+    public let directory: String
     public let settings: FixtureSettings
     /// The base directory of its paths, except for files in its own directory.
-    package let capturesFolder: String
+    package let capturesDirectory: String
     /// Whether its captures are another recording of the scenario, to which only `behaviour` applies.
     var isOtherRecording = false
 
     /// The fixture with another recording of its scenario. Paths are those of the file system.
     public func with(captures: [String], keys: [String]) throws -> Fixture {
         guard !(try expectations().behaviour.isEmpty) else {
-            throw FixtureError("\(folder)/expected.yaml", "has no `behaviour`, the only expectation that applies to another recording")
+            throw FixtureError("\(directory)/expected.yaml", "has no `behaviour`, the only expectation that applies to another recording")
         }
         var other = FixtureSettings()
         (other.captures, other.keys, other.clusters) = (captures, keys, settings.clusters)
         (other.dialect, other.provenance, other.skips) = (settings.dialect, settings.provenance, settings.skips)
-        return Fixture(name: name, folder: folder, settings: other, capturesFolder: capturesFolder, isOtherRecording: true)
+        return Fixture(name: name, directory: directory, settings: other, capturesDirectory: capturesDirectory, isOtherRecording: true)
     }
 
     /// The path of a capture, key or report that `fixture.yaml` names.
     public func path(of file: String) -> String {
         guard !isOtherRecording else { return file }
-        let own = "\(folder)/\(file)"
-        return FileManager.default.fileExists(atPath: own) ? own : "\(capturesFolder)/\(file)"
+        let own = "\(directory)/\(file)"
+        return FileManager.default.fileExists(atPath: own) ? own : "\(capturesDirectory)/\(file)"
     }
 
     /// Reads `expected.yaml`.
     public func expectations() throws -> Expectations {
-        let path = "\(folder)/expected.yaml"
+        let path = "\(directory)/expected.yaml"
         let expected = try Expectations(yaml: LibraryFile.text(path), file: path)
         guard isOtherRecording else { return expected }
         var lasting = Expectations()
@@ -40,11 +40,11 @@ public struct Fixture: Sendable {
     }
 
     /// Whether it has a `replay.yaml`, which holds the results of a check that no longer exists.
-    public var hasReplay: Bool { FileManager.default.fileExists(atPath: "\(folder)/replay.yaml") }
+    public var hasReplay: Bool { FileManager.default.fileExists(atPath: "\(directory)/replay.yaml") }
 
     /// The decoder's expected output, one line per packet; nil if the fixture stores none.
     public func summary() throws -> String? {
-        let path = "\(folder)/summary.txt"
+        let path = "\(directory)/summary.txt"
         return !isOtherRecording && FileManager.default.fileExists(atPath: path) ? try LibraryFile.text(path) : nil
     }
 }
@@ -52,14 +52,14 @@ public struct Fixture: Sendable {
 /// A library of fixtures: the directories `fixtures/` and `captures/` side by side.
 public struct FixtureCatalogue: Sendable {
     /// The directory that holds both.
-    public let folder: String
+    public let directory: String
 
-    public init(folder: String) {
-        self.folder = folder
+    public init(directory: String) {
+        self.directory = directory
     }
 
-    public var fixturesFolder: String { "\(folder)/fixtures" }
-    public var capturesFolder: String { "\(folder)/captures" }
+    public var fixturesDirectory: String { "\(directory)/fixtures" }
+    public var capturesDirectory: String { "\(directory)/captures" }
 
     /// All fixtures, by name. An unreadable one is an error that names its file.
     public func fixtures() throws -> [Fixture] {
@@ -69,13 +69,13 @@ public struct FixtureCatalogue: Sendable {
     /// The names of all fixtures, in order.
     public func names() throws -> [String] {
         let manager = FileManager.default
-        guard manager.fileExists(atPath: fixturesFolder) else {
-            throw FixtureError(fixturesFolder, "there is no library; name its directory with --library")
+        guard manager.fileExists(atPath: fixturesDirectory) else {
+            throw FixtureError(fixturesDirectory, "there is no library; name its directory with --library")
         }
         var names: [String] = []
-        for dialect in try manager.contentsOfDirectory(atPath: fixturesFolder) {
-            let inside = (try? manager.contentsOfDirectory(atPath: "\(fixturesFolder)/\(dialect)")) ?? []
-            names += inside.filter { manager.fileExists(atPath: "\(fixturesFolder)/\(dialect)/\($0)/fixture.yaml") }.map {
+        for dialect in try manager.contentsOfDirectory(atPath: fixturesDirectory) {
+            let inside = (try? manager.contentsOfDirectory(atPath: "\(fixturesDirectory)/\(dialect)")) ?? []
+            names += inside.filter { manager.fileExists(atPath: "\(fixturesDirectory)/\(dialect)/\($0)/fixture.yaml") }.map {
                 "\(dialect)/\($0)"
             }
         }
@@ -83,26 +83,26 @@ public struct FixtureCatalogue: Sendable {
     }
 
     public func fixture(_ name: String) throws -> Fixture {
-        let folder = "\(fixturesFolder)/\(name)"
-        let path = "\(folder)/fixture.yaml"
+        let directory = "\(fixturesDirectory)/\(name)"
+        let path = "\(directory)/fixture.yaml"
         let settings = try FixtureSettings(yaml: LibraryFile.text(path), file: path)
-        return Fixture(name: name, folder: folder, settings: settings, capturesFolder: capturesFolder)
+        return Fixture(name: name, directory: directory, settings: settings, capturesDirectory: capturesDirectory)
     }
 
     /// The protocol requirements in `<directory>/docs/protocol/requirements.md`; nil if the library has no such page.
     public func requirements() throws -> RequirementCatalogue? {
         // Libraries of earlier releases have the page one directory higher.
-        let paths = ["docs/protocol", "docs"].map { "\(folder)/\($0)/requirements.md" }
+        let paths = ["docs/protocol", "docs"].map { "\(directory)/\($0)/requirements.md" }
         guard let path = paths.first(where: { FileManager.default.fileExists(atPath: $0) }) else { return nil }
         return try RequirementCatalogue(page: LibraryFile.text(path), file: path)
     }
 
     /// The path of `file` relative to `captures/`, which must contain every file of a fixture.
     public func relative(_ file: String) throws(FixtureError) -> String {
-        let root = URL(fileURLWithPath: capturesFolder).resolvingSymlinksInPath().path + "/"
+        let root = URL(fileURLWithPath: capturesDirectory).resolvingSymlinksInPath().path + "/"
         let path = URL(fileURLWithPath: file).resolvingSymlinksInPath().path
         guard FileManager.default.fileExists(atPath: path) else { throw FixtureError(file, "there is no such file") }
-        guard path.hasPrefix(root) else { throw FixtureError(file, "is not below \(capturesFolder); copy it there first") }
+        guard path.hasPrefix(root) else { throw FixtureError(file, "is not below \(capturesDirectory); copy it there first") }
         return String(path.dropFirst(root.count))
     }
 
@@ -113,7 +113,7 @@ public struct FixtureCatalogue: Sendable {
         var chosen: [String] = []
         for pattern in patterns {
             let matches = all.filter { Self.matches($0, pattern) }
-            guard !matches.isEmpty else { throw FixtureError(fixturesFolder, "no fixture is called \(pattern)") }
+            guard !matches.isEmpty else { throw FixtureError(fixturesDirectory, "no fixture is called \(pattern)") }
             chosen += matches
         }
         return try Set(chosen).sorted().map { try fixture($0) }

@@ -28,7 +28,7 @@ public struct FixtureDraft {
         var reading = Reading()
         var text = TextBuffer()
         try CaptureReading.forEachPacket(of: paths, keys: keys, clusters: clusters) { packet in
-            reading.timeline.take(packet)
+            reading.timeline.record(packet)
             if reading.timeline.packets <= summaryLimit { TextRenderer().append(packet, to: &text) }
         }
         if reading.timeline.packets <= summaryLimit { reading.summary = String(decoding: text.bytes, as: UTF8.self) }
@@ -46,9 +46,9 @@ public struct FixtureDraft {
 
     /// The expectations from the daemons' reports and from the packet counts on the captures' page; nil if there are
     /// neither.
-    public func expectations(_ settings: FixtureSettings, _ timeline: CaptureTimeline, folder: String) throws -> Expectations? {
+    public func expectations(_ settings: FixtureSettings, _ timeline: CaptureTimeline, directory: String) throws -> Expectations? {
         guard !settings.reports.isEmpty || hasCounts(settings) else { return nil }
-        let files = Fixture(name: "", folder: folder, settings: settings, capturesFolder: catalogue.capturesFolder)
+        let files = Fixture(name: "", directory: directory, settings: settings, capturesDirectory: catalogue.capturesDirectory)
         var report = DaemonReport()
         var sources: [String] = []
         for name in settings.reports {
@@ -65,7 +65,7 @@ public struct FixtureDraft {
         var expected = Expectations()
         expected.packets = timeline.packets
         if let page = settings.provenance.page {
-            let table = CapturePage(try LibraryFile.text("\(catalogue.folder)/\(page)"))
+            let table = CapturePage(try LibraryFile.text("\(catalogue.directory)/\(page)"))
             for capture in settings.captures.map(Self.captureName) {
                 report.departures += table.departures(of: capture, origin: timeline.firstTime)
             }
@@ -88,7 +88,7 @@ public struct FixtureDraft {
     }
 
     private func hasCounts(_ settings: FixtureSettings) -> Bool {
-        guard let page = settings.provenance.page, let text = try? LibraryFile.text("\(catalogue.folder)/\(page)") else { return false }
+        guard let page = settings.provenance.page, let text = try? LibraryFile.text("\(catalogue.directory)/\(page)") else { return false }
         return Self.counts(settings.captures.map(Self.captureName), CapturePage(text)) != nil
     }
 
@@ -120,13 +120,13 @@ public struct FixtureDraft {
     public func write(_ name: String, _ settings: FixtureSettings, _ expected: Expectations, summary: String?, replaces: Bool = false)
         throws
     {
-        let folder = "\(catalogue.fixturesFolder)/\(name)"
-        if !replaces, FileManager.default.fileExists(atPath: folder) {
-            throw FixtureError(folder, "already exists; choose another name, or remove it first")
+        let directory = "\(catalogue.fixturesDirectory)/\(name)"
+        if !replaces, FileManager.default.fileExists(atPath: directory) {
+            throw FixtureError(directory, "already exists; choose another name, or remove it first")
         }
-        try LibraryFile.write(settings.yaml, to: "\(folder)/fixture.yaml")
-        try LibraryFile.write(expected.yaml, to: "\(folder)/expected.yaml")
-        if let summary { try LibraryFile.write(summary, to: "\(folder)/summary.txt") }
+        try LibraryFile.write(settings.yaml, to: "\(directory)/fixture.yaml")
+        try LibraryFile.write(expected.yaml, to: "\(directory)/expected.yaml")
+        if let summary { try LibraryFile.write(summary, to: "\(directory)/summary.txt") }
     }
 
     /// Regenerates the files of `fixture` from its reports, the decoder and the capture.
@@ -134,7 +134,7 @@ public struct FixtureDraft {
         let settings = fixture.settings
         let reading = try Self.read(fixture)
         // Without a report, keep the values that have been confirmed.
-        var expected = try expectations(settings, reading.timeline, folder: fixture.folder) ?? fixture.expectations()
+        var expected = try expectations(settings, reading.timeline, directory: fixture.directory) ?? fixture.expectations()
         if let earlier = try? fixture.expectations() { expected.behaviour = earlier.behaviour }
         // A fixture without counts must not get a summary either.
         try write(fixture.name, settings, expected, summary: expected.packets > 0 ? reading.summary : nil, replaces: true)
@@ -143,6 +143,6 @@ public struct FixtureDraft {
         let verifier = FixtureVerifier(requirements: requirements)
         var renewed = settings
         renewed.requirements = verifier.verify(try catalogue.fixture(fixture.name)).requirements
-        try LibraryFile.write(renewed.yaml, to: "\(fixture.folder)/fixture.yaml")
+        try LibraryFile.write(renewed.yaml, to: "\(fixture.directory)/fixture.yaml")
     }
 }

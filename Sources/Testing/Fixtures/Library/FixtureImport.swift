@@ -11,7 +11,7 @@ extension FixtureCatalogue {
         for part in [settings.dialect, name] where part.isEmpty || part.hasPrefix(".") || part.contains("/") {
             throw FixtureError("'\(part)'", "cannot name a fixture; use a word without a slash or a leading dot")
         }
-        let parent = "\(fixturesFolder)/\(settings.dialect)"
+        let parent = "\(fixturesDirectory)/\(settings.dialect)"
         guard !FileManager.default.fileExists(atPath: "\(parent)/\(name)") else {
             throw FixtureError("\(parent)/\(name)", "already exists; choose another name, or remove it first")
         }

@@ -44,7 +44,7 @@ public struct FixtureProposal {
 
     /// The capture's description on the page that comes with it.
     public var suggestedLine: String? {
-        guard let page = settings.provenance.page, let text = try? LibraryFile.text("\(catalogue.folder)/\(page)"),
+        guard let page = settings.provenance.page, let text = try? LibraryFile.text("\(catalogue.directory)/\(page)"),
             let capture = settings.captures.first
         else { return nil }
         return CapturePage(text).summary(of: FixtureDraft.captureName(capture))
@@ -82,7 +82,7 @@ public struct FixtureProposal {
         }
         let draft = FixtureDraft(catalogue)
         let full = "\(settings.dialect)/\(name)"
-        let folder = "\(catalogue.fixturesFolder)/\(full)"
+        let directory = "\(catalogue.fixturesDirectory)/\(full)"
         if behaviourOnly {
             var expected = Expectations()
             (expected.source, expected.behaviour) = ("decoder", BehaviourCheck(timeline: reading.timeline).draft)
@@ -93,10 +93,10 @@ public struct FixtureProposal {
                 )
             }
             try draft.write(full, settings, expected, summary: nil)
-            return "written: \(folder)/fixture.yaml, expected.yaml\n" + expected.behaviour.yaml
+            return "written: \(directory)/fixture.yaml, expected.yaml\n" + expected.behaviour.yaml
                 + "Remove what the scenario does not guarantee. Check another recording with: ringbridge fixtures verify \(full) --capture FILE\n"
         }
-        let reported = try draft.expectations(settings, reading.timeline, folder: folder)
+        let reported = try draft.expectations(settings, reading.timeline, directory: directory)
         guard settings.reports.isEmpty || reported?.hasEvents == true else {
             throw FixtureError(
                 settings.reports.joined(separator: ", "),
@@ -104,7 +104,7 @@ public struct FixtureProposal {
             )
         }
         try draft.write(full, settings, reported ?? reading.timeline.draft(), summary: reading.summary)
-        var text = "written: \(folder)/fixture.yaml, expected.yaml\(reading.summary == nil ? "" : ", summary.txt")\n"
+        var text = "written: \(directory)/fixture.yaml, expected.yaml\(reading.summary == nil ? "" : ", summary.txt")\n"
         if reported == nil {
             text +=
                 "expected.yaml is a draft from the decoder itself. Compare it with what the daemons reported, then remove «draft: true»\n"

@@ -16,7 +16,7 @@ struct KernelReport {
     /// The report in `text`; `origin` is the time of the capture's first packet in nanoseconds since 1970.
     static func read(_ text: String, origin: Int64) -> DaemonReport {
         var reader = KernelReport(time: ReportTime(origin: origin))
-        for line in text.split(separator: "\n") { reader.take(line) }
+        for line in text.split(separator: "\n") { reader.parse(line) }
         reader.finishView()
         return reader.report
     }
@@ -25,7 +25,7 @@ struct KernelReport {
         self.time = time
     }
 
-    private mutating func take(_ line: Substring) {
+    private mutating func parse(_ line: Substring) {
         let words = line.split(separator: " ")
         guard line.first != " " else {
             // `   3    1    3   M   node3`
@@ -36,10 +36,10 @@ struct KernelReport {
         guard words.count > 2, let at = time.ofDay(words[0]), words[1].hasPrefix("node"),
             let node = UInt32(words[1].dropFirst(4).prefix { $0 != ":" })
         else { return }
-        take(Array(words[2...]), of: node, at: at)
+        parse(Array(words[2...]), of: node, at: at)
     }
 
-    private mutating func take(_ words: [Substring], of node: UInt32, at: Double) {
+    private mutating func parse(_ words: [Substring], of node: UInt32, at: Double) {
         if words == ["$", "cat", "/proc/cluster/nodes"] {
             asked[node] = at
         } else if words == ["says:"] {
@@ -58,7 +58,7 @@ struct KernelReport {
         } else if words == ["signal", "15", "to", "listen"], let index = listeners.removeValue(forKey: node) {
             report.receptions[index].until = at
         } else if words.starts(with: ["listen:", "message"]), let index = listeners[node] {
-            takeMessage(words, into: index)
+            parseMessage(words, into: index)
         }
     }
 
@@ -68,7 +68,7 @@ struct KernelReport {
     }
 
     /// `listen: message from 1 port 100 length 20 fnv1a32 d0cc2b2d`; the port is the sender's.
-    private mutating func takeMessage(_ words: [Substring], into index: Int) {
+    private mutating func parseMessage(_ words: [Substring], into index: Int) {
         guard words.count == 10, let sender = UInt32(words[3]), let port = UInt32(words[5]), let length = Int(words[7]), length >= 0,
             let hash = UInt32(words[9], radix: 16)
         else { return }

@@ -22,7 +22,7 @@ public struct StatusReport: Sendable {
     /// The report in `text`; `origin` is the time of the capture's first packet in nanoseconds since 1970.
     public static func read(_ text: String, origin: Int64) -> DaemonReport {
         var reader = StatusReport(time: ReportTime(origin: origin))
-        for line in text.split(separator: "\n", omittingEmptySubsequences: false) { reader.take(line) }
+        for line in text.split(separator: "\n", omittingEmptySubsequences: false) { reader.parse(line) }
         reader.finish()
         return reader.report
     }
@@ -31,7 +31,7 @@ public struct StatusReport: Sendable {
         self.time = time
     }
 
-    private mutating func take(_ line: Substring) {
+    private mutating func parse(_ line: Substring) {
         if line.hasPrefix("##### ") {
             finish()
             beginReceiver(line.dropFirst(6))
@@ -41,13 +41,13 @@ public struct StatusReport: Sendable {
             guard words.count == 3, let at = time.ofDay(words[2]) else { return }
             snapshot = Snapshot(at: at, name: words[1])
         } else if receiver != nil {
-            takeReceived(line)
+            parseReceived(line)
         } else if snapshot != nil {
-            takeStatus(line)
+            parseStatus(line)
         }
     }
 
-    private mutating func takeStatus(_ line: Substring) {
+    private mutating func parseStatus(_ line: Substring) {
         if let colon = line.firstIndex(of: ":"), line.first != " " {
             let value = line[line.index(after: colon)...].drop { $0 == " " }
             switch line[..<colon] {
@@ -74,7 +74,7 @@ public struct StatusReport: Sendable {
     }
 
     /// `41204.894 DATA from node 1 srcport 101 len 7: hello-2 (sum 627)`, `41203.891 listening on port 100`.
-    private mutating func takeReceived(_ line: Substring) {
+    private mutating func parseReceived(_ line: Substring) {
         let words = line.split(separator: " ")
         guard words.count > 1 else { return }
         if words[1] == "listening", let port = words.last { receiver?.places.append(String(port)) }

@@ -1,7 +1,7 @@
 extension TruthReport {
     /// Parses the log of a corosync client: `1795341203.016381 DELIVER group=alpha from=1 pid=10481 len=50 fnv=ad2ead4d
     /// ...`.
-    mutating func takeClientLog(_ name: String, _ lines: [Substring]) {
+    mutating func parseClientLog(_ name: String, _ lines: [Substring]) {
         guard let node = Self.number(in: Substring(name)).flatMap({ id(ofNumber: $0) }) else { return }
         var reception = Reception(receiver: name, node: node, service: .cpg, hash: .fnv1a)
         for line in lines {
@@ -30,7 +30,7 @@ extension TruthReport {
                     )
                 )
             case "FINALIZED": reception.until = at
-            case "TOTEM": takeConfiguration(of: node, at: at, values)
+            case "TOTEM": parseConfiguration(of: node, at: at, values)
             default: break
             }
         }
@@ -38,7 +38,7 @@ extension TruthReport {
     }
 
     /// `TOTEM ring=1.d members=1,2,3,`: the sequence number is hexadecimal.
-    private mutating func takeConfiguration(of node: UInt32, at: Double, _ values: [Substring: Substring]) {
+    private mutating func parseConfiguration(of node: UInt32, at: Double, _ values: [Substring: Substring]) {
         guard at >= 0, let ring = values["ring"]?.split(separator: "."), ring.count == 2, let representative = UInt32(ring[0]),
             let sequence = UInt64(ring[1], radix: 16), let members = values["members"]
         else { return }
@@ -54,7 +54,7 @@ extension TruthReport {
 
     /// Parses the output of an openais or cman client: `10:09:03.565551 CPG from node 01044d0a pid 13031 len 15 sum
     /// 956bbaf6 '...'`, `10:11:49.749555 DATA from node 1 port 50 len 17 sum 336981c6 '...'`.
-    mutating func takeClientOutput(of number: UInt32, _ title: Substring, _ lines: [Substring]) {
+    mutating func parseClientOutput(of number: UInt32, _ title: Substring, _ lines: [Substring]) {
         guard let node = id(ofNumber: number) else { return }
         let program = title.split(separator: "(").last.map { String($0.dropLast()) } ?? ""
         var receptions: [Reception.Service: Reception] = [:]

@@ -6,7 +6,7 @@ extension TruthReport {
     /// decimal) names the ring.
     ///
     /// `COROSYNC LOG co1 (293 lines)` gives the original number of lines, of which the report kept the first 220.
-    mutating func takeLog(of number: UInt32, _ title: Substring, _ lines: [Substring]) {
+    mutating func parseLog(of number: UInt32, _ title: Substring, _ lines: [Substring]) {
         guard let node = id(ofNumber: number) else { return }
         if let count = title.following("(").flatMap({ Self.number(in: $0) }), count > lines.lazy.filter({ !$0.isEmpty }).count {
             report.incompleteLogs.append(node)

@@ -13,7 +13,7 @@ public struct TruthReport {
     /// `nodes` maps names and addresses to ids.
     public static func read(_ text: String, origin: Int64, nodes: [FixtureNode]) -> DaemonReport {
         var reader = TruthReport(time: ReportTime(origin: origin), nodes: nodes, report: DaemonReport())
-        for section in sections(of: text) { reader.take(section.title, section.lines) }
+        for section in sections(of: text) { reader.parse(section.title, section.lines) }
         reader.report.views.sort { ($0.at, $0.node) < ($1.at, $1.node) }
         reader.report.departures.sort { ($0.at, $0.node) < ($1.at, $1.node) }
         return reader.report
@@ -32,21 +32,21 @@ public struct TruthReport {
         return result
     }
 
-    private mutating func take(_ title: Substring, _ lines: [Substring]) {
+    private mutating func parse(_ title: Substring, _ lines: [Substring]) {
         if title.hasPrefix("ACTIONS") || title.hasPrefix("actions") {
-            takeActions(lines)
+            parseActions(lines)
         } else if title.hasPrefix("SNAPSHOTS") {
-            takeSnapshots(lines)
+            parseSnapshots(lines)
         } else if title.hasPrefix("CLIENT LOG ") {
-            takeClientLog(String(title.dropFirst("CLIENT LOG ".count).prefix { $0 != " " }), lines)
+            parseClientLog(String(title.dropFirst("CLIENT LOG ".count).prefix { $0 != " " }), lines)
         } else if title.hasPrefix("client output on node "), let node = Self.number(in: title) {
-            takeClientOutput(of: node, title, lines)
+            parseClientOutput(of: node, title, lines)
         } else if title.hasPrefix("COROSYNC LOG ") || title.hasPrefix("aisexec log of node ") {
-            if let number = Self.number(in: title) { takeLog(of: number, title, lines) }
+            if let number = Self.number(in: title) { parseLog(of: number, title, lines) }
         } else if title.hasSuffix(")"), let open = title.lastIndex(of: "("),
             let at = time.ofDay(title[title.index(after: open)...].dropLast())
         {
-            takeToolOutput(at: at, lines)
+            parseToolOutput(at: at, lines)
         }
     }
 
@@ -73,7 +73,7 @@ public struct TruthReport {
     // MARK: Actions
 
     /// `1795341203.868803 kill -9 corosync co3`, `10:13:37.985 kill -9 aisexec on node 3`.
-    private mutating func takeActions(_ lines: [Substring]) {
+    private mutating func parseActions(_ lines: [Substring]) {
         for line in lines {
             let words = line.split(separator: " ")
             guard words.count > 2, let at = seconds(words[0]) else { continue }
@@ -106,7 +106,7 @@ public struct TruthReport {
     // MARK: Snapshots of corosync's tools
 
     /// `--- <seconds> snapshot: before`, then for each node `[co1] corosync-quorumtool -s` and the like.
-    private mutating func takeSnapshots(_ lines: [Substring]) {
+    private mutating func parseSnapshots(_ lines: [Substring]) {
         var at: Double?
         var view: MembershipView?
         var isQuorate: Bool?
@@ -140,7 +140,7 @@ public struct TruthReport {
     // MARK: cman_tool
 
     /// `-- node 1`, then the output of `cman_tool nodes` and `cman_tool status` there.
-    private mutating func takeToolOutput(at: Double, _ lines: [Substring]) {
+    private mutating func parseToolOutput(at: Double, _ lines: [Substring]) {
         var view: MembershipView?
         for line in lines {
             if line.hasPrefix("-- node ") {

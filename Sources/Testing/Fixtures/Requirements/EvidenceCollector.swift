@@ -18,7 +18,7 @@ struct EvidenceCollector {
         }
     }
 
-    mutating func take(_ packet: Dissection) {
+    mutating func record(_ packet: Dissection) {
         let message = packet.message.description
         if let dialect = packet.dialect { found.insert(.dialect(dialect.name.description)) }
         if packet.dialect != nil {

@@ -21,7 +21,7 @@ public struct CaptureTimeline {
     /// The addresses that each node sends from, by its id.
     public var addresses: [UInt32: Set<IPAddress>] { identities.addresses }
     /// The times at which each address sent, for checking departures.
-    private(set) var sendings: [IPAddress: [Double]] = [:]
+    private(set) var sendTimes: [IPAddress: [Double]] = [:]
     /// Packets with problems.
     public private(set) var malformed = 0
     /// The first packets with problems, as `frame 12: text`.
@@ -40,7 +40,7 @@ public struct CaptureTimeline {
     }
 
     /// Records the next packet of the capture.
-    public mutating func take(_ packet: Dissection) {
+    public mutating func record(_ packet: Dissection) {
         if packets == 0 { firstTime = packet.time }
         packets += 1
         let time = Double(packet.time - firstTime) / 1_000_000_000
@@ -57,16 +57,16 @@ public struct CaptureTimeline {
             dialects[DLMRecord.protocolName.description, default: 0] += 1
         }
         guard packet.content.kind == .datagram, let source = packet.content.source else { return }
-        sendings[source, default: []].append(time)
+        sendTimes[source, default: []].append(time)
         guard let dialect = packet.dialect?.name.description else { return }
         dialects[dialect, default: 0] += 1
-        identities.take(packet, from: source)
+        identities.record(packet, from: source)
         if dialect.hasPrefix("cman") {
-            cman.take(packet, at: time)
+            cman.record(packet, at: time)
         } else {
-            totem.take(packet, from: source, at: time)
+            totem.record(packet, from: source, at: time)
         }
-        deliveries.take(packet, at: time)
+        deliveries.record(packet, at: time)
     }
 
     /// The dialect of most packets.

@@ -30,7 +30,7 @@ struct CmanTimeline {
     private var announcedDeaths: [Sent: UInt32] = [:]
 
     /// Records a cman packet.
-    mutating func take(_ packet: Dissection, at time: Double) {
+    mutating func record(_ packet: Dissection, at time: Double) {
         guard let node = packet.node else { return }
         let fields = PacketFields(packet.tree, nodes: 0..<packet.ownNodes)
         switch packet.message.description {

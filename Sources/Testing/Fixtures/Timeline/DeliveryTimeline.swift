@@ -52,14 +52,14 @@ struct DeliveryTimeline {
     /// Legacy cman: the sender's own programs receive the message too.
     private static let broadcastSelf: UInt64 = 0x40_0000
 
-    mutating func take(_ packet: Dissection, at time: Double) {
+    mutating func record(_ packet: Dissection, at time: Double) {
         if packet.message.description == "data", packet.upperProtocols.contains(where: { $0.description == "cman" }) {
-            takeData(packet, at: time)
+            recordData(packet, at: time)
         }
-        for carried in packet.carries { take(carried, of: packet, at: time) }
+        for carried in packet.carries { record(carried, of: packet, at: time) }
     }
 
-    private mutating func takeData(_ packet: Dissection, at time: Double) {
+    private mutating func recordData(_ packet: Dissection, at time: Double) {
         let fields = PacketFields(packet.tree, nodes: 0..<packet.ownNodes)
         guard let node = packet.node, let content = fields.bytes("data"), let port = fields.number("target_port") else { return }
         // A retransmission, perhaps on another network, goes to those that did not get the first copy.
@@ -83,7 +83,7 @@ struct DeliveryTimeline {
         )
     }
 
-    private mutating func take(_ carried: CarriedMessage, of packet: Dissection, at time: Double) {
+    private mutating func record(_ carried: CarriedMessage, of packet: Dissection, at time: Double) {
         let kind: Event.Kind
         switch carried.kind {
         case .cpgMulticast, .evsMulticast, .cman(.data): kind = .message

@@ -18,7 +18,7 @@ struct NodeIdentities {
     }
 
     /// Records the node id in a packet from `source`.
-    mutating func take(_ packet: Dissection, from source: IPAddress) {
+    mutating func record(_ packet: Dissection, from source: IPAddress) {
         guard known[source] == nil, let node = packet.node, node != 0 else { return }
         let weight =
             switch packet.message.description {

@@ -63,19 +63,19 @@ struct TotemTimeline {
     private var latest: [IPAddress: Int] = [:]
 
     /// Records a Totem packet.
-    mutating func take(_ packet: Dissection, from source: IPAddress, at time: Double) {
+    mutating func record(_ packet: Dissection, from source: IPAddress, at time: Double) {
         switch packet.message.description {
-        case "token", "mcast": takeRing(packet, from: source, at: time)
+        case "token", "mcast": recordRing(packet, from: source, at: time)
         case "commit-token":
             if let ring = packet.ring { rings[ring, default: Ring(id: ring)].isFormedHere = true }
         case "join":
             if packet.detailText.hasPrefix("LEAVE") { leaves.append((time, source)) }
         default: break
         }
-        for carried in packet.carries { takeCman(carried, of: packet, at: time) }
+        for carried in packet.carries { recordCman(carried, of: packet, at: time) }
     }
 
-    private mutating func takeRing(_ packet: Dissection, from source: IPAddress, at time: Double) {
+    private mutating func recordRing(_ packet: Dissection, from source: IPAddress, at time: Double) {
         guard let id = packet.ring else { return }
         let isMulticast = packet.message.description == "mcast"
         var ring = rings[id] ?? Ring(id: id)
@@ -99,7 +99,7 @@ struct TotemTimeline {
         }
     }
 
-    private mutating func takeCman(_ carried: CarriedMessage, of packet: Dissection, at time: Double) {
+    private mutating func recordCman(_ carried: CarriedMessage, of packet: Dissection, at time: Double) {
         guard let ring = carried.order?.ring else { return }
         switch carried.message.description {
         case "cman.transition":
