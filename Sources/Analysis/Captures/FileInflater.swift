@@ -136,7 +136,8 @@ struct LZ4Frames: CompressedFrames, ~Copyable {
         _ input: UnsafeRawBufferPointer,
         into output: UnsafeMutableRawBufferPointer
     ) throws(CaptureError) -> (read: Int, written: Int, endsFrame: Bool) {
-        var (read, written) = (input.count, output.count)
+        var read = input.count
+        var written = output.count
         let code = LZ4F_decompress(context, output.baseAddress, &written, input.baseAddress, &read, nil)
         guard LZ4F_isError(code) == 0 else {
             throw CaptureError(path: name, reason: "the compressed data is damaged: \(String(cString: LZ4F_getErrorName(code)))")

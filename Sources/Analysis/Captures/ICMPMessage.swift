@@ -39,7 +39,8 @@ public struct ICMPMessage: Sendable {
         var header = ICMPHeader()
         var reader = WireReader(bytes, byteOrder: .big)
         do throws(WireError) { try header.visit(&reader) } catch { return nil }
-        (type, code) = (header.type, header.code)
+        type = header.type
+        code = header.code
         (name, failure) = address.family == .ipv4 ? Self.meaning(header.type, header.code) : Self.meaningOf6(header.type, header.code)
         guard failure != nil else { return }
         if failure == .tooBig {
@@ -59,23 +60,27 @@ public struct ICMPMessage: Sendable {
             case .ipv4:
                 var header = IPv4Header()
                 try header.visit(&reader)
-                (source, destination) = (IPAddress(ipv4: header.source), IPAddress(ipv4: header.destination))
+                source = IPAddress(ipv4: header.source)
+                destination = IPAddress(ipv4: header.destination)
                 // Only the first fragment has ports.
                 guard header.fragmentOffset == 0 else { return }
-                (next, end) = (header.nextProtocol, header.length)
+                next = header.nextProtocol
+                end = header.length
             case .ipv6:
                 var header = IPv6Header()
                 try header.visit(&reader)
                 source = IPAddress(ipv6High: header.sourceHigh, low: header.sourceLow)
                 destination = IPAddress(ipv6High: header.destinationHigh, low: header.destinationLow)
-                (next, end) = (header.nextHeader, reader.offset)
+                next = header.nextHeader
+                end = reader.offset
             }
         } catch {
             return
         }
         guard IPProtocol.transport(next) != nil, bytes.count >= end + 4 else { return }
         func number(at offset: Int) -> UInt16 { UInt16(bytes[offset]) << 8 | UInt16(bytes[offset + 1]) }
-        (sourcePort, destinationPort) = (number(at: end), number(at: end + 2))
+        sourcePort = number(at: end)
+        destinationPort = number(at: end + 2)
     }
 
     private static func meaning(_ type: UInt8, _ code: UInt8) -> (StaticString?, Failure?) {

@@ -98,7 +98,9 @@ final class PcapngFormat {
     /// buffered, well-formed enhanced packet block without options. Returns false if `body` stopped the iteration.
     @inline(__always)
     func forEachBufferedPacket(after frame: inout Int, _ body: (CapturedPacket) throws -> Bool) rethrows -> Bool {
-        let (held, byteOrder, section) = (stream.bytes(stream.held), byteOrder, section)
+        let held = stream.bytes(stream.held)
+        let byteOrder = self.byteOrder
+        let section = self.section
         /// Reads a buffered structure.
         @inline(always)
         func read<S: WireStructure>(at place: Int, size: Int) -> S {
@@ -108,19 +110,22 @@ final class PcapngFormat {
         if blockLength > 0 {
             place = rest + CaptureNumber.size
             guard place <= held.count, (read(at: rest, size: CaptureNumber.size) as CaptureNumber).value == blockLength else { return true }
-            (rest, blockLength) = (0, 0)
+            rest = 0
+            blockLength = 0
         }
         // One value is reused for all packets, because each new one would need its comment list destroyed.
         var packet = CapturedPacket(frame: frame, time: lastTime, linkType: .ethernet, originalLength: 0, bytes: held)
         defer {
-            (frame, lastTime) = (packet.frame, packet.time)
+            frame = packet.frame
+            lastTime = packet.time
             stream.advance(place)
         }
         let overhead = PcapngBlockHeader.overhead + PcapngEnhancedPacket.size
         while held.count &- place >= overhead {
             let header: PcapngBlockHeader = read(at: place, size: PcapngBlockHeader.size)
             let block: PcapngEnhancedPacket = read(at: place &+ PcapngBlockHeader.size, size: PcapngEnhancedPacket.size)
-            let (length, total) = (Int(block.capturedLength), Int(header.totalLength))
+            let length = Int(block.capturedLength)
+            let total = Int(header.totalLength)
             guard header.type == PcapngBlockType.enhancedPacket, total == overhead + (length + 3) & ~3, total <= held.count &- place,
                 length <= PacketReader.frameLimit, Int(block.interface) < section.count,
                 (read(at: place &+ total &- CaptureNumber.size, size: CaptureNumber.size) as CaptureNumber).value == header.totalLength
@@ -130,7 +135,8 @@ final class PcapngFormat {
             place &+= total
             packet.frame &+= 1
             packet.time = interface.time.nanoseconds(high: block.timeHigh, low: block.timeLow)
-            (packet.linkType, packet.interface) = (interface.linkType, interface.index)
+            packet.linkType = interface.linkType
+            packet.interface = interface.index
             packet.originalLength = Int(block.originalLength)
             packet.bytes = UnsafeRawBufferPointer(rebasing: held[start..<start &+ length])
             guard try body(packet) else { return false }

@@ -23,7 +23,9 @@ package struct SCTPMessages: Sendable {
         var tag: UInt32
 
         init(_ packet: SCTPPacket) {
-            (sourcePort, destinationPort, tag) = (packet.sourcePort, packet.destinationPort, packet.verificationTag)
+            sourcePort = packet.sourcePort
+            destinationPort = packet.destinationPort
+            tag = packet.verificationTag
         }
     }
 
@@ -88,7 +90,8 @@ package struct SCTPMessages: Sendable {
 
     /// The message that the fragment `sequence` belongs to, if all its fragments are there. They have consecutive numbers.
     private static func removeMessage(around sequence: UInt32, from direction: inout Direction) -> [UInt8]? {
-        var (first, last) = (sequence, sequence)
+        var first = sequence
+        var last = sequence
         while direction.fragments[first]?.begins == false {
             first &-= 1
             guard direction.fragments[first]?.ends == false else { return nil }

@@ -170,10 +170,9 @@ struct TCPStream: Sendable {
     mutating func skipGap(time: Int64, _ limits: Limits) -> (missing: Int, unused: Int)? {
         guard let first = runs.first else { return nil }
         let age = time &- gapSince
-        guard
-            isFinished || age > limits.gap || (acknowledged >= first.start && age > limits.acknowledgedGap) || held > limits.bytes
-                || runs.count > limits.runs
-        else { return nil }
+        let hasTimedOut = age > limits.gap || (acknowledged >= first.start && age > limits.acknowledgedGap)
+        let isOverLimit = held > limits.bytes || runs.count > limits.runs
+        guard isFinished || hasTimedOut || isOverLimit else { return nil }
         let missing = first.start - nextPosition
         let unused = ready.count
         ready.removeAll(keepingCapacity: true)

@@ -114,7 +114,9 @@ struct CmanRecognition {
         switch packet.body {
         case .unknown: return .no
         // An application's payload can hold anything, so the default port is required as further evidence.
-        case .data: return header.sourceID > 0 && header.sequence > 0 && hasKnownFlags && onUsualPorts ? .fits : .no
+        case .data:
+            let hasValidHeader = header.sourceID > 0 && header.sequence > 0 && hasKnownFlags
+            return hasValidHeader && onUsualPorts ? .fits : .no
         case .ack where header.sequence != 0: return .no
         // The cluster number is derived from the cluster name, which this message contains.
         case .joinReq(let request) where cmanClusterNumber(request.clusterName) != header.cluster: return .no

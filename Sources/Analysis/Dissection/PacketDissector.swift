@@ -142,7 +142,8 @@ public struct PacketDissector {
     private func noteHeaders(of result: Dissection) {
         if result.commentList != nil { Self.noteComments(of: result) }
         if let problem = result.content.problem { Self.note(problem, into: result) }
-        let (fragments, abandoned) = (result.content.fragments, result.content.abandonedDatagrams)
+        let fragments = result.content.fragments
+        let abandoned = result.content.abandonedDatagrams
         if fragments > 1 { result.notes.add("reassembled from ", fragments, " IP fragments") }
         if abandoned > 0 { result.notes.add("", abandoned, " incomplete IP datagrams discarded") }
     }

@@ -55,17 +55,25 @@ public struct PacketFacts: Sendable {
     /// Resets all properties. Lists keep their capacity.
     mutating func removeAll() {
         repetition = nil
-        (sequence, tokenSequence, allReceivedUpTo, loweredBy) = (0, 0, 0, 0)
+        sequence = 0
+        tokenSequence = 0
+        allReceivedUpTo = 0
+        loweredBy = 0
         requested.removeAll(keepingCapacity: true)
         processors.removeAll(keepingCapacity: true)
         failed.removeAll(keepingCapacity: true)
-        (isLeave, recovers, link, pingTime) = (false, false, 0, 0)
+        isLeave = false
+        recovers = false
+        link = 0
+        pingTime = 0
         if cman != nil { cman = nil }
     }
 
     mutating func record<Dialect: TotemDialect>(_ token: borrowing OrfToken<Dialect>) {
-        (sequence, tokenSequence) = (token.sequence, token.tokenSequence)
-        (allReceivedUpTo, loweredBy) = (token.allReceivedUpTo, token.allReceivedUpToAddress)
+        sequence = token.sequence
+        tokenSequence = token.tokenSequence
+        allReceivedUpTo = token.allReceivedUpTo
+        loweredBy = token.allReceivedUpToAddress
         for item in token.retransmitList { requested.append(item.sequence) }
     }
 

@@ -136,7 +136,8 @@ struct RecordedPackets {
         entry: UnsafeMutablePointer<Entry>?, isTooLong: Bool
     ) {
         guard chain.pointee.marks & Chain.mark(of: digest) != 0 else { return (nil, false) }
-        var (age, steps) = (chain.pointee.age(at: next), 0)
+        var age = chain.pointee.age(at: next)
+        var steps = 0
         while age <= Self.entryCount {
             let entry = entry(next &- age)
             if entry.pointee.digest == digest { return (entry, false) }

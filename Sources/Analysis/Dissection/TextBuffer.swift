@@ -122,7 +122,8 @@ public struct TextBuffer: Sendable {
     /// Appends a constant text, followed by a number.
     @inline(__always)
     mutating func append(_ label: StaticString, _ number: some BinaryInteger) {
-        let (isNegative, magnitude) = (number < 0, UInt64(number.magnitude))
+        let isNegative = number < 0
+        let magnitude = UInt64(number.magnitude)
         write(atMost: label.utf8CodeUnitCount + TextWriter.Limit.number) {
             $0.append(label)
             if isNegative { $0.append(byte: UInt8(ascii: "-")) }

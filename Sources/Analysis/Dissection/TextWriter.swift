@@ -74,7 +74,8 @@ struct TextWriter {
     @inline(__always)
     mutating func append(short start: UnsafePointer<UInt8>, _ count: Int) {
         assert(count <= room)
-        let (source, target) = (UnsafeRawPointer(start), UnsafeMutableRawPointer(place))
+        let source = UnsafeRawPointer(start)
+        let target = UnsafeMutableRawPointer(place)
         if count >= 8, count <= 16 {
             Self.copyEnds(UInt64.self, source, target, count)
         } else if count >= 4, count < 8 {
@@ -109,7 +110,8 @@ struct TextWriter {
         _ count: Int
     ) {
         let last = count &- MemoryLayout<Word>.size
-        let (head, tail) = (source.loadUnaligned(as: Word.self), source.loadUnaligned(fromByteOffset: last, as: Word.self))
+        let head = source.loadUnaligned(as: Word.self)
+        let tail = source.loadUnaligned(fromByteOffset: last, as: Word.self)
         target.storeBytes(of: head, as: Word.self)
         target.storeBytes(of: tail, toByteOffset: last, as: Word.self)
     }
@@ -152,7 +154,8 @@ struct TextWriter {
     /// Nine digits.
     @inline(__always)
     private mutating func append(threeGroups number: UInt32) {
-        let (millions, thousands) = (number / 1_000_000, number / 1000)
+        let millions = number / 1_000_000
+        let thousands = number / 1000
         append(group: millions)
         append(group: thousands &- millions &* 1000)
         append(group: number &- thousands &* 1000)

@@ -83,10 +83,17 @@ struct PluginFields {
         switch step {
         case .number(let name, let type, _, let style), .numbers(let name, let type, _, _, let style):
             let width = (Int(type.dropFirst()) ?? 0) / 8
-            let kind: Kind = type.hasPrefix("i") ? (width == 8 ? .wideSigned : .signed) : width == 8 ? .wideUnsigned : .unsigned
+            let signedKind: Kind = width == 8 ? .wideSigned : .signed
+            let unsignedKind: Kind = width == 8 ? .wideUnsigned : .unsigned
+            let kind = type.hasPrefix("i") ? signedKind : unsignedKind
             add("\(prefix).\(name)", kind, style, width: width)
         case .bytes(let name, let length, let style):
-            let kind: Kind = style == .text ? .text : style != .address ? .bytes : length == .constant(4) ? .address : .text
+            let kind: Kind
+            switch style {
+            case .text: kind = .text
+            case .address: kind = length == .constant(4) ? .address : .text
+            default: kind = .bytes
+            }
             add("\(prefix).\(name)", kind, style)
         case .terminated(let name, _): add("\(prefix).\(name)", .text, .text)
         case .payload(let name): add("\(prefix).\(name)", .bytes, .decimal)

@@ -23,7 +23,8 @@ package struct WireComparison {
 
         /// Lower layers come first, because they garble the higher ones, and what may be harmless comes last.
         var rank: (Int, SentMessage.Layer, Int, Int, String) {
-            let isMinor = kind == .appended || kind == .unknown && (own.layer == .service || other != nil)
+            let isMinorUnknown = kind == .unknown && (own.layer == .service || other != nil)
+            let isMinor = kind == .appended || isMinorUnknown
             return (isMinor ? 1 : 0, own.layer, WireChange.Kind.allCases.firstIndex(of: kind) ?? 0, own.position, name)
         }
     }

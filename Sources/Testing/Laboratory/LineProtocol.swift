@@ -99,7 +99,8 @@ public struct LineProtocol {
             laboratory = try Laboratory(directory: directory, networks: required(request.networks, "networks"))
             return Reply(enter: laboratory?.enterSwitch)
         case "add":
-            let (name, number) = (try required(request.host, "host"), try required(request.number, "number"))
+            let name = try required(request.host, "host")
+            let number = try required(request.number, "number")
             return Reply(disk: try existing().addHost(name, number: number, interfaces: required(request.interfaces, "interfaces")).disk)
         case "boot":
             let system = Laboratory.System(

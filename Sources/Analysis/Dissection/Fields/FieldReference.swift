@@ -57,7 +57,8 @@ extension FieldCatalogue {
     /// Resolves `name` as a key, a field, a structure, a protocol, or a message with its protocol, in this order.
     public func reference(_ name: String) -> FieldReference? {
         if let key = PacketKey(rawValue: name) { return FieldReference(name, .key(key), kinds: [key.kind], interest: key.interest) }
-        let (field, group) = (field(name), group(name))
+        let field = self.field(name)
+        let group = self.group(name)
         if let field {
             return FieldReference(
                 name,

@@ -37,7 +37,8 @@ public final class FieldSelection: Sendable {
     public init(_ references: [FieldReference]) {
         var builder = Builder()
         var interest: Interest = []
-        var (hasHeaders, hasFields) = (false, false)
+        var hasHeaders = false
+        var hasFields = false
         for reference in references {
             interest.formUnion(reference.interest)
             guard let number = reference.number else { continue }
@@ -88,7 +89,8 @@ public final class FieldSelection: Sendable {
 
         /// The parts, and all their links in one array.
         func flattened() -> ([Part], [Link]) {
-            var (parts, all) = (parts, [Link]())
+            var parts = self.parts
+            var all: [Link] = []
             for index in parts.indices {
                 parts[index].links = all.count..<all.count + links[index].count
                 all.append(contentsOf: links[index])

@@ -56,7 +56,8 @@ struct QuorumDeviceDissector {
     /// The connection of a segment: on qnetd's usual port, or on any other once a client has sent its first message there.
     private func ends(of content: Decapsulation, _ payload: UnsafeRawBufferPointer) -> (Ends, isFromClient: Bool)? {
         guard let source = content.sourceEndpoint, let destination = content.destinationEndpoint else { return nil }
-        let (forward, backward) = (Ends(client: source, server: destination), Ends(client: destination, server: source))
+        let forward = Ends(client: source, server: destination)
+        let backward = Ends(client: destination, server: source)
         if destination.port == ClusterPorts.quorumDevice { return (forward, true) }
         if source.port == ClusterPorts.quorumDevice || connections[backward] != nil { return (backward, false) }
         return connections[forward] != nil || QuorumDeviceMessage.isPreinit(payload) ? (forward, true) : nil

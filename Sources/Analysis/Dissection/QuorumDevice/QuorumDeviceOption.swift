@@ -97,7 +97,8 @@ struct QuorumDeviceOption: WireStructure {
     }
 
     private func visitHeader<V: WireVisitor>(_ name: StaticString, _ kind: Kind, length: UInt32, _ visitor: inout V) throws(WireError) {
-        let (expected, offset) = (UInt32(kind.rawValue) << 16 | length, visitor.offset)
+        let expected = UInt32(kind.rawValue) << 16 | length
+        let offset = visitor.offset
         var header = expected
         try visitor.field(name, &header, .hexadecimal)
         guard header == expected else { throw WireError(.invalidValue(UInt64(header)), field: name, offset: offset) }

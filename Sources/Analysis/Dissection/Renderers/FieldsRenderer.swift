@@ -88,12 +88,15 @@ public struct FieldsRenderer: PacketRenderer {
 
     /// Appends columns up to the first one whose values are long, or many.
     private mutating func appendShort(_ packet: Dissection, from index: inout Int, to text: inout TextBuffer) {
-        let (separator, aggregator, wantsMore) = (options.separator, options.aggregator, options.occurrence == .all)
+        let separator = options.separator
+        let aggregator = options.aggregator
+        let wantsMore = options.occurrence == .all
         text.write(atMost: (sources.count - index) * Self.shortRoom) { line in
             while index < sources.count {
                 let start = line
                 if index > 0 { line.append(byte: separator) }
-                var (isFirst, isShort) = (true, true)
+                var isFirst = true
+                var isShort = true
                 reader.forEachValue(of: sources[index], in: packet) { datum, style in
                     // Leave room for a comma and the longest short value, so that no column uses the room of later
                     // ones.
@@ -112,7 +115,8 @@ public struct FieldsRenderer: PacketRenderer {
 
     /// Appends the values of a field.
     private mutating func append(_ index: Int, _ packet: Dissection, to text: inout TextBuffer) {
-        let (aggregator, wantsMore) = (options.aggregator, options.occurrence == .all)
+        let aggregator = options.aggregator
+        let wantsMore = options.occurrence == .all
         var isFirst = true
         reader.forEachValue(of: sources[index], in: packet) { datum, style in
             if !isFirst { text.append(byte: aggregator) }

@@ -108,7 +108,8 @@ final class FlatFieldWriter {
     @inline(__always)
     private func add(_ index: Int, _ key: Int32, layer: Int) {
         while members.count <= Int(key) { members.append(Member()) }
-        let (place, member) = (Int32(truncatingIfNeeded: index), members.base + Int(key))
+        let place = Int32(truncatingIfNeeded: index)
+        let member = members.base + Int(key)
         if member.pointee.first >= 0 {
             followers[Int(member.pointee.last)] = place
             member.pointee.last = place

@@ -110,7 +110,8 @@ final class FlatKeys {
     /// Writes the key with `number` and its colon. The writer has room for the key, and for `room` bytes.
     @inline(__always)
     func write(_ number: Int32, needsComma: Bool, to writer: inout TextWriter) {
-        let (place, skipped) = (places[Int(number)], needsComma ? 0 : 1)
+        let place = places[Int(number)]
+        let skipped = needsComma ? 0 : 1
         let start = UnsafeRawPointer(texts.base + place.start + skipped)
         UnsafeMutableRawPointer(writer.place).copyMemory(from: start, byteCount: Self.room)
         if place.count > Self.room {

@@ -59,12 +59,14 @@ public struct ConversationStatistics: PacketStatistics {
             numbers: [3, 4, 5, 6, 7, 8]
         )
         let order = table.keys.indices.sorted { left, right in
-            let (first, second) = (table.values[left], table.values[right])
+            let first = table.values[left]
+            let second = table.values[right]
             return (second.forward.packets + second.backward.packets, first.first, left)
                 < (first.forward.packets + first.backward.packets, second.first, right)
         }
         for place in order {
-            let (key, conversation) = (table.keys[place], table.values[place])
+            let key = table.keys[place]
+            let conversation = table.values[place]
             lines.add([
                 key.transport?.name.description ?? "ip", name(key.low, key.transport), name(key.high, key.transport),
                 "\(conversation.forward.packets)", "\(conversation.forward.bytes)", "\(conversation.backward.packets)",

@@ -24,7 +24,8 @@ public struct NodeStatistics: PacketStatistics {
             let sum = places.reduce(PacketCount()) { $0 + table.values[$1] }
             lines.add(["\(node)", "all", "", "\(sum.packets)", "\(sum.bytes)"])
             for place in places.sorted(by: { MessageKey.precedes(table.keys[$0].message, table.keys[$1].message) }) {
-                let (key, count) = (table.keys[place].message, table.values[place])
+                let key = table.keys[place].message
+                let count = table.values[place]
                 lines.add([
                     "\(node)", key.dialect?.name.description ?? "-", key.message.description, "\(count.packets)", "\(count.bytes)",
                 ])

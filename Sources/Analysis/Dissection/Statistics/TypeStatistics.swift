@@ -15,7 +15,8 @@ public struct TypeStatistics: PacketStatistics {
     public func append(to text: inout TextBuffer) {
         var lines = TextTable(["dialect", "message", "packets", "bytes"], numbers: [2, 3])
         for place in table.keys.indices.sorted(by: { MessageKey.precedes(table.keys[$0], table.keys[$1]) }) {
-            let (key, count) = (table.keys[place], table.values[place])
+            let key = table.keys[place]
+            let count = table.values[place]
             lines.add([key.dialect?.name.description ?? "-", key.message.description, "\(count.packets)", "\(count.bytes)"])
         }
         lines.add(["total", "", "\(total.packets)", "\(total.bytes)"])

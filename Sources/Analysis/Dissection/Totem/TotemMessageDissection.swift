@@ -122,7 +122,8 @@ extension TotemDissector {
         guard result.isCut, result.wantsMessageBody else { return }
         var header = Dialect.Header()
         var token = OrfToken<Dialect>()
-        var (headerReader, reader) = (WireReader(bytes, byteOrder: byteOrder), WireReader(bytes, byteOrder: byteOrder))
+        var headerReader = WireReader(bytes, byteOrder: byteOrder)
+        var reader = WireReader(bytes, byteOrder: byteOrder)
         do throws(WireError) {
             try header.visit(&headerReader)
             try token.visit(&reader)
@@ -320,7 +321,10 @@ extension TotemDissector {
         let abandoned = assembler.abandoned
         let isWhole = result.content.problem == nil && result.problems.isEmpty
         let isRecovery = mcast.header.encapsulated == Mcast<Dialect>.encapsulatedInRecovery
-        if result.interest.contains(.facts) { (result.facts.sequence, result.facts.recovers) = (mcast.sequence, isRecovery) }
+        if result.interest.contains(.facts) {
+            result.facts.sequence = mcast.sequence
+            result.facts.recovers = isRecovery
+        }
         let isNew =
             isWhole && !isCopy && result.wantsCarriedMessages
             && remember(position, bytes, mcast.payload, isInStream: !isRecovery, in: position.ring, into: result)

@@ -20,9 +20,13 @@ extension TextBuffer {
     @inline(__always)
     mutating func append<Dialect: TotemDialect>(_ token: borrowing OrfToken<Dialect>) {
         let ring = RingID(token.ring)
-        let (sequence, tokenSequence, allReceived) = (token.sequence, token.tokenSequence, token.allReceivedUpTo)
-        let (address, backlog) = (token.allReceivedUpToAddress, token.backlog)
-        let (flowControlCount, retransmitFlag) = (token.flowControlCount, token.retransmitFlag)
+        let sequence = token.sequence
+        let tokenSequence = token.tokenSequence
+        let allReceived = token.allReceivedUpTo
+        let address = token.allReceivedUpToAddress
+        let backlog = token.backlog
+        let flowControlCount = token.flowControlCount
+        let retransmitFlag = token.retransmitFlag
         @inline(always)
         func numbers(_ line: inout TextWriter) {
             line.append(ring)

@@ -66,7 +66,11 @@ final class ProbeRun {
         byteOrder: ByteOrder = .little,
         layoutID: @escaping (any WireStructure) -> LayoutID = { _ in 0 }
     ) {
-        (self.chosen, self.fill, self.isWritten, self.byteOrder, self.layoutID) = (chosen, fill, isWritten, byteOrder, layoutID)
+        self.chosen = chosen
+        self.fill = fill
+        self.isWritten = isWritten
+        self.byteOrder = byteOrder
+        self.layoutID = layoutID
     }
 
     /// Whether the layout rejected the value `number`.

@@ -79,13 +79,15 @@ package enum CompatCase: String, Sendable, CaseIterable {
 
     /// The build that a node begins with. Node 1 is the representative; in a rolling upgrade it changes first or last.
     package func initialRole(of node: Int, representative: BuildRole) -> BuildRole {
-        self == .rollForward || self == .rollBack ? .old : node % 2 == 1 ? representative : representative.other
+        if self == .rollForward || self == .rollBack { return .old }
+        return node % 2 == 1 ? representative : representative.other
     }
 
     /// The steps that follow the first ring, for the nodes 1 to `nodes`. A quorum rule has a fixed number of nodes.
     package func steps(nodes: Int, representative: BuildRole = .old) -> [ClusterStep] {
         let all = Array(1...nodes)
-        let (first, last) = (1, nodes)
+        let first = 1
+        let last = nodes
         let order = representative == .new ? all : all.reversed()
         func install(_ role: BuildRole, on nodes: [Int]) -> [ClusterStep] { nodes.flatMap { [.leave($0), .install($0, role)] } }
         switch self {

@@ -21,7 +21,11 @@ package struct DeliveryLog: Sendable {
             self.init(sender: sender, length: content.count, hash: hash)
         }
 
-        package init(sender: UInt32, length: Int, hash: UInt32) { (self.sender, self.length, self.hash) = (sender, length, hash) }
+        package init(sender: UInt32, length: Int, hash: UInt32) {
+            self.sender = sender
+            self.length = length
+            self.hash = hash
+        }
 
         package var description: String { "\(sender):\(length):\(String(hash, radix: 16))" }
     }
@@ -64,11 +68,13 @@ package struct DeliveryLog: Sendable {
     /// How the entries from `start` on contradict those of `other` from `otherStart` on, or nil. Members that saw the same memberships must
     /// have received the same messages between them. Any two members must have received their common messages in the same order.
     package func contradiction(since start: Int, with other: DeliveryLog, since otherStart: Int) -> String? {
-        var (own, others) = (Array(entries.dropFirst(start)), Array(other.entries.dropFirst(otherStart)))
+        var own = Array(entries.dropFirst(start))
+        var others = Array(other.entries.dropFirst(otherStart))
         if views(around: start) != other.views(around: otherStart) {
             let common = Set(messages(since: start)).intersection(other.messages(since: otherStart)).map(Entry.message)
             let shared = Set(common)
-            (own, others) = (own.filter { shared.contains($0) }, others.filter { shared.contains($0) })
+            own = own.filter { shared.contains($0) }
+            others = others.filter { shared.contains($0) }
         }
         guard own != others else { return nil }
         let place = zip(own, others).prefix { $0 == $1 }.count

@@ -4,7 +4,11 @@ package struct Load: Sendable {
     package var count: Int
     package var size: Int
 
-    package init(tag: String, count: Int, size: Int) { (self.tag, self.count, self.size) = (tag, count, size) }
+    package init(tag: String, count: Int, size: Int) {
+        self.tag = tag
+        self.count = count
+        self.size = size
+    }
 
     private static let ascending = Array(UInt8.min...UInt8.max)
 

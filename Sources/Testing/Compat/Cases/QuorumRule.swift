@@ -5,7 +5,9 @@ package struct RingQuorum: Sendable, Hashable, CustomStringConvertible {
     package var isQuorate = false
 
     package init(expectedVotes: Int = 0, neededVotes: Int = 0, isQuorate: Bool = false) {
-        (self.expectedVotes, self.neededVotes, self.isQuorate) = (expectedVotes, neededVotes, isQuorate)
+        self.expectedVotes = expectedVotes
+        self.neededVotes = neededVotes
+        self.isQuorate = isQuorate
     }
 
     package var description: String { "\(neededVotes) votes of \(expectedVotes) needed, quorate \(isQuorate)" }

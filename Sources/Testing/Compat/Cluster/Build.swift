@@ -26,7 +26,8 @@ package struct Build: Sendable, Hashable {
         }
         self.name = name
         guard location != Self.ours else {
-            (kind, self.location) = (.ours, location)
+            kind = .ours
+            self.location = location
             return
         }
         let resolved = URL(fileURLWithPath: location).resolvingSymlinksInPath().path
@@ -40,7 +41,8 @@ package struct Build: Sendable, Hashable {
                     + "name the --prefix that corosync and its tools were installed to, a root directory, or '\(Self.ours)'"
             )
         }
-        (kind, self.location) = (isRoot ? .root : .prefix, path)
+        kind = isRoot ? .root : .prefix
+        self.location = path
     }
 
     /// Reads `NAME=DIRECTORY`, or a directory that lends its last component as the name.
@@ -70,7 +72,8 @@ package struct Build: Sendable, Hashable {
     }
 
     var system: Laboratory.System {
-        Laboratory.System(root: kind == .root && location != "/" ? location : nil, prefix: kind == .prefix ? location : nil)
+        let hasOwnRoot = kind == .root && location != "/"
+        return Laboratory.System(root: hasOwnRoot ? location : nil, prefix: kind == .prefix ? location : nil)
     }
 
     /// The directories of a prefix that may hold its libraries.
@@ -105,7 +108,8 @@ package struct Build: Sendable, Hashable {
     func identified(program: CompatProgram, in directory: String) throws -> Build {
         var build = self
         guard kind != .ours else {
-            (build.version, build.banner) = (program.version, ["ringbridge node \(program.version)"])
+            build.version = program.version
+            build.banner = ["ringbridge node \(program.version)"]
             return build
         }
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -137,7 +141,8 @@ package struct CompatProgram: Sendable {
     private let libraries: [String]
 
     package init(path: String, version: String) {
-        (self.path, self.version) = (path, version)
+        self.path = path
+        self.version = version
         let lines = (try? Command.run(["ldd", path]).lines) ?? []
         libraries = lines.flatMap { $0.split(whereSeparator: \.isWhitespace) }.filter { $0.hasPrefix("/") }.map(String.init)
     }

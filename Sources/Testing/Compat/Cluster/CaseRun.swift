@@ -20,7 +20,8 @@ final class CaseRun {
     private var marks: [Int: (node: Cluster.Node, position: Int)] = [:]
 
     init(_ trial: Trial, on cluster: Cluster) {
-        (self.trial, self.cluster) = (trial, cluster)
+        self.trial = trial
+        self.cluster = cluster
         for node in allNodes { roles[node] = trial.scenario.initialRole(of: node, representative: trial.representative) }
     }
 
@@ -202,7 +203,8 @@ final class CaseRun {
 
     private func pause(_ number: Int, isLong: Bool) throws {
         guard let node = cluster.nodes[number] else { return }
-        let (others, position) = (allNodes.filter { $0 != number }, node.log.entries.count)
+        let others = allNodes.filter { $0 != number }
+        let position = node.log.entries.count
         node.member.process.signal(SIGSTOP)
         if isLong { try awaitAgreement(of: [others]) } else { try cluster.idle(for: .milliseconds(500)) }
         node.member.process.signal(SIGCONT)

@@ -17,7 +17,9 @@ final class Cluster {
         var mayEnd = false
 
         init(_ member: any Member, build: Build, companions: [HostProgram]) {
-            (self.member, self.build, self.companions) = (member, build, companions)
+            self.member = member
+            self.build = build
+            self.companions = companions
         }
     }
 
@@ -58,7 +60,10 @@ final class Cluster {
     private let journal: OpenFile
 
     init(_ trial: Trial, directory: String, program: CompatProgram, timeout: Duration) throws {
-        (self.trial, self.directory, self.program, self.timeout) = (trial, directory, program, timeout)
+        self.trial = trial
+        self.directory = directory
+        self.program = program
+        self.timeout = timeout
         laboratory = try Laboratory(directory: directory + "/hosts")
         let flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC
         journal = try OpenFile(open(directory + "/steps.log", flags, 0o644), to: "create steps.log")
@@ -85,7 +90,8 @@ final class Cluster {
     func end() {
         _ = compat_capture_drain(capture.number, captured.number)
         for host in hosts.values { host.powerOff() }
-        (nodes, programs) = ([:], [])
+        nodes = [:]
+        programs = []
         try? FileManager.default.removeItem(atPath: laboratory.directory)
     }
 
@@ -230,7 +236,8 @@ final class Cluster {
             return started
         }
         let earlier = Files.lines("\(directory)/node\(node)-relay.log").count
-        let (guardian, relay) = (try start("guard", "--no-reset"), try start("relay", "--retry"))
+        let guardian = try start("guard", "--no-reset")
+        let relay = try start("relay", "--retry")
         try wait {
             if let ending = relay.ending { throw RunFailure(relay.status == 2 ? .unsupported : .laboratory, "the relay \(ending)") }
             return Files.lines(relay.log).dropFirst(earlier).contains { $0.contains("ready") }

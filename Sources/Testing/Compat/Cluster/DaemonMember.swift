@@ -75,7 +75,10 @@ final class DaemonMember: Member {
 
     func reload() throws { try require("corosync-cfgtool", "-R") }
 
-    func disconnect() { (connection, wantsConnection) = (nil, false) }
+    func disconnect() {
+        connection = nil
+        wantsConnection = false
+    }
 
     private func require(_ name: String, _ arguments: String...) throws {
         let answer = try tool(name, arguments)

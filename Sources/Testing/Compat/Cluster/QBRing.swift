@@ -9,7 +9,8 @@ final class QBRing {
     private static let semaphoreOffset = 16 + 2 * pathLength
     private static let flowControlOffset = semaphoreOffset + MemoryLayout<sem_t>.size
     private static let headerLength = flowControlOffset + 4
-    private static let (liveChunk, deadChunk): (UInt32, UInt32) = (0xA1A1_A1A1, 0xD0D0_D0D0)
+    private static let liveChunk: UInt32 = 0xA1A1_A1A1
+    private static let deadChunk: UInt32 = 0xD0D0_D0D0
 
     private let header: UnsafeMutableRawPointer
     private let data: Int32
@@ -19,7 +20,8 @@ final class QBRing {
     init(_ name: String, root: String) throws(RunFailure) {
         // libqb before 1.0.4 names the ring, and later ones give its path.
         let base = root + (name.hasPrefix("/") ? name : "/dev/shm/qb-" + name)
-        let (file, data) = (open(base + "-header", O_RDWR | O_CLOEXEC), open(base + "-data", O_RDWR | O_CLOEXEC))
+        let file = open(base + "-header", O_RDWR | O_CLOEXEC)
+        let data = open(base + "-data", O_RDWR | O_CLOEXEC)
         defer { close(file) }
         let words = Int(lseek(data, 0, SEEK_END)) / 4
         var sizeInHeader: UInt32 = 0
@@ -29,7 +31,9 @@ final class QBRing {
             close(data)
             throw RunFailure(.laboratory, "cannot open the IPC ring buffer \(name); the CPG client needs libqb 1 or 2 with shared memory")
         }
-        (self.header, self.data, self.words) = (header, data, words)
+        self.header = header
+        self.data = data
+        self.words = words
     }
 
     deinit {
@@ -46,7 +50,8 @@ final class QBRing {
 
     /// Appends a message. False if there is no room for it yet.
     func write(_ message: [UInt8]) -> Bool {
-        let (position, needed) = (writePosition, Self.words(holding: message.count))
+        let position = writePosition
+        let needed = Self.words(holding: message.count)
         let used = (position - readPosition + words) % words
         guard used + needed + 4 < words else { return false }
         store([UInt8](words: [UInt32(message.count), Self.liveChunk]) + message, at: position)

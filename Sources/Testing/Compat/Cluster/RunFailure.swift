@@ -12,7 +12,10 @@ struct RunFailure: Error, Sendable, Equatable {
     var kind: Kind
     var reason: String
 
-    init(_ kind: Kind, _ reason: String) { (self.kind, self.reason) = (kind, reason) }
+    init(_ kind: Kind, _ reason: String) {
+        self.kind = kind
+        self.reason = reason
+    }
 }
 
 /// A request that `ringbridge compat` cannot carry out. The text gives the cause and the remedy.

@@ -56,7 +56,8 @@ package struct CellSelection: Sendable {
         }
         var pairs: [Pair] = []
         for (index, old) in builds.enumerated() {
-            for new in builds.count == 1 ? builds : Array(builds[(index + 1)...]) where !throughRelay || new.generation ?? 0 >= 3 {
+            let partners = builds.count == 1 ? builds : Array(builds[(index + 1)...])
+            for new in partners where !throughRelay || new.generation ?? 0 >= 3 {
                 pairs.append(Pair(old: old, new: new, throughRelay: throughRelay))
             }
         }

@@ -28,7 +28,9 @@ package struct MatrixRun: Sendable {
     }
 
     package init(builds: [Build], program: CompatProgram, output: String) {
-        (self.builds, self.program, self.output) = (builds, program, URL(fileURLWithPath: output).path)
+        self.builds = builds
+        self.program = program
+        self.output = URL(fileURLWithPath: output).path
     }
 
     /// Runs the matrix and writes the reports. `progress` gets a line for every finished run, from any thread.
@@ -88,7 +90,8 @@ package struct MatrixRun: Sendable {
         progress: @escaping @Sendable (String) -> Void,
         _ run: @escaping @Sendable (Schedule.Task) -> RunRecord
     ) throws -> [RunRecord] {
-        let (board, group) = (Board(), DispatchGroup())
+        let board = Board()
+        let group = DispatchGroup()
         for _ in 0..<min(jobs, tasks.count) {
             group.enter()
             try BackgroundThread.start {

@@ -23,7 +23,8 @@ struct Schedule {
             var form = cell
             form.scenario = .form
             guard var result = results[form], result.runs.allSatisfy({ $0.failure != nil }) else { continue }
-            (result.cell, result.isInherited) = (cell, true)
+            result.cell = cell
+            result.isInherited = true
             results[cell] = result
         }
         let rest = try settle(cells.filter { results[$0] == nil }, run)

@@ -18,7 +18,8 @@ struct TrialRunner: Sendable {
     /// `directory` is relative to the output directory, and `command` repeats the cell.
     func run(_ trial: Trial, in directory: String, command: String) -> RunRecord {
         if let limitation = trial.limitation { return RunRecord(failure: RunFailure(.unsupported, limitation)) }
-        let (start, path) = (ContinuousClock.now, output + "/" + directory)
+        let start = ContinuousClock.now
+        let path = output + "/" + directory
         var record = RunRecord(directory: directory)
         do {
             try Files.createDirectory(path)

@@ -61,8 +61,10 @@ struct CellResult: Sendable {
     /// Whether the runs are those of `form`, because the pair never forms a ring with this profile.
     var isInherited = false
 
-    /// How often a cell that has failed is run in all, and how often each build is then run alone.
-    static let (runsAfterFailure, runsAlone) = (3, 2)
+    /// How often a cell that has failed is run in all.
+    static let runsAfterFailure = 3
+    /// How often each build is then run alone.
+    static let runsAlone = 2
     /// One failed run cannot tell a race from an incompatibility.
     private static let runsForVerdict = 2
 
@@ -79,11 +81,14 @@ struct CellResult: Sendable {
     private var judgement: (verdict: Verdict, cause: RunRecord?) {
         func first(_ kind: RunFailure.Kind, in runs: [RunRecord]) -> RunRecord? { runs.first { $0.failure?.kind == kind } }
         let runs = self.runs.filter(\.isConclusive)
+        let hasLaboratoryFailure = runs.count < self.runs.count
         // The remaining runs can outweigh a laboratory failure, but never towards a pass.
-        if runs.isEmpty || runs.count < self.runs.count && (runs.count < Self.runsForVerdict || !hasFailedRun) {
+        let isOutweighed = runs.count >= Self.runsForVerdict && hasFailedRun
+        if runs.isEmpty || (hasLaboratoryFailure && !isOutweighed) {
             return (.laboratoryFailure, first(.laboratory, in: self.runs))
         }
-        let (failed, refused) = (Self.count(.failed, in: runs), Self.count(.unsupported, in: runs))
+        let failed = Self.count(.failed, in: runs)
+        let refused = Self.count(.unsupported, in: runs)
         if failed + refused == 0 { return (.pass, nil) }
         // One build can fail before the other has refused the file.
         if refused > 0, failed + refused == runs.count { return (.unsupported, first(.unsupported, in: runs)) }

@@ -13,7 +13,12 @@ extension CompatReport {
             var reason, directory: String?
             var seconds: Double
 
-            init(_ run: RunRecord) { (outcome, reason, directory, seconds) = (run.word, run.failure?.reason, run.directory, run.seconds) }
+            init(_ run: RunRecord) {
+                outcome = run.word
+                reason = run.failure?.reason
+                directory = run.directory
+                seconds = run.seconds
+            }
         }
 
         struct Control: Encodable {

@@ -35,7 +35,8 @@ struct BehaviourCheck {
                         "node \(node) is in no ring \(ring)\(previous.map { " after \($0)" } ?? ""); its rings are \(Array(all.prefix(20)))"
                     )
                 }
-                (rest, previous) = (rest[(index + 1)...], ring)
+                rest = rest[(index + 1)...]
+                previous = ring
             }
         }
         for ring in expected.absentRings where ring.first.map({ rings(of: $0).contains(ring) }) == true {

@@ -12,9 +12,10 @@ struct CountCheck {
         }
         guard !expected.messages.isEmpty else { return .passed("\(expected.packets) packets") }
         for name in Set(expected.messages.keys).union(timeline.messages.keys).sorted() {
-            let (count, should) = (timeline.messages[name] ?? 0, expected.messages[name] ?? 0)
-            if should == 0, Self.uncounted.contains(name) { continue }
-            if count != should { return .failed("\(count) \(name), not \(should)") }
+            let count = timeline.messages[name] ?? 0
+            let expectedCount = expected.messages[name] ?? 0
+            if expectedCount == 0, Self.uncounted.contains(name) { continue }
+            if count != expectedCount { return .failed("\(count) \(name), not \(expectedCount)") }
         }
         return .passed("\(timeline.packets) packets of \(expected.messages.count) kinds")
     }

@@ -7,7 +7,8 @@ public struct JUnitReport: Sendable {
 
     /// A report of `results`, which the command `name` has produced.
     public init(_ results: [FixtureResult], name: String = "ringbridge fixtures") {
-        (self.results, self.name) = (results, name)
+        self.results = results
+        self.name = name
     }
 
     /// The XML document.

@@ -25,9 +25,11 @@ public struct Behaviour: Sendable, Hashable {
                 return members
             }
         }
-        (self.rings, absentRings) = (try rings("rings"), try rings("absent_rings"))
+        self.rings = try rings("rings")
+        absentRings = try rings("absent_rings")
         leaves = try section.numbers("leaves")
-        (messages, absentMessages) = (try section.texts("messages"), try section.texts("absent_messages"))
+        messages = try section.texts("messages")
+        absentMessages = try section.texts("absent_messages")
     }
 
     /// Its section of `expected.yaml`.

@@ -17,8 +17,12 @@ public struct Fixture: Sendable {
             throw FixtureError("\(directory)/expected.yaml", "has no `behaviour`, the only expectation that applies to another recording")
         }
         var other = FixtureSettings()
-        (other.captures, other.keys, other.clusters) = (captures, keys, settings.clusters)
-        (other.dialect, other.provenance, other.skips) = (settings.dialect, settings.provenance, settings.skips)
+        other.captures = captures
+        other.keys = keys
+        other.clusters = settings.clusters
+        other.dialect = settings.dialect
+        other.provenance = settings.provenance
+        other.skips = settings.skips
         return Fixture(name: name, directory: directory, settings: other, capturesDirectory: capturesDirectory, isOtherRecording: true)
     }
 
@@ -35,7 +39,8 @@ public struct Fixture: Sendable {
         let expected = try Expectations(yaml: LibraryFile.text(path), file: path)
         guard isOtherRecording else { return expected }
         var lasting = Expectations()
-        (lasting.source, lasting.behaviour) = (expected.source, expected.behaviour)
+        lasting.source = expected.source
+        lasting.behaviour = expected.behaviour
         return lasting
     }
 

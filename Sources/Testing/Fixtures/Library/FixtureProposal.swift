@@ -85,7 +85,8 @@ public struct FixtureProposal {
         let directory = "\(catalogue.fixturesDirectory)/\(full)"
         if behaviourOnly {
             var expected = Expectations()
-            (expected.source, expected.behaviour) = ("decoder", BehaviourCheck(timeline: reading.timeline).draft)
+            expected.source = "decoder"
+            expected.behaviour = BehaviourCheck(timeline: reading.timeline).draft
             guard !expected.behaviour.isEmpty else {
                 throw FixtureError(
                     settings.captures.joined(separator: ", "),

@@ -29,7 +29,8 @@ extension TruthReport {
                         RingFormation(node: node, ring: stored.map { "\(representative).\($0)" }, members: members.sorted())
                     )
                 }
-                (members, stored) = ([], nil)
+                members = []
+                stored = nil
             } else if let name = line.following("A new membership ("), let last = formed.indices.last, formed[last].ring == nil {
                 formed[last].ring = ring(name.prefix { $0 != ")" })
             }
