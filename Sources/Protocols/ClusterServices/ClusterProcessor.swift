@@ -277,9 +277,9 @@ public struct ClusterProcessor: NodeEngine {
     /// Passes the ring's events to the services, and the services' messages to the ring, until neither has any left.
     mutating func carryOut(at now: Instant, into effects: inout ProcessorEffects) {
         repeat {
-            var tokens = takeRingEffects(at: now, into: &effects)
+            var tokens = processRingEffects(at: now, into: &effects)
             while totem[0].resumeDelivery(into: &ringEffects) {
-                tokens += takeRingEffects(at: now, into: &effects)
+                tokens += processRingEffects(at: now, into: &effects)
             }
             if tokens > 0 {
                 services.tokenSent()
@@ -319,15 +319,15 @@ public struct ClusterProcessor: NodeEngine {
     }
 
     /// Processes the ring's effects, and returns how often the token was forwarded.
-    private mutating func takeRingEffects(at now: Instant, into effects: inout ProcessorEffects) -> Int {
-        let tokens = Self.take(ringEffects, passedOn: passedOn, at: now, into: &services, &effects)
+    private mutating func processRingEffects(at now: Instant, into effects: inout ProcessorEffects) -> Int {
+        let tokens = Self.dispatch(ringEffects, passedOn: passedOn, at: now, into: &services, &effects)
         ringEffects.removeAll()
         passedOn = 0
         if services.isSynchronised { totem[0].completeSynchronisation() }
         return tokens
     }
 
-    private static func take(
+    private static func dispatch(
         _ ringEffects: Effects<TotemDestination, TotemEvent>,
         passedOn: Int,
         at now: Instant,

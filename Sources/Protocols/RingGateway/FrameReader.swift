@@ -57,7 +57,7 @@ private struct Cursor {
     var rest: ArraySlice<UInt8>
 
     /// PROCESSOR_COUNT_MAX of corosync.
-    private static let mostMembers = 384
+    private static let memberLimit = 384
 
     mutating func frame() throws(LinkFault) -> GatewayFrame {
         switch try byte() {
@@ -72,7 +72,7 @@ private struct Cursor {
             let (sequence, group, node, pid): (UInt64, UInt8, UInt32, UInt32) = try (number(), number(), number(), number())
             return .record(
                 sequence: sequence,
-                .message(group: group, from: CPGProcess(node: node, pid: pid), payload: Array(try take(rest.count)))
+                .message(group: group, from: CPGProcess(node: node, pid: pid), payload: Array(try read(rest.count)))
             )
         case 3:
             let (sequence, code, lost): (UInt64, UInt8, UInt64) = try (number(), number(), number())
@@ -91,24 +91,24 @@ private struct Cursor {
         let state = try byte()
         guard state <= 2 else { throw .malformed("unknown quorum state \(state)") }
         if state > 0 { ring.quorum = try RingSummary.Quorum(isQuorate: state == 2, total: number(), expected: number(), needed: number()) }
-        guard rest.count <= 4 * Self.mostMembers else { throw .malformed("a ring has more than \(Self.mostMembers) members") }
+        guard rest.count <= 4 * Self.memberLimit else { throw .malformed("a ring has more than \(Self.memberLimit) members") }
         while !rest.isEmpty { ring.members.append(try number()) }
         return ring
     }
 
     private mutating func name() throws(LinkFault) -> String {
         let count = Int(try byte())
-        guard let name = String(validating: try take(count), as: UTF8.self) else { throw .malformed("a name is not UTF-8") }
+        guard let name = String(validating: try read(count), as: UTF8.self) else { throw .malformed("a name is not UTF-8") }
         return name
     }
 
     private mutating func byte() throws(LinkFault) -> UInt8 { try number() }
 
     mutating func number<Number: FixedWidthInteger>() throws(LinkFault) -> Number {
-        try take(Number.bitWidth / 8).reversed().reduce(0) { $0 << 8 | Number($1) }
+        try read(Number.bitWidth / 8).reversed().reduce(0) { $0 << 8 | Number($1) }
     }
 
-    private mutating func take(_ count: Int) throws(LinkFault) -> ArraySlice<UInt8> {
+    private mutating func read(_ count: Int) throws(LinkFault) -> ArraySlice<UInt8> {
         guard rest.count >= count else { throw .malformed("a frame ends before its last field") }
         defer { rest = rest.dropFirst(count) }
         return rest.prefix(count)

@@ -21,7 +21,7 @@ public struct RelayEngine: Sendable {
     private var election: Election
     private var neighbours: Neighbours
     /// The duplicate filter of each node, for two networks.
-    private var doubles: [UInt32: DoubledPackets] = [:]
+    private var duplicates: [UInt32: DuplicateFilter] = [:]
     /// Tokens received in this iteration. Messages sent before them may still be unread.
     private var tokens = HeldTokens()
     private var rotation = TokenRotation()
@@ -66,14 +66,14 @@ public struct RelayEngine: Sendable {
 
     /// The state of the other nodes, by id.
     public var standings: [UInt32: RelayStanding] {
-        Dictionary(neighbours.all.map { ($0.node, $0.standing) }, uniquingKeysWith: { first, _ in first })
+        Dictionary(neighbours.all.map { ($0.node, $0.state) }, uniquingKeysWith: { first, _ in first })
     }
 
     /// The state to pass on to the next relay process.
     public var memory: RelayMemory {
         RelayMemory(
             ring: ring.memory,
-            oldNodes: neighbours.all.filter { $0.standing == .old }.map(\.node),
+            oldNodes: neighbours.all.filter { $0.state == .old }.map(\.node),
             oldForm: neighbours.oldForm?.rawValue
         )
     }
@@ -131,12 +131,12 @@ public struct RelayEngine: Sendable {
         let form = RingForm(of: datagram)
         if source.port == configuration.relayPort {
             // The sender's relay does not know yet that this node is upgraded.
-            neighbours.hearRelay(of: node, at: now)
-        } else if neighbours.standing(of: node) != .old || neighbours.oldForm != form {
+            neighbours.noteRelay(of: node, at: now)
+        } else if neighbours.state(of: node) != .old || neighbours.oldForm != form {
             guard !neighbours.isVerified(node) else { return refuse(.notOld, from: node, into: &effects) }
             let sender = form == .addressed ? Self.sender(datagram, of: Corosync2.self) : Self.sender(datagram, of: Corosync3.self)
             // No envelope covers the source address.
-            if sender == node { neighbours.hearOld(node, form, at: now, into: &effects) }
+            if sender == node { neighbours.noteOldNode(node, form, at: now, into: &effects) }
         }
         guard !completion.isBypassed, isFirstCopy(datagram, of: node, over: network, at: now) else { return }
         lastPacket = now
@@ -163,14 +163,14 @@ public struct RelayEngine: Sendable {
         guard let (node, network) = senders[source] else {
             return refuse(.unknownAddress(source), from: nil, into: &effects)
         }
-        guard !RelayGreeting.begins(datagram) else { return take(greeting: datagram, from: node, on: path, at: now, into: &effects) }
+        guard !RelayGreeting.begins(datagram) else { return handle(greeting: datagram, from: node, on: path, at: now, into: &effects) }
         guard completion.phase != .committed else { return }
         guard RingTest.identify(datagram) == nil else { return passOn(test: datagram, from: node, over: network, into: &effects) }
-        neighbours.hearRelay(of: node, at: now)
+        neighbours.noteRelay(of: node, at: now)
         guard isFirstCopy(datagram, of: node, over: network, at: now) else { return }
         lastPacket = now
         if Self.isToken(datagram, of: Corosync3.self) { return tokens.hold(datagram, from: .relay(node)) }
-        hand(datagram, from: node, at: now, into: &effects)
+        forwardToDaemon(datagram, from: node, at: now, into: &effects)
     }
 
     /// Handles a datagram from the relay of `node`, decrypted from the upgraded nodes' envelope, that arrived at the
@@ -184,10 +184,10 @@ public struct RelayEngine: Sendable {
     ) {
         guard neighbours.directPaths.indices.contains(link) else { return }
         let greeting = datagram.dropFirst(configuration.isOverKnet ? 0 : Greeter.udpuPrefixLength)
-        take(greeting: UnsafeRawBufferPointer(rebasing: greeting), from: node, on: .direct(link: link), at: now, into: &effects)
+        handle(greeting: UnsafeRawBufferPointer(rebasing: greeting), from: node, on: .direct(link: link), at: now, into: &effects)
     }
 
-    private mutating func take(
+    private mutating func handle(
         greeting datagram: UnsafeRawBufferPointer,
         from node: UInt32,
         on path: RelayPath,
@@ -198,7 +198,7 @@ public struct RelayEngine: Sendable {
             let greeting = try RelayGreeting(reading: datagram)
             let rest = UnsafeRawBufferPointer(rebasing: datagram.dropFirst(GreetingExtension.offset))
             let tail = rest.isEmpty ? nil : try GreetingExtension(reading: rest)
-            if neighbours.take(greeting, tail, from: node, on: path, at: now, into: &effects) { translator.memory.names.forget(node) }
+            if neighbours.receive(greeting, tail, from: node, on: path, at: now, into: &effects) { translator.memory.names.forget(node) }
         } catch {
             refuse(.unreadable(error), from: node, into: &effects)
         }
@@ -229,7 +229,7 @@ public struct RelayEngine: Sendable {
             case .relay(let node):
                 rotation.arrive(at: now)
                 ring.noteToken(at: now)
-                hand(datagram, from: node, at: now, into: &effects)
+                forwardToDaemon(datagram, from: node, at: now, into: &effects)
             case .daemon(let node):
                 rotation.leave()
                 successor = node
@@ -243,7 +243,7 @@ public struct RelayEngine: Sendable {
     /// False for a duplicate of a packet that arrived over the other network.
     private mutating func isFirstCopy(_ datagram: UnsafeRawBufferPointer, of node: UInt32, over network: Int, at now: Instant) -> Bool {
         guard configuration.hasTwoNetworks else { return true }
-        return doubles[node, default: DoubledPackets()].admits(datagram, over: network, at: now)
+        return duplicates[node, default: DuplicateFilter()].admits(datagram, over: network, at: now)
     }
 
     /// Forwards an old node's test of a faulty network along the token's route
@@ -279,9 +279,9 @@ public struct RelayEngine: Sendable {
     {
         do throws(TranslationError) {
             let isNumbered = RingForm(of: datagram) == .numbered
-            guard let range = try isNumbered ? keepForAll(datagram, into: &effects) : translator.upgrade(datagram, into: &effects) else {
+            guard let range = try isNumbered ? copyClearingTarget(datagram, into: &effects) : translator.upgrade(datagram, into: &effects) else {
                 // Accept its next copy, over either network.
-                doubles[node]?.wantAgain()
+                duplicates[node]?.admitNextCopy()
                 return counters.withheld += 1
             }
             counters.upgraded += 1
@@ -293,7 +293,7 @@ public struct RelayEngine: Sendable {
 
     /// Copies a packet of corosync 3 over udpu into the store, clearing its target. The header may name any node as the
     /// receiver (docs/protocol/totem.md#common-header), and over knet a daemon drops packets that name another node.
-    private func keepForAll(_ datagram: UnsafeRawBufferPointer, into effects: inout RelayEffects) throws(TranslationError) -> ByteRange {
+    private func copyClearingTarget(_ datagram: UnsafeRawBufferPointer, into effects: inout RelayEffects) throws(TranslationError) -> ByteRange {
         do throws(WireError) {
             let byteOrder = Corosync3.byteOrder(of: datagram) ?? .little
             var (header, reader) = (Corosync3.Header(), WireReader(datagram, byteOrder: byteOrder))
@@ -306,14 +306,14 @@ public struct RelayEngine: Sendable {
     }
 
     /// Forwards a packet from the relay of an upgraded node to the daemon.
-    private mutating func hand(_ datagram: UnsafeRawBufferPointer, from node: UInt32, at now: Instant, into effects: inout RelayEffects) {
+    private mutating func forwardToDaemon(_ datagram: UnsafeRawBufferPointer, from node: UInt32, at now: Instant, into effects: inout RelayEffects) {
         counters.passedOn += 1
         deliver(effects.keep(datagram), from: node, at: now, into: &effects)
     }
 
     /// Forwards a packet from the daemon to another node.
     private mutating func send(_ datagram: UnsafeRawBufferPointer, to node: UInt32, at now: Instant, into effects: inout RelayEffects) {
-        if case .start(let token, let source) = weigh(datagram, of: configuration.node, at: now) {
+        if case .start(let token, let source) = observeMembership(datagram, of: configuration.node, at: now) {
             start(token, from: source, into: &effects)
         }
         if isDeaf(at: now), mutes(datagram, to: node, at: now) { return counters.withheld += 1 }
@@ -361,7 +361,7 @@ public struct RelayEngine: Sendable {
     /// Sends the daemon a corosync 3 packet from the store, as if from `node`.
     private mutating func deliver(_ range: ByteRange, from node: UInt32, at now: Instant, into effects: inout RelayEffects) {
         guard !configuration.hasTwoNetworks || !effects.withBytes(range, isStray) else { return counters.withheld += 1 }
-        switch effects.withBytes(range, { weigh($0, of: node, at: now) }) {
+        switch effects.withBytes(range, { observeMembership($0, of: node, at: now) }) {
         case .passOn: effects.transmit(range, to: .daemon(inNameOf: node))
         case .withholdConsensus:
             // Without the daemon's own node, the list adds nothing to the daemon's list and never equals it.
@@ -391,7 +391,7 @@ public struct RelayEngine: Sendable {
     // MARK: Election
 
     /// Passes a packet of `node` to the election of the next ring's representative. Leaves a JOIN in `join`.
-    private mutating func weigh(_ datagram: UnsafeRawBufferPointer, of node: UInt32, at now: Instant) -> Election.Verdict {
+    private mutating func observeMembership(_ datagram: UnsafeRawBufferPointer, of node: UInt32, at now: Instant) -> Election.Verdict {
         guard let (kind, byteOrder) = try? TotemPacket<Corosync3>.identify(datagram) else { return .passOn }
         var reader = WireReader(datagram, byteOrder: byteOrder)
         switch kind {
@@ -408,7 +408,7 @@ public struct RelayEngine: Sendable {
         case .join:
             // All corosync 3 nodes elect the same representative.
             guard neighbours.oldForm != .numbered, (try? join.visit(&reader)) != nil else { return .passOn }
-            return election.weigh(join, of: node, at: now) { neighbours.standing(of: $0) == .old }
+            return election.evaluate(join, of: node, at: now) { neighbours.state(of: $0) == .old }
         case .mcast, .mergeDetect, .holdCancel: return .passOn
         }
     }

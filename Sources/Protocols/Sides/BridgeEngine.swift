@@ -180,7 +180,7 @@ public struct BridgeEngine: Sendable {
                 position += 1
             }
             actions.removeAll(keepingCapacity: true)
-            for side in SideID.allCases { hearReports(of: side, at: now) }
+            for side in SideID.allCases { forwardReports(of: side, at: now) }
         } while !actions.isEmpty
         if isStopped, !hasReportedStop {
             hasReportedStop = true
@@ -211,7 +211,7 @@ public struct BridgeEngine: Sendable {
         }
     }
 
-    private mutating func hearReports(of side: SideID, at now: Instant) {
+    private mutating func forwardReports(of side: SideID, at now: Instant) {
         swap(&reports, &sides[side][0].reports)
         for report in reports { bridge.take(report, from: side, at: now, into: &actions) }
         reports.removeAll(keepingCapacity: true)

@@ -15,7 +15,7 @@ protocol EngineSide: SideAdapter {
     func destination(_ destination: Engine.Destination, of index: Int) -> BridgeDestination
 
     /// Handles an event of a proxy's engine.
-    mutating func take(_ event: Engine.Event, of index: Int, at now: Instant, into effects: inout BridgeEffects)
+    mutating func handle(_ event: Engine.Event, of index: Int, at now: Instant, into effects: inout BridgeEffects)
 }
 
 extension EngineSide {
@@ -35,7 +35,7 @@ extension EngineSide {
                 let copy = engineEffects.withBytes(range) { effects.keep($0) }
                 effects.transmit(copy, to: self.destination(destination, of: index))
             case .event(let event):
-                take(event, of: index, at: now, into: &effects)
+                handle(event, of: index, at: now, into: &effects)
             }
             position += 1
         }

@@ -44,8 +44,8 @@ extension TotemNode {
                 let join = try Join(reading: datagram, byteOrder: byteOrder)
                 guard let sender = otherNode(join.systemFrom, source, into: &effects) else { return }
                 guard let processors = identities.nodes(of: join.processors), let failed = identities.nodes(of: join.failed) else {
-                    let stranger = (join.processors + join.failed).first { identities.node(of: $0) == nil }
-                    if let stranger { refuseStranger(stranger, source, into: &effects) }
+                    let unknown = (join.processors + join.failed).first { identities.node(of: $0) == nil }
+                    if let unknown { refuseUnknownProcessor(unknown, source, into: &effects) }
                     return
                 }
                 identities.remember(join.systemFrom)
@@ -79,7 +79,7 @@ extension TotemNode {
     }
 
     /// Refuses a message that names a processor at an address without a configured node.
-    private mutating func refuseStranger(_ address: Dialect.Address, _ source: Endpoint, into effects: inout Output) {
+    private mutating func refuseUnknownProcessor(_ address: Dialect.Address, _ source: Endpoint, into effects: inout Output) {
         let isKnown = identities.contains(address.nodeID)
         refuse(isKnown ? .unknownAddress(of: address.nodeID, from: source) : .unknownNode(address.nodeID, from: source), into: &effects)
     }
@@ -88,7 +88,7 @@ extension TotemNode {
     /// source identifies it (docs/protocol/totem.md#who-receives-what).
     private mutating func node(of address: Dialect.Address, _ source: Endpoint, into effects: inout Output) -> UInt32? {
         if let node = identities.node(of: address) { return isConfigured(node, source, into: &effects) ? node : nil }
-        refuseStranger(address, source, into: &effects)
+        refuseUnknownProcessor(address, source, into: &effects)
         return nil
     }
 

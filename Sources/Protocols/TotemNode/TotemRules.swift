@@ -29,7 +29,7 @@ struct TotemRules: Sendable, Hashable {
     }
 
     /// When the retransmission of a missing message is requested.
-    enum Patience: Sendable, Hashable {
+    enum RequestDelay: Sendable, Hashable {
         /// A missing message is asked for at once, up to the highest that was heard of.
         case none
         /// After `TotemTimers.missCount` visits of the token, up to the token's `seq`.
@@ -53,7 +53,7 @@ struct TotemRules: Sendable, Hashable {
     /// An operational ring ignores a JOIN from a member that has not heard of the ring (docs/protocol/totem-ring.md#receiving-a-join).
     var ignoresOutdatedJoins: Bool
     /// The fail list of any JOIN is trusted, not only those from members of the last ring.
-    var believesStrangers: Bool
+    var trustsNonMembers: Bool
     /// JOINs are ignored after a pause of the process (docs/protocol/totem-ring.md#gather).
     var flushesJoins: Bool
 
@@ -86,7 +86,7 @@ struct TotemRules: Sendable, Hashable {
     /// (docs/protocol/totem-ring.md#failure-to-receive).
     var accusesOthers: Bool
     /// When a missing message is asked for (docs/protocol/totem-ring.md#retransmission).
-    var patience: Patience
+    var requestDelay: RequestDelay
     /// `fcc` and `backlog` limit what is sent; otherwise a window of 128 messages behind the last `aru` and 30 a visit do
     /// (docs/protocol/totem-ring.md#flow-control).
     var hasFlowControl: Bool
@@ -132,7 +132,7 @@ struct TotemRules: Sendable, Hashable {
         gathersTwiceAtStart = isFirst
         anyJoinEndsRing = generation != .openais080
         ignoresOutdatedJoins = generation >= .corosync2
-        believesStrangers = isFirst
+        trustsNonMembers = isFirst
         flushesJoins = generation >= .corosync1
         indexNamesLastWriter = isFirst
         repeatsCommitToken = !isFirst
@@ -143,7 +143,7 @@ struct TotemRules: Sendable, Hashable {
         repeatedTokenNamesPredecessor = generation == .openais080
         tokenMayNameReceiver = generation == .openais080 || generation == .corosync1
         accusesOthers = isFirst
-        patience = isFirst ? .none : .visits
+        requestDelay = isFirst ? .none : .visits
         hasFlowControl = !isFirst
         isSilentAlone = !isFirst && generation <= .corosync2
         messagesStopRepetition = isFirst

@@ -274,7 +274,7 @@ public final class VirtualNetwork {
 
     /// Processes all events that are due by `end`, and sets the clock to `end`.
     public func run(until end: Instant, perform: (Int) -> Void) {
-        while happens(until: end, perform: perform) {}
+        while processNextEvent(until: end, perform: perform) {}
         now = max(now, end)
     }
 
@@ -282,7 +282,7 @@ public final class VirtualNetwork {
     public func run(atMost limit: Interval, until condition: () -> Bool, perform: (Int) -> Void = { _ in }) -> Bool {
         let end = now + limit
         while !condition() {
-            guard happens(until: end, perform: perform) else {
+            guard processNextEvent(until: end, perform: perform) else {
                 now = max(now, end)
                 return condition()
             }
@@ -291,7 +291,7 @@ public final class VirtualNetwork {
     }
 
     /// Processes the next event. Returns false if none is due by `end`.
-    private func happens(until end: Instant, perform: (Int) -> Void) -> Bool {
+    private func processNextEvent(until end: Instant, perform: (Int) -> Void) -> Bool {
         guard stalledHost == nil, let time = queue.nextTime, time <= end, let (_, event) = queue.takeNext() else { return false }
         now = time
         switch event {

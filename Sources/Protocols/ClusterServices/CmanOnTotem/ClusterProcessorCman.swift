@@ -73,13 +73,13 @@ extension ClusterProcessor {
     }
 
     /// Sends WAIT or COMPLETE for barrier `name`, regardless of this node's own count. For proxies.
-    package mutating func say(
+    package mutating func sendBarrier(
         _ operation: CmanOnTotemBarrier.Operation,
         barrier name: String,
         at now: Instant,
         into effects: inout ProcessorEffects
     ) {
-        services.say(operation, barrier: name)
+        services.sendBarrier(operation, barrier: name)
         carryOut(at: now, into: &effects)
     }
 

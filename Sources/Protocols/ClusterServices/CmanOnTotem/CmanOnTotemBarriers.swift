@@ -42,7 +42,7 @@ extension CmanOnTotemService {
             barrier.waiting += 1
             if barrier.waiting == (barrier.expected == 0 ? memberCount : barrier.expected) {
                 barrier.isFull = true
-                say(.complete, name, into: &outbox)
+                sendBarrier(.complete, name, into: &outbox)
             }
             barriers[name] = barrier
         case .complete:
@@ -70,17 +70,17 @@ extension CmanOnTotemService {
         guard let barrier = barriers[name] else { return false }
         guard !barrier.isWaiting else { return true }
         barriers[name]?.isWaiting = true
-        say(.wait, name, into: &outbox)
+        sendBarrier(.wait, name, into: &outbox)
         return true
     }
 
     /// Sends WAIT or COMPLETE for barrier `name`, regardless of this node's own count.
-    package func say(_ operation: CmanOnTotemBarrier.Operation, barrier name: String, into outbox: inout Outbox) {
-        say(operation, Array(name.utf8), into: &outbox)
+    package func sendBarrier(_ operation: CmanOnTotemBarrier.Operation, barrier name: String, into outbox: inout Outbox) {
+        sendBarrier(operation, Array(name.utf8), into: &outbox)
     }
 
-    private func say(_ operation: CmanOnTotemBarrier.Operation, _ name: [UInt8], into outbox: inout Outbox) {
+    private func sendBarrier(_ operation: CmanOnTotemBarrier.Operation, _ name: [UInt8], into outbox: inout Outbox) {
         guard let barrier = CmanOnTotemBarrier(operation, name: name, of: generation) else { return }
-        say(.barrier(barrier), flags: Self.safeFlag, into: &outbox)
+        sendCommand(.barrier(barrier), flags: Self.safeFlag, into: &outbox)
     }
 }

@@ -37,9 +37,9 @@ extension CmanOnTotemService {
     ) -> Bool {
         let wasOutdated = isOutdated
         let isNewer = file.version > configuration.configVersion
-        if isNewer { take(file) }
+        if isNewer { apply(file) }
         if isNewer, announcing {
-            say(.reconfigure(CmanOnTotemReconfigure(.configVersion, value: file.version, node: Int32(clamping: id))), into: &outbox)
+            sendCommand(.reconfigure(CmanOnTotemReconfigure(.configVersion, value: file.version, node: Int32(clamping: id))), into: &outbox)
         }
         switch configuration.release {
         // cman2 always recalculates for a TRANSITION, and never otherwise.
@@ -49,11 +49,11 @@ extension CmanOnTotemService {
         }
         let transitions = unreadTransitions
         unreadTransitions.removeAll()
-        for (sender, transition) in transitions { judge(transition, from: sender, into: &outbox, &effects) }
+        for (sender, transition) in transitions { decideAdmission(transition, from: sender, into: &outbox, &effects) }
         return isNewer
     }
 
-    private mutating func take(_ file: CmanOnTotemFile) {
+    private mutating func apply(_ file: CmanOnTotemFile) {
         configuration.configVersion = file.version
         configuration.twoNode = file.twoNode
         for (node, votes) in file.votes {

@@ -30,12 +30,12 @@ extension CmanOnTotemService {
             wantedVersion = max(wantedVersion, version)
             effects.report(.cman(.newerConfiguration(version, of: sender)))
         } else {
-            judge(transition, from: sender, into: &outbox, &effects)
+            decideAdmission(transition, from: sender, into: &outbox, &effects)
         }
     }
 
     /// Decides whether `sender` becomes a member.
-    mutating func judge(
+    mutating func decideAdmission(
         _ transition: CmanOnTotemTransition,
         from sender: UInt32,
         into outbox: inout Outbox,
@@ -107,7 +107,7 @@ extension CmanOnTotemService {
 
     /// Orders node `node` to exit.
     func kill(_ node: UInt32, reason: CmanOnTotemKill.Reason, into outbox: inout Outbox) {
-        say(.killNode(CmanOnTotemKill(node: Int32(clamping: node), reason: reason, of: generation)), to: node, into: &outbox)
+        sendCommand(.killNode(CmanOnTotemKill(node: Int32(clamping: node), reason: reason, of: generation)), to: node, into: &outbox)
     }
 
     /// Handles a LEAVE from `sender`.
@@ -125,7 +125,7 @@ extension CmanOnTotemService {
 
     /// This node leaves for `reason`: 0 it goes down, 3 it is removed and quorum may fall.
     func leave(reason: UInt16, into outbox: inout Outbox) {
-        say(.leave(CmanOnTotemLeave(reason: reason)), into: &outbox)
+        sendCommand(.leave(CmanOnTotemLeave(reason: reason)), into: &outbox)
     }
 
     /// Kills `node` for an administrator. Returns false if it is not a member.
@@ -173,7 +173,7 @@ extension CmanOnTotemService {
         status.nodeID = Int32(clamping: sender)
         status.seconds = node.fenceTime
         status.agent = node.fenceAgent
-        say(.fenceStatus(status), to: sender, into: &outbox)
+        sendCommand(.fenceStatus(status), to: sender, into: &outbox)
     }
 
     /// Handles a report from `sender` that a node was fenced.

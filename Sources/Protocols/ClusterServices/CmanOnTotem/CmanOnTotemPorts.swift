@@ -26,14 +26,14 @@ extension CmanOnTotemService {
     package mutating func open(_ port: UInt8, into outbox: inout Outbox) -> Bool {
         guard port != 0, nodes[id]?.ports.contains(port) == false else { return false }
         nodes[id]?.ports.insert(port)
-        say(.portOpened(CmanOnTotemPort(port)), into: &outbox)
+        sendCommand(.portOpened(CmanOnTotemPort(port)), into: &outbox)
         return true
     }
 
     /// The program of this node no longer listens to `port`; false when none did.
     package mutating func close(_ port: UInt8, into outbox: inout Outbox) -> Bool {
         guard port != 0, nodes[id]?.ports.contains(port) == true else { return false }
-        say(.portClosed(CmanOnTotemPort(port)), into: &outbox)
+        sendCommand(.portClosed(CmanOnTotemPort(port)), into: &outbox)
         nodes[id]?.ports.remove(port)
         return true
     }
@@ -48,7 +48,7 @@ extension CmanOnTotemService {
     package func isListening(_ node: UInt32, port: UInt8, into outbox: inout Outbox) -> CmanOnTotemListening {
         guard let known = nodes[node], known.state == .member else { return .notMember }
         guard node == id || known.knowsPorts else {
-            say(.portEnquiry, to: node, into: &outbox)
+            sendCommand(.portEnquiry, to: node, into: &outbox)
             return .asked
         }
         return known.ports.contains(port) ? .yes : .no

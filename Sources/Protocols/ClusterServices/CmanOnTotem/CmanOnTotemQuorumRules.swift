@@ -96,7 +96,7 @@ extension CmanOnTotemService {
         let needed = calculate(allowDecrease: true, expectedVotes: votes)
         guard !seesDisallowed, needed >= presentVotes / 2, needed <= presentVotes else { return false }
         capExpectedVotes { min($0, votes) }
-        say(.reconfigure(CmanOnTotemReconfigure(.expectedVotes, value: votes, node: Int32(clamping: id))), into: &outbox)
+        sendCommand(.reconfigure(CmanOnTotemReconfigure(.expectedVotes, value: votes, node: Int32(clamping: id))), into: &outbox)
         return true
     }
 
@@ -111,7 +111,7 @@ extension CmanOnTotemService {
             return false
         }
         recalculate(allowDecrease: true, into: &outbox, &effects)
-        say(.reconfigure(CmanOnTotemReconfigure(.nodeVotes, value: votes, node: Int32(clamping: node))), into: &outbox)
+        sendCommand(.reconfigure(CmanOnTotemReconfigure(.nodeVotes, value: votes, node: Int32(clamping: node))), into: &outbox)
         return true
     }
 

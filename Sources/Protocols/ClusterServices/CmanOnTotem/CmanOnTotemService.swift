@@ -29,7 +29,7 @@ package struct CmanOnTotemService: Sendable {
     /// Used only by proxies: all proxies of this process.
     var proxies: Set<UInt32> = []
     /// The join time that this node announces until it has lost every native member.
-    private var toldJoinTime: UInt64?
+    private var announcedJoinTime: UInt64?
     private var isFirst = true
     /// The nodes that left in the last transitional configuration.
     private var missing: [UInt32] = []
@@ -80,13 +80,13 @@ package struct CmanOnTotemService: Sendable {
         case (.cman3, false): break
         }
         guard !membership.isTransitional else {
-            if membership.members.allSatisfy({ $0 == id || proxies.contains($0) }) { toldJoinTime = nil }
+            if membership.members.allSatisfy({ $0 == id || proxies.contains($0) }) { announcedJoinTime = nil }
             return
         }
         unreadTransitions.removeAll()
-        say(.transition(transition), into: &outbox)
-        if configuration.standsIn, toldJoinTime == nil {
-            toldJoinTime = configuration.joinTime
+        sendCommand(.transition(transition), into: &outbox)
+        if configuration.standsIn, announcedJoinTime == nil {
+            announcedJoinTime = configuration.joinTime
             configuration.joinTime += 1
         }
         switch configuration.release {
@@ -108,7 +108,7 @@ package struct CmanOnTotemService: Sendable {
         transition.configVersion = configuration.configVersion
         transition.flags = (seesDisallowed ? us.flags.union(.seesDisallowed) : us.flags).rawValue
         transition.fenceTime = us.fenceTime
-        transition.joinTime = toldJoinTime ?? configuration.joinTime
+        transition.joinTime = announcedJoinTime ?? configuration.joinTime
         for (index, byte) in configuration.clusterName.utf8.prefix(15).enumerated() { transition.clusterName.bytes[index] = byte }
         transition.fenceAgent = us.fenceAgent
         return transition
@@ -160,7 +160,7 @@ package struct CmanOnTotemService: Sendable {
         case .transition(let transition): receive(transition, from: sender, into: &outbox, &effects)
         case .portOpened(let port): receiveOpened(port.port, of: sender, into: &effects)
         case .portClosed(let port): receiveClosed(port.port, of: sender, into: &effects)
-        case .portEnquiry: say(.portStatus(nodes[id]?.ports ?? CmanOnTotemPortStatus()), into: &outbox)
+        case .portEnquiry: sendCommand(.portStatus(nodes[id]?.ports ?? CmanOnTotemPortStatus()), into: &outbox)
         case .portStatus(let ports): receive(ports, of: sender, into: &effects)
         case .barrier(let barrier): receive(barrier, from: sender, into: &outbox, &effects)
         case .killNode(let kill):
@@ -178,7 +178,7 @@ package struct CmanOnTotemService: Sendable {
     // MARK: Sending
 
     /// Sends a message of port 0 to node `target`, 0 for everyone.
-    func say(_ body: CmanOnTotemMessage.Body, to target: UInt32 = 0, flags: UInt32 = 0, into outbox: inout Outbox) {
+    func sendCommand(_ body: CmanOnTotemMessage.Body, to target: UInt32 = 0, flags: UInt32 = 0, into outbox: inout Outbox) {
         var message = CmanOnTotemMessage(.ack, of: generation)
         message.header = CmanOnTotemHeader(source: Int32(clamping: id), sourcePort: 0, target: Int32(clamping: target), targetPort: 0)
         message.header.flags = flags

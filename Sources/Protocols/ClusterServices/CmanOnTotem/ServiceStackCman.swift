@@ -54,10 +54,10 @@ extension ServiceStack {
         forProgram { $0?.wait(barrier: name, into: &$1) } ?? firstCman?.wait(barrier: name, into: &serviceMessages) ?? false
     }
 
-    /// See `ClusterProcessor.say(_:barrier:at:into:)`.
-    package mutating func say(_ operation: CmanOnTotemBarrier.Operation, barrier name: String) {
-        forProgram { $0?.say(operation, barrier: name, into: &$1) }
-        firstCman?.say(operation, barrier: name, into: &serviceMessages)
+    /// See `ClusterProcessor.sendBarrier(_:barrier:at:into:)`.
+    package mutating func sendBarrier(_ operation: CmanOnTotemBarrier.Operation, barrier name: String) {
+        forProgram { $0?.sendBarrier(operation, barrier: name, into: &$1) }
+        firstCman?.sendBarrier(operation, barrier: name, into: &serviceMessages)
     }
 
     /// See `ClusterProcessor.takeSighting`.
@@ -77,7 +77,7 @@ extension ServiceStack {
     /// See `CmanOnTotemService.leave`.
     package mutating func cmanLeave(reason: UInt16) {
         cman?.leave(reason: reason, into: &serviceMessages)
-        firstCman?.say(.leave(CmanOnTotemLeave(reason: reason)), into: &serviceMessages)
+        firstCman?.sendCommand(.leave(CmanOnTotemLeave(reason: reason)), into: &serviceMessages)
     }
 
     /// See `CmanOnTotemService.setDirty`.

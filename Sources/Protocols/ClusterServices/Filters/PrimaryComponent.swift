@@ -20,7 +20,7 @@ struct PrimaryComponent: Sendable {
     private var members: [UInt32] = []
     private var awaited: Set<UInt32> = []
     /// The last primary ring of each member that has reported one.
-    private var told: [UInt32: YKDMessage.Session] = [:]
+    private var lastPrimaries: [UInt32: YKDMessage.Session] = [:]
     private var highestSession: Int32 = 0
     private var state = YKDMessage.State()
     /// Whether the message of this phase goes out with the next token. Queued earlier, it could slip into the next ring.
@@ -46,7 +46,7 @@ struct PrimaryComponent: Sendable {
         func address(_ id: UInt32) -> IPAddress { addresses[id]?.first ?? IPAddress(ipv4: id) }
         // Use the daemons' order, because the first of two sessions with the same number counts.
         self.members = members.sorted { address($0) < address($1) }
-        told.removeAll()
+        lastPrimaries.removeAll()
         highestSession = 0
         begin(.exchanging)
     }
@@ -70,7 +70,7 @@ struct PrimaryComponent: Sendable {
         case .idle: return false
         case .exchanging:
             guard let theirs = message.state, awaited.remove(sender) != nil else { return false }
-            told[sender] = theirs.lastPrimary
+            lastPrimaries[sender] = theirs.lastPrimary
             highestSession = max(highestSession, theirs.sessionID)
             if awaited.isEmpty { attempt() }
             return false
@@ -84,7 +84,7 @@ struct PrimaryComponent: Sendable {
     }
 
     private mutating func attempt() {
-        let sessions = members.compactMap { told[$0] }
+        let sessions = members.compactMap { lastPrimaries[$0] }
         let newest = sessions.map(\.sessionID).max()
         guard let last = sessions.first(where: { $0.sessionID == newest }) else { return decide(false) }
         let former = last.memberList.prefix(Int(max(0, last.memberListEntries)))

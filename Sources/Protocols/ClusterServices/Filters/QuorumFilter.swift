@@ -56,22 +56,22 @@ public struct QuorumFilter: Sendable {
 
     /// Hands the events among `effects` to `client`. `isPrimary` is the processor's, after the call that made the effects.
     public mutating func pass(_ effects: borrowing ProcessorEffects, isPrimary: Bool?, to client: Client) {
-        for case .event(let event) in effects.effects { take(event, effects, client) }
+        for case .event(let event) in effects.effects { handle(event, effects, client) }
         // A ring that is not primary never synchronises.
         if phase == .undecided, isPrimary == false { decide(false, client) }
     }
 
-    private mutating func take(_ event: ProcessorEvent, _ effects: borrowing ProcessorEffects, _ client: Client) {
+    private mutating func handle(_ event: ProcessorEvent, _ effects: borrowing ProcessorEffects, _ client: Client) {
         switch event {
-        case .message(_, let process, _): take(event, from: process.node, effects, client)
-        case .cman(.data(let node, _, _, _, _)): take(event, from: node, effects, client)
+        case .message(_, let process, _): handle(event, from: process.node, effects, client)
+        case .cman(.data(let node, _, _, _, _)): handle(event, from: node, effects, client)
         case .membership(let membership):
             // A ring that ends undecided never gets a decision.
             if phase == .undecided { decide(false, client) }
             phase = membership.isTransitional ? .transitional : .undecided
             keepInOrder(event, effects, client)
-        case .quorum(let quorum): take(event, hasVotes: quorum.isQuorate, effects, client)
-        case .cman(.quorum(let quorum)): take(event, hasVotes: quorum.isQuorate, effects, client)
+        case .quorum(let quorum): handle(event, hasVotes: quorum.isQuorate, effects, client)
+        case .cman(.quorum(let quorum)): handle(event, hasVotes: quorum.isQuorate, effects, client)
         case .group, .cman(.memberUp), .cman(.memberDown), .cman(.portClosed), .cman(.barrier): keepInOrder(event, effects, client)
         case .synchronised:
             decide(rule == .ykd || hasVotes, client)
@@ -84,7 +84,7 @@ public struct QuorumFilter: Sendable {
         }
     }
 
-    private mutating func take(_ message: ProcessorEvent, from node: UInt32, _ effects: borrowing ProcessorEffects, _ client: Client) {
+    private mutating func handle(_ message: ProcessorEvent, from node: UInt32, _ effects: borrowing ProcessorEffects, _ client: Client) {
         switch (phase, isOpen) {
         case (.decided, true): client(.event(message), effects)
         case (.decided, false), (.transitional, false): client(.withheld(from: node), effects)
@@ -92,7 +92,7 @@ public struct QuorumFilter: Sendable {
         }
     }
 
-    private mutating func take(_ quorum: ProcessorEvent, hasVotes: Bool, _ effects: borrowing ProcessorEffects, _ client: Client) {
+    private mutating func handle(_ quorum: ProcessorEvent, hasVotes: Bool, _ effects: borrowing ProcessorEffects, _ client: Client) {
         self.hasVotes = hasVotes
         keepInOrder(quorum, effects, client)
         if phase == .decided, rule == .quorum { decide(hasVotes, client) }

@@ -23,12 +23,12 @@ extension FirstCmanService {
             barrier.waiting += 1
             if barrier.waiting >= (barrier.expected == 0 ? members.count : barrier.expected) {
                 barrier.isFull = true
-                say(.complete, name, into: &outbox)
+                sendBarrier(.complete, name, into: &outbox)
             }
             barriers[name] = barrier
         case .complete where barrier.isWaiting:
             // The daemons count COMPLETE messages, and wait for this node's.
-            if !barrier.isFull { say(.complete, name, into: &outbox) }
+            if !barrier.isFull { sendBarrier(.complete, name, into: &outbox) }
             barriers[name] = nil
             effects.report(.cman(.barrier(String(decoding: name, as: UTF8.self))))
         case .complete, .register, .change, nil:
@@ -54,17 +54,17 @@ extension FirstCmanService {
         guard let barrier = barriers[name] else { return false }
         guard !barrier.isWaiting else { return true }
         barriers[name]?.isWaiting = true
-        say(.wait, name, into: &outbox)
+        sendBarrier(.wait, name, into: &outbox)
         return true
     }
 
     /// Sends WAIT or COMPLETE for barrier `name`, regardless of this node's own count.
-    func say(_ operation: CmanOnTotemBarrier.Operation, barrier name: String, into outbox: inout Outbox) {
-        say(operation, Array(name.utf8), into: &outbox)
+    func sendBarrier(_ operation: CmanOnTotemBarrier.Operation, barrier name: String, into outbox: inout Outbox) {
+        sendBarrier(operation, Array(name.utf8), into: &outbox)
     }
 
-    private func say(_ operation: CmanOnTotemBarrier.Operation, _ name: [UInt8], into outbox: inout Outbox) {
+    private func sendBarrier(_ operation: CmanOnTotemBarrier.Operation, _ name: [UInt8], into outbox: inout Outbox) {
         guard let barrier = CmanOnTotemBarrier(operation, name: name, of: .totem2005) else { return }
-        say(.barrier(barrier), into: &outbox)
+        sendCommand(.barrier(barrier), into: &outbox)
     }
 }

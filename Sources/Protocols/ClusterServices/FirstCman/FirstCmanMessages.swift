@@ -103,7 +103,7 @@ extension FirstCmanService {
     mutating func open(_ port: UInt8, into outbox: inout Outbox) -> Bool {
         guard port != 0, !us.ports.contains(port) else { return false }
         us.ports.insert(port)
-        say(.portOpened(CmanOnTotemPort(port)), into: &outbox)
+        sendCommand(.portOpened(CmanOnTotemPort(port)), into: &outbox)
         return true
     }
 
@@ -111,7 +111,7 @@ extension FirstCmanService {
     mutating func close(_ port: UInt8, into outbox: inout Outbox) -> Bool {
         guard port != 0, us.ports.contains(port) else { return false }
         us.ports.remove(port)
-        say(.portClosed(CmanOnTotemPort(port)), into: &outbox)
+        sendCommand(.portClosed(CmanOnTotemPort(port)), into: &outbox)
         return true
     }
 
@@ -131,7 +131,7 @@ extension FirstCmanService {
     /// Kills node `id` for an administrator. Returns false if it is not a member.
     func kill(_ id: UInt32, into outbox: inout Outbox) -> Bool {
         guard let index = index(ofID: id), nodes[index].state == .member else { return false }
-        say(
+        sendCommand(
             .killNode(CmanOnTotemKill(node: Int32(clamping: id), reason: .cmanTool, of: .totem2005)),
             to: Int32(clamping: id),
             into: &outbox
@@ -141,21 +141,21 @@ extension FirstCmanService {
 
     /// Asks every member to expect `votes`.
     func reconfigure(expectedVotes votes: UInt32, into outbox: inout Outbox) -> Bool {
-        say(.reconfigure(CmanOnTotemReconfigure(.expectedVotes, value: votes, node: Int32(clamping: us.id))), into: &outbox)
+        sendCommand(.reconfigure(CmanOnTotemReconfigure(.expectedVotes, value: votes, node: Int32(clamping: us.id))), into: &outbox)
         return true
     }
 
     /// Asks every member to count `votes` for node `id`; false when it is unknown.
     func reconfigure(votes: UInt32, of id: UInt32, into outbox: inout Outbox) -> Bool {
         guard index(ofID: id) != nil else { return false }
-        say(.reconfigure(CmanOnTotemReconfigure(.nodeVotes, value: votes, node: Int32(clamping: id))), into: &outbox)
+        sendCommand(.reconfigure(CmanOnTotemReconfigure(.nodeVotes, value: votes, node: Int32(clamping: id))), into: &outbox)
         return true
     }
 
     /// Asks every member to adopt configuration version `version`. Returns false unless it is higher.
     func reconfigure(version: UInt32, into outbox: inout Outbox) -> Bool {
         guard version > configuration.configVersion else { return false }
-        say(.reconfigure(CmanOnTotemReconfigure(.configVersion, value: version, node: Int32(clamping: us.id))), into: &outbox)
+        sendCommand(.reconfigure(CmanOnTotemReconfigure(.configVersion, value: version, node: Int32(clamping: us.id))), into: &outbox)
         return true
     }
 }

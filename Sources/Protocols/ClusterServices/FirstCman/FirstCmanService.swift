@@ -83,7 +83,7 @@ package struct FirstCmanService: Sendable {
         _ effects: inout ProcessorEffects
     ) {
         if !hasAskedOthers, !membership.isTransitional {
-            say(.joinRequest(joinRequest), into: &outbox)
+            sendCommand(.joinRequest(joinRequest), into: &outbox)
             nextDeadline = now + Self.joinTimeout
             hasAskedOthers = membership.members.count > 1
         }
@@ -154,7 +154,7 @@ package struct FirstCmanService: Sendable {
         if us.state == .member, let mismatch = mismatch(request, from: sender) {
             effects.report(.refused(.mismatch(mismatch, from: sender)))
             let kill = CmanOnTotemKill(node: request.nodeID, reason: .rejected, of: .totem2005)
-            say(.killNode(kill), to: -1, into: &outbox)
+            sendCommand(.killNode(kill), to: -1, into: &outbox)
             return
         }
         if index(of: sender) == nil { add(Node(address: sender)) }
@@ -172,7 +172,7 @@ package struct FirstCmanService: Sendable {
         var confirmation = CmanOnTotemJoinConfirmation()
         confirmation.nodeID = Int32(clamping: nodes[index].id)
         confirmation.nodes = nodes.map(\.confirmed)
-        say(.joinConfirmation(confirmation), into: &outbox)
+        sendCommand(.joinConfirmation(confirmation), into: &outbox)
     }
 
     private func mismatch(_ request: CmanOnTotemJoinRequest, from sender: UInt32) -> CmanOnTotemMismatch? {
@@ -212,15 +212,15 @@ package struct FirstCmanService: Sendable {
             return
         }
         us.id = granted
-        for entry in confirmation.nodes { take(entry) }
+        for entry in confirmation.nodes { adopt(entry) }
         us.state = .member
         // Our JOINREQ has made the members forget our open ports.
-        for port in us.ports.ports where port != 0 { say(.portOpened(CmanOnTotemPort(port)), into: &outbox) }
+        for port in us.ports.ports where port != 0 { sendCommand(.portOpened(CmanOnTotemPort(port)), into: &outbox) }
         for member in members { effects.report(.cman(.memberUp(member))) }
         recalculate(allowDecrease: false, into: &effects)
     }
 
-    private mutating func take(_ entry: CmanOnTotemJoinConfirmation.Node) {
+    private mutating func adopt(_ entry: CmanOnTotemJoinConfirmation.Node) {
         let number = (0..<4).reduce(UInt32(0)) { $0 << 8 | UInt32(entry.address.bytes[$1]) }
         guard number != address else { return }
         if index(of: number) == nil { add(Node(address: number)) }
@@ -262,7 +262,7 @@ package struct FirstCmanService: Sendable {
     // MARK: Sending
 
     /// Sends a message of port 0 to node `target`: 0 everyone, -1 a node that is joining.
-    func say(_ body: CmanOnTotemMessage.Body, to target: Int32 = 0, into outbox: inout Outbox) {
+    func sendCommand(_ body: CmanOnTotemMessage.Body, to target: Int32 = 0, into outbox: inout Outbox) {
         var message = CmanOnTotemMessage(.ack, of: .totem2005)
         message.header = CmanOnTotemHeader(source: Int32(clamping: us.id), sourcePort: 0, target: target, targetPort: 0)
         message.body = body

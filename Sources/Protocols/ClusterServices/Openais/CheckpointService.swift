@@ -16,7 +16,7 @@ struct CheckpointService: Sendable {
     /// Whether the synchronising member has been chosen since the last activation.
     private var isDecided = false
     private var isFirst = true
-    private var speaks = false
+    private var isResponsible = false
     private var oldMembers: [UInt32] = []
     private var nextCheckpoint: UInt32 = 0
 
@@ -31,7 +31,7 @@ struct CheckpointService: Sendable {
         step = .number
         guard !isDecided else { return }
         isDecided = true
-        speaks = isFirst || oldMembers.filter { members.contains($0) }.min() == node
+        isResponsible = isFirst || oldMembers.filter { members.contains($0) }.min() == node
         isFirst = false
         oldMembers = members
     }
@@ -40,7 +40,7 @@ struct CheckpointService: Sendable {
     mutating func process(ring: SyncRing, into outbox: inout Outbox) -> Bool {
         switch step {
         case .number:
-            if speaks {
+            if isResponsible {
                 let message = CKPTMessage(nextCheckpoint: nextCheckpoint, ring: ring)
                 [UInt8](repeating: 0, count: message.data.count).withUnsafeBytes { outbox.add(message, payload: $0) }
             }

@@ -10,13 +10,13 @@ import WireFormat
 /// channels nor the retained events of other members: new nodes learn of them only from those members.
 struct EventService: Sendable {
     private enum Phase: Sendable {
-        case tellingLastMessages
-        case tellingOpenCounts
+        case sendingLastMessages
+        case sendingOpenCounts
         case awaitingOpenCounts
         /// The oldest member of each old ring resends the retained events before it announces that it is done
         /// (docs/protocol/openais-services.md#evtchancmd).
-        case tellingRetained
-        case tellingDone
+        case sendingRetained
+        case sendingDone
         case awaitingDone
         case complete
     }
@@ -46,21 +46,21 @@ struct EventService: Sendable {
         self.members = members
         self.transitional = transitional
         awaited = Set(members)
-        phase = generation == .openais080 ? .tellingLastMessages : .tellingOpenCounts
+        phase = generation == .openais080 ? .sendingLastMessages : .sendingOpenCounts
     }
 
     /// Sends EVT's synchronisation messages. Called at each token; returns true when all are sent.
     mutating func process(into outbox: inout Outbox) -> Bool {
         switch phase {
-        case .tellingLastMessages:
-            tellLastMessages(into: &outbox)
-            phase = .tellingOpenCounts
-        case .tellingOpenCounts:
-            say(EVTChannelCommand(.openCountDone, of: generation), into: &outbox)
+        case .sendingLastMessages:
+            sendLastMessages(into: &outbox)
+            phase = .sendingOpenCounts
+        case .sendingOpenCounts:
+            send(EVTChannelCommand(.openCountDone, of: generation), into: &outbox)
             phase = .awaitingOpenCounts
-        case .tellingRetained: phase = .tellingDone
-        case .tellingDone:
-            say(EVTChannelCommand(.configurationDone, of: generation), into: &outbox)
+        case .sendingRetained: phase = .sendingDone
+        case .sendingDone:
+            send(EVTChannelCommand(.configurationDone, of: generation), into: &outbox)
             phase = .awaitingDone
         case .awaitingOpenCounts, .awaitingDone:
             break
@@ -70,10 +70,10 @@ struct EventService: Sendable {
         return false
     }
 
-    private mutating func tellLastMessages(into outbox: inout Outbox) {
+    private mutating func sendLastMessages(into outbox: inout Outbox) {
         for node in members {
             if let last = lastMessages[node] {
-                say(EVTChannelCommand(.setID, lastID: .init(nodeID: node, lastID: last), of: generation), into: &outbox)
+                send(EVTChannelCommand(.setID, lastID: .init(nodeID: node, lastID: last), of: generation), into: &outbox)
             } else {
                 lastMessages[node] = 0
             }
@@ -81,7 +81,7 @@ struct EventService: Sendable {
         if lastMessages.count > Self.nodeLimit { lastMessages = lastMessages.filter { members.contains($0.key) } }
     }
 
-    private func say(_ command: EVTChannelCommand, into outbox: inout Outbox) {
+    private func send(_ command: EVTChannelCommand, into outbox: inout Outbox) {
         let room = [UInt8](repeating: 0, count: command.unused.count)
         room.withUnsafeBytes { outbox.add(command, payload: $0) }
     }
@@ -89,7 +89,7 @@ struct EventService: Sendable {
     /// Handles a synchronisation step of member `sender`. Channel operations are ignored.
     mutating func receive(_ command: EVTChannelCommand, from sender: UInt32) {
         switch EVTChannelCommand.Operation(rawValue: command.operation) {
-        case .openCountDone: checkIn(sender, then: isOldest ? .tellingRetained : .tellingDone)
+        case .openCountDone: checkIn(sender, then: isOldest ? .sendingRetained : .sendingDone)
         case .configurationDone: checkIn(sender, then: .complete)
         default: break
         }

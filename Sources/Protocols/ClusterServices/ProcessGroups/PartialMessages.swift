@@ -49,7 +49,7 @@ struct PartialMessages: Sendable {
     mutating func receive(_ message: CPGPartialMulticast, _ bytes: UnsafeRawBufferPointer, from node: UInt32) -> Outcome {
         let key = Key(group: message.groupName, process: CPGProcess(node: node, pid: message.pid))
         let part = CPGPartialMulticast.Part(rawValue: message.type)
-        let started = take(key)
+        let started = removeAssembly(key)
         var assembly: Assembly
         if part == .first {
             guard assemblies.count < Self.assemblyLimit else { return .tableFull }
@@ -69,7 +69,7 @@ struct PartialMessages: Sendable {
         return .incomplete
     }
 
-    private mutating func take(_ key: Key) -> Assembly? {
+    private mutating func removeAssembly(_ key: Key) -> Assembly? {
         guard let assembly = assemblies.removeValue(forKey: key) else { return nil }
         byteCount -= assembly.bytes.count
         return assembly
@@ -77,11 +77,11 @@ struct PartialMessages: Sendable {
 
     /// Discards the fragments of all processes on `nodes`, including processes that were in no group.
     mutating func remove(nodes: Set<UInt32>) {
-        for key in assemblies.keys.filter({ nodes.contains($0.process.node) }) { _ = take(key) }
+        for key in assemblies.keys.filter({ nodes.contains($0.process.node) }) { _ = removeAssembly(key) }
     }
 
     /// Forgets the pieces of `process` in group `name`.
     mutating func remove(_ process: CPGProcess, in name: CPGName) {
-        _ = take(Key(group: name, process: process))
+        _ = removeAssembly(Key(group: name, process: process))
     }
 }

@@ -182,8 +182,8 @@ package struct VoteQuorumService: Sendable {
             allowDecrease = true
             us.expectedVotes = message.expectedVotes
         }
-        let tellsExpectedVotes = node.flags.contains(.quorate) || tracksExpectedVotes
-        node.expectedVotes = tellsExpectedVotes ? message.expectedVotes : us.expectedVotes
+        let usesReportedExpectedVotes = node.flags.contains(.quorate) || tracksExpectedVotes
+        node.expectedVotes = usesReportedExpectedVotes ? message.expectedVotes : us.expectedVotes
         nodes[message.nodeid]?.expectedVotes = node.expectedVotes
         if lastManStanding, node.votes > 1 {
             lastManStanding = false

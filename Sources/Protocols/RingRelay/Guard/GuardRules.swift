@@ -35,7 +35,7 @@ public struct GuardRules: Sendable {
     private static let idlePeriod = Interval.milliseconds(200)
     /// A relay that dies sooner has not carried the ring. After `crashLoop` of those in a row, a start no longer counts
     /// as a heartbeat.
-    private static let infancy = Interval.milliseconds(200)
+    private static let minimumUptime = Interval.milliseconds(200)
     private static let crashLoop = 3
     private static let retryPeriod = Interval.milliseconds(250)
 
@@ -47,7 +47,7 @@ public struct GuardRules: Sendable {
     /// The last beat that counted, and the observed time since.
     private var outage = (since: Instant.zero, observed: Interval.zero)
     private var firstBeat = Instant.zero
-    private var infantDeaths = 0
+    private var earlyDeaths = 0
     private var hasKilledRelay = false
     private var hasCleanedUp = false
     private var nextRetry = Instant.zero
@@ -85,7 +85,7 @@ public struct GuardRules: Sendable {
 
     private mutating func count(_ sighting: Sighting, step: Interval, at now: Instant) {
         if sighting.relay != last?.sighting.relay {
-            infantDeaths = last.map { $0.sighting.beat - firstBeat < Self.infancy } == true ? infantDeaths + 1 : 0
+            earlyDeaths = last.map { $0.sighting.beat - firstBeat < Self.minimumUptime } == true ? earlyDeaths + 1 : 0
             (firstBeat, hasKilledRelay) = (sighting.beat, false)
         }
         guard sighting.beat != last?.sighting.beat || sighting.timeouts == nil else {
@@ -93,7 +93,7 @@ public struct GuardRules: Sendable {
             return
         }
         (silence, hasKilledRelay, hasCleanedUp) = (min(max(now - sighting.beat, .zero), step), false, false)
-        if infantDeaths >= Self.crashLoop, sighting.beat - firstBeat < Self.infancy, sighting.timeouts != nil {
+        if earlyDeaths >= Self.crashLoop, sighting.beat - firstBeat < Self.minimumUptime, sighting.timeouts != nil {
             outage.observed = outage.observed + step
         } else {
             outage = (sighting.beat, silence)

@@ -6,7 +6,7 @@ import EngineKit
 /// been proven. It commits when all have voted, or when another relay has committed.
 struct Bypass: Sendable {
     /// How old the proof of a path may be.
-    private static let proofLasts = Interval.milliseconds(1500)
+    private static let proofLifetime = Interval.milliseconds(1500)
 
     private(set) var completion: RelayCompletion
     /// Since when every node has been upgraded.
@@ -26,12 +26,12 @@ struct Bypass: Sendable {
     mutating func adopt(_ recorded: RelayCompletion) { completion = max(completion, recorded) }
 
     mutating func review(_ neighbours: [Neighbour], at now: Instant) {
-        let hasOld = neighbours.contains { $0.standing == .old }
-        let areAllUpgraded = neighbours.allSatisfy { $0.standing == .upgraded }
+        let hasOld = neighbours.contains { $0.state == .old }
+        let areAllUpgraded = neighbours.allSatisfy { $0.state == .upgraded }
         allUpgradedSince = areAllUpgraded ? allUpgradedSince ?? now : nil
         if hasOld, completion.phase == .reopened { completion.phase = .open }
         // A record that is left over from an abandoned upgrade must not pull a relay away from old nodes.
-        for neighbour in neighbours where neighbour.standing == .upgraded { follow(neighbour, mayBypass: !hasOld) }
+        for neighbour in neighbours where neighbour.state == .upgraded { follow(neighbour, mayBypass: !hasOld) }
         isVoting = completion.phase == .open && areAllUpgraded && neighbours.allSatisfy { isProven($0, at: now) }
         if isVoting, neighbours.allSatisfy({ $0.progress != .mixed }) { completion.phase = .committed }
     }
@@ -48,7 +48,7 @@ struct Bypass: Sendable {
     /// A relay of 3a82cd2 cannot prove anything, and does not wait for proof either.
     private func isProven(_ neighbour: Neighbour, at now: Instant) -> Bool {
         guard let session = neighbour.session else { return true }
-        let since = max(allUpgradedSince ?? now, now - Self.proofLasts)
+        let since = max(allUpgradedSince ?? now, now - Self.proofLifetime)
         return session.heard(since: since) & session.confirmed & required == required
     }
 }

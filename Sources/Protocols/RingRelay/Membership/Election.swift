@@ -20,32 +20,32 @@ struct Election: Sendable {
     }
 
     /// The last JOIN of a node.
-    private struct Opinion: Sendable {
+    private struct Proposal: Sendable {
         var processors: Set<UInt32>
         var failed: Set<UInt32>
         var ringSequence: UInt64
         var time: Instant
 
-        func agrees(with other: Opinion) -> Bool { processors == other.processors && failed == other.failed }
+        func agrees(with other: Proposal) -> Bool { processors == other.processors && failed == other.failed }
     }
 
     /// How long a node's JOIN stays valid. Nodes in GATHER repeat it every 50 ms (docs/protocol/totem-ring.md#timers).
     private static let validity = Interval.milliseconds(500)
     /// How long consensus must last before a token is injected. A node that considers itself elected has sent its own
     /// by then.
-    private static let patience = Interval.milliseconds(30)
+    private static let consensusSettleTime = Interval.milliseconds(30)
     /// How long to wait for the effect of a token before starting another one.
     private static let retry = Interval.milliseconds(700)
     /// The longest time for which consensus is withheld. The other candidate's token has arrived by then, or never
     /// will.
-    private static let restraint = Interval.milliseconds(600)
+    private static let withholdingTimeout = Interval.milliseconds(600)
 
     private let node: UInt32
     private let addresses: [UInt32: IPAddress]
-    private var opinions: [UInt32: Opinion] = [:]
+    private var proposals: [UInt32: Proposal] = [:]
     private var highestSequence: UInt64 = 0
     /// The current consensus, and when it was reached.
-    private var agreement: (opinion: Opinion, since: Instant)?
+    private var agreement: (proposal: Proposal, since: Instant)?
     private var lastStart: Instant?
 
     /// The election as the relay on `node` sees it.
@@ -58,24 +58,24 @@ struct Election: Sendable {
     mutating func noteRing(_ sequence: UInt64) { (highestSequence, agreement) = (max(highestSequence, sequence), nil) }
 
     /// Evaluates a JOIN from `sender`. `isOld` returns whether a node runs corosync 2.
-    mutating func weigh(
+    mutating func evaluate(
         _ join: MemberJoin<Corosync3>,
         of sender: UInt32,
         at now: Instant,
         isOld: (UInt32) -> Bool
     ) -> Verdict {
         guard !join.isLeave else {
-            opinions[sender] = nil
+            proposals[sender] = nil
             return .passOn
         }
-        let opinion = Opinion(
+        let proposal = Proposal(
             processors: Set(join.processors.map(\.nodeID)),
             failed: Set(join.failed.map(\.nodeID)),
             ringSequence: join.ringSequence,
             time: now
         )
-        opinions[sender] = opinion
-        let members = opinion.processors.subtracting(opinion.failed)
+        proposals[sender] = proposal
+        let members = proposal.processors.subtracting(proposal.failed)
         guard members.contains(node), members.allSatisfy({ addresses[$0] != nil }),
             let byAddress = members.min(by: { addresses[$0]! < addresses[$1]! }), let byID = members.min(),
             byAddress != byID, isOld(byAddress) != isOld(byID), byAddress == node || byID == node
@@ -84,26 +84,26 @@ struct Election: Sendable {
         // that answer.
         let voters = byAddress == node ? members : members.subtracting([node])
         let haveAgreed = voters.allSatisfy { voter in
-            opinions[voter].map { $0.agrees(with: opinion) && now - $0.time < Self.validity } ?? false
+            proposals[voter].map { $0.agrees(with: proposal) && now - $0.time < Self.validity } ?? false
         }
         guard haveAgreed else {
             agreement = nil
             return .passOn
         }
-        if agreement.map({ !$0.opinion.agrees(with: opinion) }) ?? true { agreement = (opinion, now) }
+        if agreement.map({ !$0.proposal.agrees(with: proposal) }) ?? true { agreement = (proposal, now) }
         let age = now - (agreement?.since ?? now)
         if byID == node {
-            guard !isOld(node), sender != node, age < Self.restraint else { return .passOn }
+            guard !isOld(node), sender != node, age < Self.withholdingTimeout else { return .passOn }
             return .withholdConsensus
         }
-        guard !isOld(node), age >= Self.patience, lastStart.map({ now - $0 >= Self.retry }) ?? true else { return .passOn }
+        guard !isOld(node), age >= Self.consensusSettleTime, lastStart.map({ now - $0 >= Self.retry }) ?? true else { return .passOn }
         lastStart = now
         return .start(token(for: members, from: byID), from: byID)
     }
 
     /// The commit token that makes the local daemon form a ring of `members`, as if `source` had forwarded it.
     private mutating func token(for members: Set<UInt32>, from source: UInt32) -> CommitToken<Corosync3> {
-        highestSequence = members.reduce(highestSequence) { max($0, opinions[$1]?.ringSequence ?? 0) } + 4
+        highestSequence = members.reduce(highestSequence) { max($0, proposals[$1]?.ringSequence ?? 0) } + 4
         let others = members.subtracting([node]).sorted { addresses[$0]! < addresses[$1]! }
         var token = CommitToken<Corosync3>()
         token.header.type = TotemMessageKind.commitToken.rawValue

@@ -39,7 +39,7 @@ struct Neighbour: Sendable {
     }
 
     let node: UInt32
-    var standing = RelayStanding.silent
+    var state = RelayStanding.silent
     /// When its relay was heard last.
     var greeted = Instant.zero
     /// Since when greetings can be expected on all paths.
@@ -54,7 +54,7 @@ struct Neighbour: Sendable {
     var hinted: Instant?
 
     /// Whether its relay is alive, and its greetings are known not to be replays.
-    var isVerified: Bool { standing == .upgraded && session != nil }
+    var isVerified: Bool { state == .upgraded && session != nil }
 
     /// How packets of the ring get to its relay; nil if they must go in the old nodes' format.
     ///
@@ -62,7 +62,7 @@ struct Neighbour: Sendable {
     /// would not also stall it without relays. The relays' port replaces a closed old port only without `hasOldNodes`: a node that heard
     /// the upgraded members but not the old ones would join the ring and stall it.
     func route(hasOldNodes: Bool) -> RelayPath? {
-        guard standing == .upgraded else { return nil }
+        guard state == .upgraded else { return nil }
         guard let confirmed = session?.confirmed else { return .relayPort }
         let isOnlyWay = confirmed & RelayPath.oldPort.bit == 0 && confirmed & RelayPath.relayPort.bit != 0
         return isOnlyWay && !hasOldNodes ? .relayPort : .oldPort

@@ -6,25 +6,25 @@ struct Neighbours: Sendable {
     /// How often relays greet each other on the path that carries the ring.
     private static let period = Interval.milliseconds(500)
     /// The interval for probing all paths.
-    private static let periodOfProbes = Interval.milliseconds(900)
+    private static let probePeriod = Interval.milliseconds(900)
     /// The faster interval, and how long it applies, when a decision is near.
-    private static let hurry = (period: Interval.milliseconds(100), span: Interval.seconds(2))
+    private static let fastGreeting = (period: Interval.milliseconds(100), span: Interval.seconds(2))
     /// The minimum interval for greeting old nodes, whose kernel or firewall answers with an error. A relay that starts
     /// there greets first.
-    private static let periodOfOld = Interval.seconds(2)
+    private static let oldNodePeriod = Interval.seconds(2)
     /// A relay that has been silent for so long is gone, and an echo of this age proves nothing.
-    static let patience = Interval.seconds(3)
+    static let peerTimeout = Interval.seconds(3)
     /// A path that has been silent for so long is blocked.
-    static let pathPatience = Interval.seconds(4)
+    static let pathTimeout = Interval.seconds(4)
     /// How long a starting relay waits for the other relays, which may have been bypassed long ago.
-    private static let introduction = Interval.milliseconds(300)
+    private static let discoveryTimeout = Interval.milliseconds(300)
 
     let node: UInt32
     let directPaths: [RelayPath]
     /// By node id.
     private(set) var all: [Neighbour]
     /// Id and route of each of `all`, which is all that a packet needs.
-    private var routes: [(node: UInt32, standing: RelayStanding, path: RelayPath?)]
+    private var routes: [(node: UInt32, state: RelayStanding, path: RelayPath?)]
     private let inheritsDaemon: Bool
     private var greeter: Greeter
     private(set) var bypass: Bypass
@@ -32,10 +32,10 @@ struct Neighbours: Sendable {
     private var nextGreeting: Instant?
     private var nextProbe = Instant.zero
     private var nextGreetingOfOld = Instant.zero
-    private var hurryEnds = Instant.zero
+    private var fastGreetingEnds = Instant.zero
     /// When the daemon last sent while no ring traffic was arriving.
     private var lastDeaf: Instant?
-    private var introductionEnds: Instant?
+    private var discoveryDeadline: Instant?
     /// The old nodes' wire format, as seen from one of them or reported by another relay. A new relay may have to
     /// forward a token before any old node sends to it.
     private(set) var oldForm: RingForm?
@@ -44,9 +44,9 @@ struct Neighbours: Sendable {
         node = configuration.node
         directPaths = configuration.directPaths
         all = configuration.nodes.filter { $0.id != configuration.node }.sorted { $0.id < $1.id }.map {
-            Neighbour(node: $0.id, standing: configuration.memory?.oldNodes.contains($0.id) == true ? .old : .silent)
+            Neighbour(node: $0.id, state: configuration.memory?.oldNodes.contains($0.id) == true ? .old : .silent)
         }
-        routes = all.map { ($0.node, $0.standing, nil) }
+        routes = all.map { ($0.node, $0.state, nil) }
         oldForm = configuration.memory?.oldForm.flatMap(RingForm.init(rawValue:))
         inheritsDaemon = configuration.inheritsDaemon
         greeter = Greeter(configuration)
@@ -62,7 +62,7 @@ struct Neighbours: Sendable {
         return low < routes.count && routes[low].node == node ? low : nil
     }
 
-    func standing(of node: UInt32) -> RelayStanding { index(of: node).map { routes[$0].standing } ?? .silent }
+    func state(of node: UInt32) -> RelayStanding { index(of: node).map { routes[$0].state } ?? .silent }
 
     func route(to node: UInt32) -> RelayPath? { index(of: node).flatMap { routes[$0].path } }
 
@@ -71,26 +71,26 @@ struct Neighbours: Sendable {
     // MARK: Time
 
     var nextDeadline: Instant? {
-        guard let nextGreeting, let introductionEnds else { return nextGreeting }
-        return min(nextGreeting, introductionEnds)
+        guard let nextGreeting, let discoveryDeadline else { return nextGreeting }
+        return min(nextGreeting, discoveryDeadline)
     }
 
     mutating func start(at now: Instant, into effects: inout RelayEffects) {
         if bypass.completion.isBypassed || inheritsDaemon {
             effects.report(.intercepts(!bypass.completion.isBypassed))
         } else {
-            introductionEnds = now + Self.introduction
+            discoveryDeadline = now + Self.discoveryTimeout
         }
-        hurryEnds = now + Self.introduction
+        fastGreetingEnds = now + Self.discoveryTimeout
         greetAll(at: now, into: &effects)
     }
 
     mutating func advance(to now: Instant, into effects: inout RelayEffects) {
-        for index in all.indices where all[index].standing == .upgraded && now - all[index].greeted > Self.patience {
+        for index in all.indices where all[index].state == .upgraded && now - all[index].greeted > Self.peerTimeout {
             set(.silent, index, into: &effects)
         }
-        if let end = introductionEnds, end <= now {
-            introductionEnds = nil
+        if let end = discoveryDeadline, end <= now {
+            discoveryDeadline = nil
             effects.report(.intercepts(true))
         }
         review(at: now, into: &effects)
@@ -102,7 +102,7 @@ struct Neighbours: Sendable {
     mutating func greetAhead(until limit: Instant, at now: Instant, into effects: inout RelayEffects) {
         // Leave overdue work to `advance`, which runs after the sockets are drained, so that no peer is mistaken for
         // silent.
-        guard now >= hurryEnds, let nextGreeting, now < nextGreeting, nextGreeting <= min(limit, now + Self.period / 2) else { return }
+        guard now >= fastGreetingEnds, let nextGreeting, now < nextGreeting, nextGreeting <= min(limit, now + Self.period / 2) else { return }
         self.nextGreeting = now
         advance(to: now, into: &effects)
     }
@@ -111,8 +111,8 @@ struct Neighbours: Sendable {
 
     /// Whether the greetings of `node` show that its packets of the ring would arrive.
     func wouldHearAnswer(of node: UInt32, at now: Instant) -> Bool {
-        guard let index = index(of: node), all[index].standing == .upgraded else { return false }
-        let needsOldPort = all[index].session != nil && all.contains { $0.standing == .old }
+        guard let index = index(of: node), all[index].state == .upgraded else { return false }
+        let needsOldPort = all[index].session != nil && all.contains { $0.state == .old }
         return !needsOldPort || heard(index, at: now) & RelayPath.oldPort.bit != 0
     }
 
@@ -120,22 +120,22 @@ struct Neighbours: Sendable {
     mutating func noteDeafness(at now: Instant) { lastDeaf = now }
 
     /// Records that `node` has sent a packet as an old node, in `form`.
-    mutating func hearOld(_ node: UInt32, _ form: RingForm, at now: Instant, into effects: inout RelayEffects) {
+    mutating func noteOldNode(_ node: UInt32, _ form: RingForm, at now: Instant, into effects: inout RelayEffects) {
         oldForm = form
-        guard let index = index(of: node), all[index].standing != .old else { return }
+        guard let index = index(of: node), all[index].state != .old else { return }
         all[index].progress = .mixed
         set(.old, index, into: &effects)
         review(at: now, into: &effects)
     }
 
     /// A packet for the old port has come from the relays' port of `node`. If no greeting follows, the relays' port is closed.
-    mutating func hearRelay(of node: UInt32, at now: Instant) {
-        guard let index = index(of: node), routes[index].standing != .upgraded else { return }
+    mutating func noteRelay(of node: UInt32, at now: Instant) {
+        guard let index = index(of: node), routes[index].state != .upgraded else { return }
         all[index].hinted = now
     }
 
     /// Handles a greeting from the relay of `node` on `path`. Returns true if the node was not known to be upgraded.
-    mutating func take(
+    mutating func receive(
         _ greeting: RelayGreeting,
         _ tail: GreetingExtension?,
         from node: UInt32,
@@ -146,7 +146,7 @@ struct Neighbours: Sendable {
         guard let index = index(of: node), greeting.node == node else { return false }
         if let tail {
             guard tail.path == path.number else { return false }
-            guard greeter.recognises(tail.echo, within: Self.patience, at: now) else {
+            guard greeter.recognises(tail.echo, within: Self.peerTimeout, at: now) else {
                 // It may be a replay, so it changes nothing. A live relay can prove itself by answering.
                 guard !tail.isAnswer else { return false }
                 greet(index, on: .relayPort, answering: tail.stamp, at: now, into: &effects)
@@ -162,7 +162,7 @@ struct Neighbours: Sendable {
             all[index].mismatch = (all[index].mismatch?.first ?? now, now)
             return false
         }
-        let wasUpgraded = all[index].standing == .upgraded
+        let wasUpgraded = all[index].state == .upgraded
         var hasNews = !wasUpgraded
         if let tail {
             guard let isNews = admit(tail, on: path, index, at: now) else { return false }
@@ -200,12 +200,12 @@ struct Neighbours: Sendable {
         return isNewProcess || isNewPath
     }
 
-    private func heard(_ index: Int, at now: Instant) -> UInt16 { all[index].session?.heard(since: now - Self.pathPatience) ?? 0 }
+    private func heard(_ index: Int, at now: Instant) -> UInt16 { all[index].session?.heard(since: now - Self.pathTimeout) ?? 0 }
 
-    private mutating func set(_ standing: RelayStanding, _ index: Int, into effects: inout RelayEffects) {
-        if all[index].standing != standing { effects.report(.standing(node: all[index].node, standing)) }
-        all[index].standing = standing
-        routes[index] = (all[index].node, standing, all[index].route(hasOldNodes: all.contains { $0.standing == .old }))
+    private mutating func set(_ state: RelayStanding, _ index: Int, into effects: inout RelayEffects) {
+        if all[index].state != state { effects.report(.standing(node: all[index].node, state)) }
+        all[index].state = state
+        routes[index] = (all[index].node, state, all[index].route(hasOldNodes: all.contains { $0.state == .old }))
     }
 
     // MARK: Sending greetings
@@ -218,18 +218,18 @@ struct Neighbours: Sendable {
     }
 
     private mutating func greetAll(at now: Instant, into effects: inout RelayEffects) {
-        let isInHurry = now < hurryEnds
-        nextGreeting = now + (isInHurry ? Self.hurry.period : Self.period)
-        let (greetsOld, probes) = (now >= nextGreetingOfOld, isInHurry || now + Self.period / 2 >= nextProbe)
-        if greetsOld { nextGreetingOfOld = now + Self.periodOfOld }
-        if probes { nextProbe = now + Self.periodOfProbes }
+        let greetsFast = now < fastGreetingEnds
+        nextGreeting = now + (greetsFast ? Self.fastGreeting.period : Self.period)
+        let (greetsOld, probes) = (now >= nextGreetingOfOld, greetsFast || now + Self.period / 2 >= nextProbe)
+        if greetsOld { nextGreetingOfOld = now + Self.oldNodePeriod }
+        if probes { nextProbe = now + Self.probePeriod }
         // Two muted relays whose own port is closed have no other way to find each other.
-        let searches = greetsOld && lastDeaf.map { now - $0 < Self.patience } == true
+        let searches = greetsOld && lastDeaf.map { now - $0 < Self.peerTimeout } == true
         for index in all.indices {
-            let standing = all[index].standing
-            let isHinted = standing != .upgraded && all[index].hinted.map { now - $0 < Self.patience } == true
-            if isHinted || searches && standing == .silent { greet(index, on: .oldPort, at: now, into: &effects) }
-            if greetsOld || all[index].standing != .old { greet(index, onAllPaths: probes, at: now, into: &effects) }
+            let state = all[index].state
+            let isHinted = state != .upgraded && all[index].hinted.map { now - $0 < Self.peerTimeout } == true
+            if isHinted || searches && state == .silent { greet(index, on: .oldPort, at: now, into: &effects) }
+            if greetsOld || all[index].state != .old { greet(index, onAllPaths: probes, at: now, into: &effects) }
         }
     }
 
@@ -276,13 +276,13 @@ struct Neighbours: Sendable {
         }
         if bypass.progress != before.progress { effects.report(.progress(bypass.progress)) }
         if bypass.completion.isBypassed != before.completion.isBypassed {
-            introductionEnds = nil
+            discoveryDeadline = nil
             effects.report(.intercepts(!bypass.completion.isBypassed))
         }
         let isNearEnd = bypass.allUpgradedSince != nil && before.allUpgradedSince == nil && !bypass.completion.isBypassed
         guard isNearEnd || bypass.progress != before.progress || bypass.completion != before.completion else { return }
         // The other relays are waiting for this.
-        hurryEnds = now + Self.hurry.span
+        fastGreetingEnds = now + Self.fastGreeting.span
         greetAll(at: now, into: &effects)
     }
 }

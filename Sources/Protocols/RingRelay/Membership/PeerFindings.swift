@@ -21,17 +21,17 @@ extension Neighbours {
         var findings = PeerFindings()
         let completion = bypass.completion
         for neighbour in all {
-            if let (first, last) = neighbour.mismatch, last - first > Self.patience, now - last < Self.patience {
+            if let (first, last) = neighbour.mismatch, last - first > Self.peerTimeout, now - last < Self.peerTimeout {
                 findings.otherConfigurations.append(neighbour.node)
             }
             if let session = neighbour.session, session.completion != completion || !session.isRecorded {
                 findings.unrecorded.append(neighbour.node)
             }
-            guard neighbour.standing == .upgraded else { continue }
+            guard neighbour.state == .upgraded else { continue }
             if neighbour.session == nil { findings.earlierRelays.append(neighbour.node) }
-            guard neighbour.greeted - neighbour.expectedSince > Self.pathPatience else { continue }
+            guard neighbour.greeted - neighbour.expectedSince > Self.pathTimeout else { continue }
             if !completion.isBypassed { findings.blocked += blockedPaths(neighbour) }
-            let hasWaited = completion.isBypassed || bypass.allUpgradedSince.map { now - $0 > Self.pathPatience } ?? false
+            let hasWaited = completion.isBypassed || bypass.allUpgradedSince.map { now - $0 > Self.pathTimeout } ?? false
             if hasWaited, neighbour.progress.rawValue < bypass.progress.rawValue { findings.holdouts.append(neighbour.node) }
         }
         return findings
@@ -40,7 +40,7 @@ extension Neighbours {
     private func blockedPaths(_ neighbour: Neighbour) -> [BlockedPath] {
         guard let session = neighbour.session, !session.completion.isBypassed else { return [] }
         // As of its last greeting: a relay that has died is not behind a firewall.
-        let heard = session.heard(since: neighbour.greeted - Self.pathPatience)
+        let heard = session.heard(since: neighbour.greeted - Self.pathTimeout)
         return ([.oldPort, .relayPort] + directPaths).flatMap { path in
             (heard & path.bit == 0 ? [BlockedPath(from: neighbour.node, to: node, path: path)] : [])
                 + (session.confirmed & path.bit == 0 ? [BlockedPath(from: node, to: neighbour.node, path: path)] : [])

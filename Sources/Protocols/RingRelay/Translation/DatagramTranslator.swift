@@ -30,11 +30,11 @@ struct DatagramTranslator<Mapping: DialectMapping>: Sendable {
         switch kind {
         case .token:
             try token.source.visit(&reader)
-            try token.target.take(token.source, Mapping.self, &memory.names)
+            try token.target.assign(token.source, Mapping.self, &memory.names)
             return try effects.keep(&token.target, byteOrder: byteOrder)
         case .mcast:
             try mcast.source.visit(&reader)
-            try mcast.target.take(mcast.source, Mapping.self, &memory.names)
+            try mcast.target.assign(mcast.source, Mapping.self, &memory.names)
             if mcast.source.header.encapsulated == Mcast<Mapping.Source>.encapsulatedInRecovery {
                 return try translateRecovered(datagram, byteOrder, &memory, into: &effects)
             }
@@ -43,19 +43,19 @@ struct DatagramTranslator<Mapping: DialectMapping>: Sendable {
             return try translate(payload, of: origin, behind: &mcast.target, byteOrder, &memory, into: &effects)
         case .mergeDetect:
             try mergeDetect.source.visit(&reader)
-            try mergeDetect.target.take(mergeDetect.source, Mapping.self, &memory.names)
+            try mergeDetect.target.assign(mergeDetect.source, Mapping.self, &memory.names)
             return try effects.keep(&mergeDetect.target, byteOrder: byteOrder)
         case .join:
             try join.source.visit(&reader)
-            try join.target.take(join.source, Mapping.self, &memory.names)
+            try join.target.assign(join.source, Mapping.self, &memory.names)
             return try effects.keep(&join.target, byteOrder: byteOrder)
         case .commitToken:
             try commitToken.source.visit(&reader)
-            try commitToken.target.take(commitToken.source, Mapping.self, &memory.names)
+            try commitToken.target.assign(commitToken.source, Mapping.self, &memory.names)
             return try effects.keep(&commitToken.target, byteOrder: byteOrder)
         case .holdCancel:
             try holdCancel.source.visit(&reader)
-            try holdCancel.target.take(holdCancel.source, Mapping.self, &memory.names)
+            try holdCancel.target.assign(holdCancel.source, Mapping.self, &memory.names)
             return try effects.keep(&holdCancel.target, byteOrder: byteOrder)
         }
     }
@@ -71,7 +71,7 @@ struct DatagramTranslator<Mapping: DialectMapping>: Sendable {
         var reader = WireReader(datagram, offset: mcast.source.payload.start, byteOrder: byteOrder)
         try recovered.source.visit(&reader)
         recovered.target.outer = mcast.target
-        try recovered.target.inner.take(recovered.source, Mapping.self, &memory.names)
+        try recovered.target.inner.assign(recovered.source, Mapping.self, &memory.names)
         let payload = UnsafeRawBufferPointer(rebasing: datagram[recovered.source.payload.range])
         let origin = GroupPackets.Origin(recovered.target.inner, isRecovered: true)
         return try translate(payload, of: origin, behind: &recovered.target, byteOrder, &memory, into: &effects)

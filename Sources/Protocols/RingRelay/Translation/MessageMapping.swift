@@ -5,7 +5,7 @@ import WireFormat
 
 extension TotemHeader {
     /// Copies the fields of `source`, a header of another dialect.
-    fileprivate mutating func take(_ source: some TotemHeader) {
+    fileprivate mutating func assign(_ source: some TotemHeader) {
         type = source.type
         encapsulated = source.encapsulated
         setSender(source.sender ?? 0)
@@ -13,12 +13,12 @@ extension TotemHeader {
 }
 
 extension OrfToken {
-    mutating func take<Mapping: DialectMapping>(
+    mutating func assign<Mapping: DialectMapping>(
         _ source: OrfToken<Mapping.Source>,
         _ mapping: Mapping.Type,
         _ names: inout NameTable
     ) throws(TranslationError) where Mapping.Target == Dialect {
-        header.take(source.header)
+        header.assign(source.header)
         sequence = source.sequence
         tokenSequence = source.tokenSequence
         allReceivedUpTo = source.allReceivedUpTo
@@ -35,12 +35,12 @@ extension OrfToken {
 }
 
 extension Mcast {
-    mutating func take<Mapping: DialectMapping>(
+    mutating func assign<Mapping: DialectMapping>(
         _ source: Mcast<Mapping.Source>,
         _ mapping: Mapping.Type,
         _ names: inout NameTable
     ) throws(TranslationError) where Mapping.Target == Dialect {
-        header.take(source.header)
+        header.assign(source.header)
         systemFrom = try mapping.address(source.systemFrom, &names)
         sequence = source.sequence
         thisSequence = source.thisSequence
@@ -51,24 +51,24 @@ extension Mcast {
 }
 
 extension MergeDetect {
-    mutating func take<Mapping: DialectMapping>(
+    mutating func assign<Mapping: DialectMapping>(
         _ source: MergeDetect<Mapping.Source>,
         _ mapping: Mapping.Type,
         _ names: inout NameTable
     ) throws(TranslationError) where Mapping.Target == Dialect {
-        header.take(source.header)
+        header.assign(source.header)
         systemFrom = try mapping.address(source.systemFrom, &names)
         ring = try mapping.ring(source.ring, &names)
     }
 }
 
 extension MemberJoin {
-    mutating func take<Mapping: DialectMapping>(
+    mutating func assign<Mapping: DialectMapping>(
         _ source: MemberJoin<Mapping.Source>,
         _ mapping: Mapping.Type,
         _ names: inout NameTable
     ) throws(TranslationError) where Mapping.Target == Dialect {
-        header.take(source.header)
+        header.assign(source.header)
         let sender = try mapping.address(source.systemFrom, &names)
         mapping.learn(source.systemFrom, &names)
         systemFrom = source.isLeave ? sender.leaving : sender
@@ -81,12 +81,12 @@ extension MemberJoin {
 }
 
 extension CommitToken {
-    mutating func take<Mapping: DialectMapping>(
+    mutating func assign<Mapping: DialectMapping>(
         _ source: CommitToken<Mapping.Source>,
         _ mapping: Mapping.Type,
         _ names: inout NameTable
     ) throws(TranslationError) where Mapping.Target == Dialect {
-        header.take(source.header)
+        header.assign(source.header)
         tokenSequence = source.tokenSequence
         ring = try mapping.ring(source.ring, &names)
         retransmitFlag = source.retransmitFlag
@@ -109,12 +109,12 @@ extension CommitToken {
 }
 
 extension HoldCancel {
-    mutating func take<Mapping: DialectMapping>(
+    mutating func assign<Mapping: DialectMapping>(
         _ source: HoldCancel<Mapping.Source>,
         _ mapping: Mapping.Type,
         _ names: inout NameTable
     ) throws(TranslationError) where Mapping.Target == Dialect {
-        header.take(source.header)
+        header.assign(source.header)
         ring = try mapping.ring(source.ring, &names)
     }
 }

@@ -11,7 +11,7 @@ extension CmanOnTotemSide {
     /// Barriers have no port. For ordering, they count as messages on cman's own port.
     private static let barrierPort: UInt8 = 0
 
-    mutating func take(_ event: ProcessorEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
+    mutating func handle(_ event: ProcessorEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
         let proxy = ring.all[index].id
         switch event {
         case .cman(.data), .refused, .storeRingSequence: break
@@ -25,7 +25,7 @@ extension CmanOnTotemSide {
             guard !membership.isTransitional else { return }
             ring.reported.keep(rings: Set(ring.all.map(\.stream.ring)))
             joinTimes[proxy] = ring.all[index].processor.cmanJoinTime
-        case .cman(let event): take(event, of: index, at: now, into: &effects)
+        case .cman(let event): handle(event, of: index, at: now, into: &effects)
         case .killed:
             // The sighting has already supplied the details.
             ring.all[index].end = ring.all[index].end ?? .killed
@@ -38,17 +38,17 @@ extension CmanOnTotemSide {
             ring.ringSequences[proxy] = sequence
             effects.report(.storeRingSequence(proxy: proxy, sequence))
         case .refused(let refusal):
-            guard ring.tellsRefusals else { return }
+            guard ring.reportsRefusals else { return }
             refusedPackets += 1
             effects.report(.refusedPacket(side: .totem, proxy: proxy, reason: "\(refusal)"))
         case .synchronised, .quorum, .group, .message, .unheard, .outdatedConfiguration, .configuration, .storeExpectedVotes: break
         }
     }
 
-    private mutating func take(_ event: CmanOnTotemEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
+    private mutating func handle(_ event: CmanOnTotemEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
         switch event {
         case .data(let node, let sourcePort, let target, let port, let payload):
-            take(payload, port: port, from: (node, sourcePort), to: target, of: index, at: now)
+            handle(payload, port: port, from: (node, sourcePort), to: target, of: index, at: now)
         case .leaving(let node, let reason):
             ring.farewells[node] = Departure(CmanLeaveReason(rawValue: UInt8(reason & 0xF)) ?? .down)
         case .newerConfiguration(let version, let node):
@@ -64,7 +64,7 @@ extension CmanOnTotemSide {
         }
     }
 
-    private mutating func take(
+    private mutating func handle(
         _ payload: ByteRange,
         port: UInt8,
         from source: (node: UInt32, port: UInt8),

@@ -49,7 +49,7 @@ extension CmanOnTotemSide {
             file.version = version
             let file = file
             reconfigure(proxy, at: now, into: &effects) { $0.reread(file, announcing: true, at: now, into: &$1) }
-        case .barrier(let step, let name, let proxy): take(step, barrier: name, of: proxy, at: now, into: &effects)
+        case .barrier(let step, let name, let proxy): handle(step, barrier: name, of: proxy, at: now, into: &effects)
         }
         finishInput(at: now, into: &effects)
     }
@@ -105,7 +105,7 @@ extension CmanOnTotemSide {
 
     // MARK: Barriers
 
-    private mutating func take(
+    private mutating func handle(
         _ step: BarrierStep,
         barrier name: String,
         of proxy: UInt32,
@@ -116,11 +116,11 @@ extension CmanOnTotemSide {
         switch step {
         case .waiting:
             barriers[name, default: []].insert(proxy)
-            run(index, at: now, into: &effects) { $0.say(.wait, barrier: name, at: now, into: &$1) }
+            run(index, at: now, into: &effects) { $0.sendBarrier(.wait, barrier: name, at: now, into: &$1) }
         case .complete:
             completedBarriers.append(name)
             guard barriers[name]?.remove(proxy) != nil else { return }
-            run(index, at: now, into: &effects) { $0.say(.complete, barrier: name, at: now, into: &$1) }
+            run(index, at: now, into: &effects) { $0.sendBarrier(.complete, barrier: name, at: now, into: &$1) }
         }
     }
 
@@ -130,7 +130,7 @@ extension CmanOnTotemSide {
             let name = completedBarriers.removeFirst()
             for proxy in barriers.removeValue(forKey: name)?.sorted() ?? [] where generation == .totem2005 {
                 guard let index = ring.index(of: proxy) else { continue }
-                run(index, at: now, into: &effects) { $0.say(.complete, barrier: name, at: now, into: &$1) }
+                run(index, at: now, into: &effects) { $0.sendBarrier(.complete, barrier: name, at: now, into: &$1) }
             }
         }
     }

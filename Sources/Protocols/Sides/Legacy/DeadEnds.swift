@@ -91,7 +91,7 @@ extension LegacySide {
 
     /// Handles a HELLO from a native host outside the proxies' cluster. If its cluster is quorate and the proxies' is
     /// not, the proxies are in a dead end.
-    mutating func hearOutsider(_ hello: CmanHello, at now: Instant, into effects: inout BridgeEffects) {
+    mutating func handleOutsider(_ hello: CmanHello, at now: Instant, into effects: inout BridgeEffects) {
         guard let authority, hello.flags & CmanHello.quorateFlag != 0, !proxies[authority].node.quorum.isQuorate else { return }
         let isContinued = deadEnds.outsider.map { now - $0.last <= configuration.legacy.timers.hello * 2 } ?? false
         let first = isContinued ? deadEnds.outsider?.first ?? now : now

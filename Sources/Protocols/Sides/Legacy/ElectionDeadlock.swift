@@ -43,7 +43,7 @@ extension LegacySide {
     /// Handles a native member's query whether its master is alive. Member proxies resolve a deadlock by taking over.
     /// Otherwise the bridge's host nominates a master, since there may be no proxy at all. The original implementations
     /// obey a non-member (docs/protocol/cman-membership.md#election).
-    mutating func hearWaitingClient(_ hello: CmanHello, _ header: CmanHeader, at now: Instant, into effects: inout BridgeEffects) {
+    mutating func handleWaitingClient(_ hello: CmanHello, _ header: CmanHeader, at now: Instant, into effects: inout BridgeEffects) {
         let memory = configuration.legacy.timers.transition * 2
         guard let client = UInt32(exactly: header.sourceID), let master = UInt32(exactly: header.targetID), master != client,
             let nominee = deadlock.note(client, waitsFor: master, generation: hello.generation, at: now, memory: memory),

@@ -16,9 +16,9 @@ struct Farewells: Sendable {
     var transitionEnded: Instant?
 
     /// How much earlier than LEAVE the last acknowledgements go out.
-    static let head = Interval.milliseconds(20)
+    static let acknowledgementLead = Interval.milliseconds(20)
     /// Time after a transition for members to send what it held up. A broadcast that crosses a NODEDOWN costs its sender a timeout.
-    static let respite = Interval.milliseconds(100)
+    static let settleTime = Interval.milliseconds(100)
 }
 
 extension LegacySide {
@@ -35,7 +35,7 @@ extension LegacySide {
     }
 
     /// Makes the withdrawn proxies leave whose turn has come.
-    mutating func sayFarewells(at now: Instant, into effects: inout BridgeEffects) {
+    mutating func sendDueLeaves(at now: Instant, into effects: inout BridgeEffects) {
         while let index = proxies.indices.first(where: { turn(of: $0).map { $0 <= now } ?? false }),
             let reason = proxies[index].farewell?.reason
         {
@@ -65,7 +65,7 @@ extension LegacySide {
         guard proxies[index].node.generation != latest.generation, !proxies[index].node.isInTransition,
             let ended = farewells.transitionEnded
         else { return max(notBefore, limit) }
-        return max(notBefore, min(limit, ended + Farewells.respite))
+        return max(notBefore, min(limit, ended + Farewells.settleTime))
     }
 
     /// Another host is using the address of `node`, so its proxy must stop answering.

@@ -53,7 +53,7 @@ struct LegacySide: EngineSide {
     var reports: [SideReport] = []
     var refusedPackets: UInt64 = 0
     /// Whether to report a refused packet. A packet that all proxies receive is reported only once.
-    var tellsRefusals = true
+    var reportsRefusals = true
     var engineEffects = CmanEffects()
 
     /// How long datagrams of a proxy that is gone may still come round over the group address.
@@ -95,8 +95,8 @@ struct LegacySide: EngineSide {
         if let proxy {
             guard let index = index(of: proxy) else { return }
             if case .joinConf = CmanPacket(shapeOf: datagram).body, proxies[index].answersHello, isConfigured(source) { joiner = proxy }
-            if !takeForLinkTest(datagram, from: source, arrival, for: index, at: now) {
-                hand(datagram, from: source, arrival, to: index, at: now, into: &effects)
+            if !consumeForLinkTest(datagram, from: source, arrival, for: index, at: now) {
+                deliver(datagram, from: source, arrival, to: index, at: now, into: &effects)
             }
         } else {
             let shape = CmanPacket(shapeOf: datagram).body
@@ -111,16 +111,16 @@ struct LegacySide: EngineSide {
             for index in proxies.indices where !proxies[index].addresses.contains(source) {
                 // It would ask to join; `inviteNext` decides when.
                 if case .hello = shape, proxies[index].answersHello { continue }
-                hand(datagram, from: source, arrival, to: index, at: now, into: &effects)
-                tellsRefusals = false
+                deliver(datagram, from: source, arrival, to: index, at: now, into: &effects)
+                reportsRefusals = false
             }
-            tellsRefusals = true
+            reportsRefusals = true
         }
         finishInput(at: now, into: &effects)
     }
 
     /// Gives a datagram to the proxy at `index`.
-    private mutating func hand(
+    private mutating func deliver(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
         _ arrival: Arrival,
@@ -135,7 +135,7 @@ struct LegacySide: EngineSide {
 
     /// Runs after every input: proxies leave and join in turn, and changes are reported.
     mutating func finishInput(at now: Instant, into effects: inout BridgeEffects) {
-        sayFarewells(at: now, into: &effects)
+        sendDueLeaves(at: now, into: &effects)
         advanceLinkTest(at: now, into: &effects)
         inviteNext(at: now, into: &effects)
         removeEndedProxies(at: now)
@@ -189,8 +189,8 @@ struct LegacySide: EngineSide {
                     invitation.keep(datagram, members: Int(hello.members), from: source, interface: interface, at: now)
                 }
             }
-            if natives[sender] == nil { hearOutsider(hello, at: now, into: &effects) }
-            if hello.flags & CmanHello.masterFlag != 0 { hearWaitingClient(hello, packet.header, at: now, into: &effects) }
+            if natives[sender] == nil { handleOutsider(hello, at: now, into: &effects) }
+            if hello.flags & CmanHello.masterFlag != 0 { handleWaitingClient(hello, packet.header, at: now, into: &effects) }
         }
     }
 

@@ -5,7 +5,7 @@ import WireFormat
 
 /// Handles the events of the proxies' engines.
 extension LegacySide {
-    mutating func take(_ event: CmanEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
+    mutating func handle(_ event: CmanEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
         let proxy = proxies[index].id
         let isAuthority = index == authority
         switch event {
@@ -19,7 +19,7 @@ extension LegacySide {
             }
             received.forgetOldMessages(at: now)
             reports.append(.proxy(proxy, .member))
-            if authority == index { prober.hurry(at: now) }
+            if authority == index { prober.probeNow(at: now) }
         case .left(let reason):
             isStale = true
             proxies[index].end = reason
@@ -30,11 +30,11 @@ extension LegacySide {
             isStale = true
             invitation.isOpen = true
             farewells.transitionEnded = now
-            if isAuthority { prober.hurry(at: now) }
+            if isAuthority { prober.probeNow(at: now) }
         case .quorum:
             isStale = true
         case .message(let message):
-            take(message, of: index, at: now, into: &effects)
+            handle(message, of: index, at: now, into: &effects)
         case .unheard(let source, let target, let port):
             // Every proxy reports a broadcast. One of them counts it, unless another forwards it.
             guard natives[source] != nil, target != 0 || isAuthority && !proxies.contains(where: { $0.node.isListening(port) }) else {
@@ -45,7 +45,7 @@ extension LegacySide {
             // side is not missed.
             if isMapped, !prober.ports.contains(port) {
                 prober.add([port])
-                prober.hurry(at: now)
+                prober.probeNow(at: now)
             }
             reports.append(isMapped ? .unheard(node: source) : .refused(.unmappedPort, node: source))
         case .sent(let tag):
@@ -67,7 +67,7 @@ extension LegacySide {
             guard isAuthority, parameter == 1, natives[node] != nil else { return }
             reports.append(.expectedVotes(value, by: node))
         case .refused(let refusal):
-            guard tellsRefusals else { return }
+            guard reportsRefusals else { return }
             refusedPackets += 1
             // Several clusters may share a subnet and port. That is not a fault and never ends, so report it once.
             if case .foreignCluster(let number, _) = refusal, !foreignClusters.insert(number).inserted { return }
@@ -82,7 +82,7 @@ extension LegacySide {
         }
     }
 
-    private mutating func take(_ message: CmanUserMessage, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
+    private mutating func handle(_ message: CmanUserMessage, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
         // A leaving proxy acknowledges at once. The other proxies forward messages that still have a recipient.
         if proxies[index].isLeaving { return }
         // A message from another proxy comes from the other side, where it has already been ordered.

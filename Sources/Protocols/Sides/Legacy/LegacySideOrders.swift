@@ -14,8 +14,8 @@ extension LegacySide {
             guard let index = index(of: node) else { return gone(node) }
             proxies[index].isLeaving = true
             // Its last acknowledgements must not be overtaken: those of a node that has left do not count.
-            let isHurried = proxies[index].hasLostAddress
-            proxies[index].farewell = (CmanLeaveReason(departure), isHurried ? now : now + Farewells.head)
+            let leavesAtOnce = proxies[index].hasLostAddress
+            proxies[index].farewell = (CmanLeaveReason(departure), leavesAtOnce ? now : now + Farewells.acknowledgementLead)
             run(index, at: now, into: &effects) { $0.stopHolding(at: now, into: &$1) }
         case .drop(let node):
             // A member's turn will come, and its engine limits the wait for a transition. Vanishing would cost the
@@ -36,7 +36,7 @@ extension LegacySide {
             }
         case .openPort(let port, let proxy):
             prober.add([port])
-            prober.hurry(at: now)
+            prober.probeNow(at: now)
             guard let index = index(of: proxy) else { return }
             call(index) { node, _ in node.openPort(port) }
         case .closePort(let port, let proxy):

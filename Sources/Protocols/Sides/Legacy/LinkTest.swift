@@ -45,7 +45,7 @@ struct LinkTest: Sendable {
     }
 
     /// Counts an ACK; false if it is not for a ping.
-    mutating func take(_ header: CmanHeader, from source: Endpoint, limit: Int) -> Bool {
+    mutating func recordAnswer(_ header: CmanHeader, from source: Endpoint, limit: Int) -> Bool {
         guard let number = sequences.firstIndex(of: header.acknowledgement) else { return false }
         guard answers[source] != nil || answers.count < limit else { return true }
         answers[source, default: Answers(id: UInt32(bitPattern: header.sourceID))].pings |= 1 << UInt32(number)
@@ -89,7 +89,7 @@ extension LegacySide {
 
     /// Consumes a datagram for the proxy at `index` if it belongs to a test: an answer to a ping, or a JOINCONF that
     /// must wait for one.
-    mutating func takeForLinkTest(
+    mutating func consumeForLinkTest(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
         _ arrival: Arrival,
@@ -101,7 +101,7 @@ extension LegacySide {
         case .ack where isTester:
             guard let header = try? CmanHeader(reading: datagram), header.cluster == clusterNumber else { return false }
             let limit = 2 * configuration.legacy.timers.maxNodes
-            return linkTest?.take(header, from: source, limit: limit) ?? false
+            return linkTest?.recordAnswer(header, from: source, limit: limit) ?? false
         case .joinConf where proxies[index].isAsking && isConfigured(source):
             guard let packet = try? CmanPacket(reading: datagram), packet.header.cluster == clusterNumber,
                 case .joinConf(let list) = packet.body

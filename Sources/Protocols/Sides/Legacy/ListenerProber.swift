@@ -22,7 +22,7 @@ struct ListenerProber: Sendable {
     mutating func add(_ ports: Set<UInt8>) { self.ports.formUnion(ports) }
 
     /// Probes at once: after a transition, or because a port became interesting.
-    mutating func hurry(at now: Instant) { nextDeadline = now }
+    mutating func probeNow(at now: Instant) { nextDeadline = now }
 
     /// The probes that are due at `now`, except those whose answer is outstanding.
     mutating func takeDue(natives: some Sequence<UInt32>, at now: Instant) -> [Probe] {

@@ -35,7 +35,7 @@ struct RingProxies: Sendable {
     /// The stored ring sequence numbers, so that a proxy's next incarnation continues where the last one ended.
     var ringSequences: [UInt32: UInt64]
     /// Whether to report a refused packet. A packet that all proxies receive is reported only once.
-    var tellsRefusals = true
+    var reportsRefusals = true
 
     init(configuration: BridgeEngineConfiguration, seed: UInt64) {
         self.configuration = configuration

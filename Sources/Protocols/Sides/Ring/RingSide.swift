@@ -88,9 +88,9 @@ extension RingSide {
         for index in ring.all.indices where ring.all[index].address != source.address && (proxy == nil || ring.all[index].id == proxy) {
             run(index, at: now, into: &effects) { $0.receive(datagram, from: source, arrival: arrival, at: now, into: &$1) }
             sendPending(index, at: now, into: &effects)
-            ring.tellsRefusals = false
+            ring.reportsRefusals = false
         }
-        ring.tellsRefusals = true
+        ring.reportsRefusals = true
         finishInput(at: now, into: &effects)
     }
 

@@ -10,7 +10,7 @@ extension TotemSide {
     /// The group that would carry barriers. A process that joins it would wait for ever.
     private static let barrierGroup = "cman.barrier"
 
-    mutating func take(_ event: ProcessorEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
+    mutating func handle(_ event: ProcessorEvent, of index: Int, at now: Instant, into effects: inout BridgeEffects) {
         let proxy = ring.all[index].id
         switch event {
         case .message, .unheard, .refused, .storeRingSequence: break
@@ -36,7 +36,7 @@ extension TotemSide {
             ring.all[index].stream.groupChanged(port)
             changedPorts.insert(port)
         case .message(let group, let process, let payload):
-            take(payload, group: group, from: process, of: index, at: now)
+            handle(payload, group: group, from: process, of: index, at: now)
         case .unheard(let group, let process):
             noteUnheard(group, process, by: index)
         case .killed(let killer):
@@ -50,7 +50,7 @@ extension TotemSide {
             ring.ringSequences[proxy] = sequence
             effects.report(.storeRingSequence(proxy: proxy, sequence))
         case .refused(let refusal):
-            guard ring.tellsRefusals else { return }
+            guard ring.reportsRefusals else { return }
             refusedPackets += 1
             effects.report(.refusedPacket(side: .totem, proxy: proxy, reason: "\(refusal)"))
         case .configuration(.reload, let node):
@@ -81,7 +81,7 @@ extension TotemSide {
         if !isCarried { reports.append(.unheard(node: process.node)) }
     }
 
-    private mutating func take(_ payload: ByteRange, group: String, from process: CPGProcess, of index: Int, at now: Instant) {
+    private mutating func handle(_ payload: ByteRange, group: String, from process: CPGProcess, of index: Int, at now: Instant) {
         guard let port = ports.port(for: group) else { return }
         let (stretch, number) = ring.all[index].stream.delivered(port)
         if process.node == ring.all[index].id {

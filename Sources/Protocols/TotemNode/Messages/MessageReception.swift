@@ -47,7 +47,7 @@ extension TotemNode {
     ) {
         if rules.messagesStopRepetition { deadlines[.tokenRetransmit] = nil }
         guard message.ring == ringID else {
-            hearForeign(sender, at: now, into: &effects)
+            handleForeign(sender, at: now, into: &effects)
             return
         }
         let isRecoveryMessage = message.header.encapsulated == Message.encapsulatedInRecovery

@@ -94,7 +94,7 @@ extension TotemNode {
             gathering.consensus = gathering.consensus.subtracting(NodeList([sender]))
         } else if failed.contains(nodeID) {
             gathering.failed.insert(sender)
-        } else if rules.believesStrangers || members.contains(sender) {
+        } else if rules.trustsNonMembers || members.contains(sender) {
             gathering.failed.merge(failed)
         }
     }

@@ -20,11 +20,11 @@ extension TotemNode {
         into effects: inout Output
     ) {
         guard detect.ring != ringID else { return }
-        hearForeign(sender, at: now, into: &effects)
+        handleForeign(sender, at: now, into: &effects)
     }
 
     /// Handles traffic from a processor of another ring (docs/protocol/totem-ring.md#foreign-traffic).
-    mutating func hearForeign(_ node: UInt32, at now: Instant, into effects: inout Output) {
+    mutating func handleForeign(_ node: UInt32, at now: Instant, into effects: inout Output) {
         switch state {
         case .operational:
             gathering.processors.insert(node)

@@ -28,14 +28,14 @@ extension TotemNode {
 
     /// Requests the retransmission of missing messages, usually only after several token visits.
     mutating func requestMissing() {
-        let last = rules.patience == .none ? received.highSequence : token.sequence
+        let last = rules.requestDelay == .none ? received.highSequence : token.sequence
         guard precedes(received.allReceivedUpTo, last) else { return }
         let range = last &- received.allReceivedUpTo
         for offset in 1...range where token.retransmitList.count < Dialect.retransmitEntriesLimit {
             let sequence = received.allReceivedUpTo &+ offset
             guard currentQueue.contains(sequence) else { break }
             guard currentQueue[sequence] == nil else { continue }
-            guard rules.patience == .none || countMiss(of: sequence) >= configuration.timers.missCount else { continue }
+            guard rules.requestDelay == .none || countMiss(of: sequence) >= configuration.timers.missCount else { continue }
             guard !token.retransmitList.contains(where: { $0.sequence == sequence }) else { continue }
             token.retransmitList.append(.init(ring: ringID, sequence: sequence))
             counters.retransmissionRequests += 1

@@ -27,7 +27,7 @@ package final class BridgeHost: SimulatedHost {
     /// Called with each datagram that a legacy proxy sends, and its destination.
     package var legacyObserver: (UnsafeRawBufferPointer, Endpoint) -> Void = { _, _ in }
     /// How many datagrams the process may send on a side before it is killed, not counting pings; nil for no limit.
-    package var life: (side: SideID, datagrams: Int)?
+    package var datagramLimit: (side: SideID, datagrams: Int)?
     /// Schedules the answer to `acquireAddress`, which `finishProbing` gives: node, side, and how long probing takes.
     package var answer: (UInt32, SideID, Interval) -> Void = { _, _, _ in }
 
@@ -159,13 +159,13 @@ package final class BridgeHost: SimulatedHost {
     /// Whether the process is killed before it sends `range` to `destination`, because it has reached its datagram
     /// limit.
     private func isKilled(before range: ByteRange, to destination: BridgeDestination) -> Bool {
-        guard let rest = life else { return false }
+        guard let rest = datagramLimit else { return false }
         switch (destination, rest.side) {
         case (.legacy, .legacy): if case .listenResp = effects.withBytes(range, { CmanPacket(shapeOf: $0).body }) { return false }
         case (.totem, .totem): break
         default: return false
         }
-        life = rest.datagrams == 0 ? nil : (rest.side, rest.datagrams - 1)
+        datagramLimit = rest.datagrams == 0 ? nil : (rest.side, rest.datagrams - 1)
         return rest.datagrams == 0
     }
 

@@ -287,7 +287,7 @@ package final class BridgedCluster {
         guard let parts, !moving.contains(machine), legacyHosts[machine].engine == nil, totemHosts[machine].engine == nil else { return }
         if isLegacy[machine] {
             let host = legacyHosts[machine]
-            take(Self.legacyEndpoint(node), for: host.number)
+            claim(Self.legacyEndpoint(node), for: host.number)
             parts.legacy.forget(machine)
             staleAcknowledgements.forget(node)
             host.start(parts.legacy.engine(of: node, profile: profile, seed: random.next()))
@@ -295,14 +295,14 @@ package final class BridgedCluster {
             host.command { engine, now, effects in engine.join(at: now, into: &effects) }
         } else {
             let host = totemHosts[machine]
-            take(RingTransport.endpoint(of: node), for: host.number)
+            claim(RingTransport.endpoint(of: node), for: host.number)
             host.start(parts.totem.engine(of: node, seed: random.next()))
             note(.state("started"), of: host.process)
             parts.totem.start(host)
         }
     }
 
-    private func take(_ endpoint: Endpoint, for host: Int) {
+    private func claim(_ endpoint: Endpoint, for host: Int) {
         if let holder = network.holder(of: endpoint), holder == 2 * count, network.isUp(holder) {
             violations.append(
                 Violation("no double identity", "the bridge holds \(endpoint) when its host starts at \(network.now.seconds)")

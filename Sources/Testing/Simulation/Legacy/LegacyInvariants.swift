@@ -87,7 +87,7 @@ public struct LegacyInvariants {
                             exception: exception(
                                 for: label,
                                 copyDelay: copyDelay,
-                                isStranger: lost.contains(nodeID(label.process)),
+                                isNonMember: lost.contains(nodeID(label.process)),
                                 at: process
                             )
                         )
@@ -106,7 +106,7 @@ public struct LegacyInvariants {
     private func exception(
         for label: MessageLabel,
         copyDelay: Interval?,
-        isStranger: Bool,
+        isNonMember: Bool,
         at receiver: ProcessID
     ) -> HistoricalException? {
         // Of a proxy's message, only a datagram that the network itself has duplicated may arrive twice.
@@ -114,7 +114,7 @@ public struct LegacyInvariants {
             guard let copyDelay, copyDelay <= Self.longestJitter, history.isOriginal(receiver) else { return nil }
             return .lateCopy
         }
-        if isStranger, history.isOriginal(receiver) { return .messageOfStranger }
+        if isNonMember, history.isOriginal(receiver) { return .messageOfStranger }
         if copyDelay != nil { return history.isOriginal(receiver) ? .lateCopy : nil }
         return history.isOriginal(label.process) ? .staleAcknowledgement : nil
     }

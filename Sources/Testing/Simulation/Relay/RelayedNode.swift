@@ -33,7 +33,7 @@ package struct RelayedNode: NodeEngine {
     private var completion: RelayCompletion
     /// nil on old hosts, and while it hangs.
     private var relay: RelayEngine?
-    private var guardian: SimulatedGuard
+    private var relayGuard: SimulatedGuard
     /// nil on old hosts, and where upgraded ones speak over udpu.
     private var knet: RelayedKnet?
     /// Whether the processor's packets come to the relay.
@@ -66,7 +66,7 @@ package struct RelayedNode: NodeEngine {
         tokenTimeout = timers.token
         self.completion = completion
         isIntercepted = !completion.isBypassed
-        guardian = SimulatedGuard(GuardTimeouts(token: timers.token, consensus: timers.consensus))
+        relayGuard = SimulatedGuard(GuardTimeouts(token: timers.token, consensus: timers.consensus))
         ring = RedundantRing(
             configuration: RedundantRingConfiguration(
                 nodeID: node,
@@ -87,7 +87,7 @@ package struct RelayedNode: NodeEngine {
     }
 
     /// Whether the guard has killed the daemon. The caller then stops the host.
-    package var hasFailed: Bool { guardian.hasFailedNode }
+    package var hasFailed: Bool { relayGuard.hasFailedNode }
 
     private mutating func startRelay(inheritsDaemon: Bool, at now: Instant) {
         let nodes = networks.nodes.map { RelayNode(id: $0, addresses: networks.addresses(of: $0)) }
@@ -104,7 +104,7 @@ package struct RelayedNode: NodeEngine {
     /// Puts a new relay in the place of the one that has died.
     package mutating func replaceRelay(at now: Instant, into output: inout Output) {
         guard isUpgraded else { return }
-        guardian.noteReplacement()
+        relayGuard.noteReplacement()
         knet?.replaceRelay(at: now, into: &knetEffects)
         startRelay(inheritsDaemon: isIntercepted, at: now)
         settle(at: now, into: &output)
@@ -115,7 +115,7 @@ package struct RelayedNode: NodeEngine {
         guard relay != nil else { return }
         relay = nil
         knet?.hasRelay = false
-        if isIntercepted { guardian.noteHang(isReplaceable: isReplaceable, at: now) }
+        if isIntercepted { relayGuard.noteHang(isReplaceable: isReplaceable, at: now) }
     }
 
     /// `ringbridge reopen`.
@@ -148,13 +148,13 @@ package struct RelayedNode: NodeEngine {
 
     package var nextDeadline: Instant? {
         mutating get {
-            [processor.nextDeadline, ring.nextDeadline, relay?.nextDeadline, knet?.nextDeadline, guardian.nextDeadline].compactMap { $0 }
+            [processor.nextDeadline, ring.nextDeadline, relay?.nextDeadline, knet?.nextDeadline, relayGuard.nextDeadline].compactMap { $0 }
                 .min()
         }
     }
 
     package mutating func advance(to now: Instant, into output: inout Output) {
-        if guardian.advance(to: now) { replaceRelay(at: now, into: &output) }
+        if relayGuard.advance(to: now) { replaceRelay(at: now, into: &output) }
         ring.advance(to: now, into: &ringEffects)
         processor.advance(to: now, into: &effects)
         relay?.advance(to: now, into: &relayEffects)

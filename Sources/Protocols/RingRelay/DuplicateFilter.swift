@@ -5,7 +5,7 @@ import EngineKit
 /// Relays, and old nodes with `rrp_mode: active`, send everything over both. The daemons tolerate duplicates, but each
 /// costs as much as a packet. A retransmission must pass again, so copies are counted per network: the n-th copy passes
 /// on whichever network delivers it first.
-struct DoubledPackets: Sendable {
+struct DuplicateFilter: Sendable {
     private struct Packet: Sendable {
         var hash: UInt64 = 0
         /// When the first copy came.
@@ -45,7 +45,7 @@ struct DoubledPackets: Sendable {
     }
 
     /// Lets the next copy of the last admitted packet pass on either network, because this one could not be used yet.
-    mutating func wantAgain() {
+    mutating func admitNextCopy() {
         if packets[latest].passed > 0 { packets[latest].passed -= 1 }
     }
 
