@@ -16,7 +16,10 @@ public struct ClusterView: Sendable, Hashable, Codable {
 
         /// A node that is in no view yet.
         public init(id: UInt32, name: String, address: String, bootTimestamp: UInt64? = nil) {
-            (nodeID, nodeName, nodeAddress, self.bootTimestamp) = (id, name, address, bootTimestamp)
+            nodeID = id
+            nodeName = name
+            nodeAddress = address
+            self.bootTimestamp = bootTimestamp
         }
     }
 

@@ -64,18 +64,25 @@ private struct Cursor {
         case 1:
             let version = try byte()
             guard version == GatewayFrame.version else { throw .version(version) }
-            let (incarnation, window, count): (UInt64, UInt32, UInt8) = try (number(), number(), number())
+            let incarnation: UInt64 = try number()
+            let window: UInt32 = try number()
+            let count: UInt8 = try number()
             var hello = GatewayFrame.Hello(incarnation: incarnation, window: window, ring: try name(), groups: [])
             for _ in 0..<count { hello.groups.append(try name()) }
             return .hello(hello)
         case 2:
-            let (sequence, group, node, pid): (UInt64, UInt8, UInt32, UInt32) = try (number(), number(), number(), number())
+            let sequence: UInt64 = try number()
+            let group: UInt8 = try number()
+            let node: UInt32 = try number()
+            let pid: UInt32 = try number()
             return .record(
                 sequence: sequence,
                 .message(group: group, from: CPGProcess(node: node, pid: pid), payload: Array(try read(rest.count)))
             )
         case 3:
-            let (sequence, code, lost): (UInt64, UInt8, UInt64) = try (number(), number(), number())
+            let sequence: UInt64 = try number()
+            let code: UInt8 = try number()
+            let lost: UInt64 = try number()
             guard let reason = GapReason(rawValue: code) else { throw .malformed("unknown reason \(code) for a gap") }
             return .record(sequence: sequence, .gap(reason, lost: lost))
         case 4: return .acknowledgement(sequence: try number())

@@ -54,7 +54,8 @@ public struct GatewayChannel: Sendable {
     private static let rememberedPeers = 16
 
     public init(_ configuration: GatewayConfiguration, incarnation: UInt64) {
-        (self.configuration, self.incarnation) = (configuration, incarnation)
+        self.configuration = configuration
+        self.incarnation = incarnation
     }
 
     public var queued: Int { outbox.count }

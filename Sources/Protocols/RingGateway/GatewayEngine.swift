@@ -41,7 +41,8 @@ public struct GatewayEngine: NodeEngine {
 
     /// The node's `processor` configuration must give it no votes. The same seed gives the same behaviour; no two runs may share one.
     public init(_ configuration: GatewayConfiguration, of generation: TotemGeneration, processor: ProcessorConfiguration, seed: UInt64) {
-        var (random, settings) = (RandomSource(seed: seed), processor)
+        var random = RandomSource(seed: seed)
+        var settings = processor
         settings.keptBytesOfPieces = GatewayFrame.largestPayload + 1
         settings.pendingLimit = 1 << 18
         settings.quorum?.isObserver = true
@@ -136,7 +137,8 @@ public struct GatewayEngine: NodeEngine {
                 return refuse(.rival(node: rival.node, group: group), at: now, into: &effects)
             }
         }
-        (phase, unjoined) = (.joining, Set(groups))
+        phase = .joining
+        unjoined = Set(groups)
         let pid = pid
         observing(&effects, at: now) { processor, effects in
             for group in groups { processor.join(group: group, pid: pid, at: now, into: &effects) }
@@ -158,7 +160,8 @@ public struct GatewayEngine: NodeEngine {
                 header.put(sender.pid)
                 payload = header + payload
             }
-            let (group, pid) = (channel.configuration.groups[Int(index)], pid)
+            let group = channel.configuration.groups[Int(index)]
+            let pid = pid
             var isSent = false
             observing(&effects, at: now) { processor, effects in
                 isSent = payload.withUnsafeBytes { (try? processor.send($0, group: group, from: pid, at: now, into: &effects)) != nil }
@@ -174,8 +177,12 @@ public struct GatewayEngine: NodeEngine {
     /// Joins with the next pid before the old one leaves, so that the gateway misses nothing. False while the last join is under way.
     private mutating func announceGap(at now: Instant, into effects: inout ProcessorEffects) -> Bool {
         guard unjoined.isEmpty else { return false }
-        let (groups, old, new) = (channel.configuration.groups, pid, Self.gatewayPID(pid + 1))
-        (pid, unjoined, channel.hasUnannouncedGap) = (new, Set(groups), false)
+        let groups = channel.configuration.groups
+        let old = pid
+        let new = Self.gatewayPID(pid + 1)
+        pid = new
+        unjoined = Set(groups)
+        channel.hasUnannouncedGap = false
         observing(&effects, at: now) { processor, effects in
             for group in groups {
                 processor.join(group: group, pid: new, at: now, into: &effects)

@@ -296,7 +296,8 @@ public struct RelayEngine: Sendable {
     private func copyClearingTarget(_ datagram: UnsafeRawBufferPointer, into effects: inout RelayEffects) throws(TranslationError) -> ByteRange {
         do throws(WireError) {
             let byteOrder = Corosync3.byteOrder(of: datagram) ?? .little
-            var (header, reader) = (Corosync3.Header(), WireReader(datagram, byteOrder: byteOrder))
+            var header = Corosync3.Header()
+            var reader = WireReader(datagram, byteOrder: byteOrder)
             try header.visit(&reader)
             header.targetNodeID = 0
             return try effects.keep(&header, byteOrder: byteOrder, payload: UnsafeRawBufferPointer(rebasing: datagram[reader.offset...]))

@@ -64,7 +64,8 @@ public struct RingWatch: Sendable {
         }
         remembered = nil
         if token.ring == forming?.ring {
-            (current, forming) = (forming, nil)
+            current = forming
+            forming = nil
             count += 1
         } else if let ring = current?.ring, token.ring.sequence > ring.sequence {
             current = nil

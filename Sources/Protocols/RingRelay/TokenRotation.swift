@@ -14,7 +14,8 @@ struct TokenRotation: Sendable {
             guard hasLeft else { return }
             histogram.add(now - arrival)
         }
-        (arrival, hasLeft) = (now, false)
+        arrival = now
+        hasLeft = false
     }
 
     /// The daemon passes the token on.

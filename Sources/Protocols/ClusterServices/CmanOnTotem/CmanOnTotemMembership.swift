@@ -11,9 +11,11 @@ extension CmanOnTotemService {
         guard used == Array(configuration.clusterName.utf8.prefix(15)) else { return .clusterName }
         guard transition.clusterID == configuration.clusterID else { return .clusterID }
         guard transition.majorVersion == 6 else { return .version(transition.majorVersion) }
-        let (theirs, ours) = (transition.configVersion, configuration.configVersion)
+        let theirs = transition.configVersion
+        let ours = configuration.configVersion
         // cman3 admits nodes that have an older file (docs/protocol/cman-on-totem.md#clusterconf-changes).
-        return theirs > ours || theirs < ours && configuration.release == .cman2 ? .configVersion(theirs) : nil
+        let isTooOld = theirs < ours && configuration.release == .cman2
+        return theirs > ours || isTooOld ? .configVersion(theirs) : nil
     }
 
     /// Handles the TRANSITION in which `sender` describes itself.

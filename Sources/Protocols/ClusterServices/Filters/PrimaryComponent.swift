@@ -38,7 +38,11 @@ struct PrimaryComponent: Sendable {
     }
 
     /// The ring is over.
-    mutating func abort() { (phase, isPrimary, isDue) = (.idle, nil, false) }
+    mutating func abort() {
+        phase = .idle
+        isPrimary = nil
+        isDue = false
+    }
 
     /// A new ring has `members`.
     mutating func start(members: [UInt32]) {
@@ -93,9 +97,16 @@ struct PrimaryComponent: Sendable {
         begin(.attempting)
     }
 
-    private mutating func begin(_ next: Phase) { (phase, awaited, isDue) = (next, Set(members), true) }
+    private mutating func begin(_ next: Phase) {
+        phase = next
+        awaited = Set(members)
+        isDue = true
+    }
 
-    private mutating func decide(_ verdict: Bool) { (phase, isPrimary) = (.idle, verdict) }
+    private mutating func decide(_ verdict: Bool) {
+        phase = .idle
+        isPrimary = verdict
+    }
 }
 
 extension YKDMessage.Session {

@@ -86,13 +86,17 @@ public struct GuardRules: Sendable {
     private mutating func count(_ sighting: Sighting, step: Interval, at now: Instant) {
         if sighting.relay != last?.sighting.relay {
             earlyDeaths = last.map { $0.sighting.beat - firstBeat < Self.minimumUptime } == true ? earlyDeaths + 1 : 0
-            (firstBeat, hasKilledRelay) = (sighting.beat, false)
+            firstBeat = sighting.beat
+            hasKilledRelay = false
         }
         guard sighting.beat != last?.sighting.beat || sighting.timeouts == nil else {
-            (silence, outage.observed) = (silence + step, outage.observed + step)
+            silence = silence + step
+            outage.observed = outage.observed + step
             return
         }
-        (silence, hasKilledRelay, hasCleanedUp) = (min(max(now - sighting.beat, .zero), step), false, false)
+        silence = min(max(now - sighting.beat, .zero), step)
+        hasKilledRelay = false
+        hasCleanedUp = false
         if earlyDeaths >= Self.crashLoop, sighting.beat - firstBeat < Self.minimumUptime, sighting.timeouts != nil {
             outage.observed = outage.observed + step
         } else {

@@ -55,7 +55,10 @@ struct Election: Sendable {
     }
 
     /// A ring with `sequence` is being formed. A later agreement on the same members is a new one.
-    mutating func noteRing(_ sequence: UInt64) { (highestSequence, agreement) = (max(highestSequence, sequence), nil) }
+    mutating func noteRing(_ sequence: UInt64) {
+        highestSequence = max(highestSequence, sequence)
+        agreement = nil
+    }
 
     /// Evaluates a JOIN from `sender`. `isOld` returns whether a node runs corosync 2.
     mutating func evaluate(

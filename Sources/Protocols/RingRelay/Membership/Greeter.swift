@@ -12,7 +12,8 @@ struct Greeter: Sendable {
     static let udpuPrefixLength = 25
 
     init(_ configuration: RelayConfiguration) {
-        (greeting.node, greeting.fingerprint) = (configuration.node, configuration.fingerprint)
+        greeting.node = configuration.node
+        greeting.fingerprint = configuration.fingerprint
         latest = GreetingExtension.Stamp(incarnation: configuration.incarnation)
         isOverKnet = configuration.isOverKnet
     }
@@ -34,9 +35,11 @@ struct Greeter: Sendable {
         into effects: inout RelayEffects
     ) {
         latest.time = max(latest.time + 1, now.nanoseconds)
-        (greeting.progress, greeting.oldForm) = (content.progress, content.oldForm)
+        greeting.progress = content.progress
+        greeting.oldForm = content.oldForm
         var datagram = Datagram(greeting: greeting, tail: content.tail)
-        (datagram.tail.path, datagram.tail.stamp) = (UInt8(path.number), latest)
+        datagram.tail.path = UInt8(path.number)
+        datagram.tail.stamp = latest
         if case .direct = path, !isOverKnet { datagram.prefix = harmlessPacket }
         // So few bytes always fit.
         guard let range = try? effects.keep(&datagram) else { return }

@@ -33,7 +33,8 @@ struct GreetingExtension: WireStructure, Hashable {
     init() {}
 
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
-        var (phase, flags) = (completion.phase.rawValue, UInt8(isRecorded ? 1 : 0) | UInt8(isLeaving ? 2 : 0))
+        var phase = completion.phase.rawValue
+        var flags = UInt8(isRecorded ? 1 : 0) | UInt8(isLeaving ? 2 : 0)
         if isAnswer { flags |= 4 }
         try visitor.field("path", &path)
         try visitor.field("heard", &heard, order: .little, .hexadecimal)
@@ -44,7 +45,9 @@ struct GreetingExtension: WireStructure, Hashable {
         }
         completion.phase = known
         try visitor.field("flags", &flags)
-        (isRecorded, isLeaving, isAnswer) = (flags & 1 != 0, flags & 2 != 0, flags & 4 != 0)
+        isRecorded = flags & 1 != 0
+        isLeaving = flags & 2 != 0
+        isAnswer = flags & 4 != 0
         try visitor.field("incarnation", &stamp.incarnation, order: .little, .hexadecimal)
         try visitor.field("time", &stamp.time, order: .little, .decimal)
         try visitor.field("echo_incarnation", &echo.incarnation, order: .little, .hexadecimal)

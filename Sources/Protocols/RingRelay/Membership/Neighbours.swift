@@ -54,7 +54,8 @@ struct Neighbours: Sendable {
     }
 
     private func index(of node: UInt32) -> Int? {
-        var (low, high) = (0, routes.count)
+        var low = 0
+        var high = routes.count
         while low < high {
             let middle = (low + high) / 2
             if routes[middle].node < node { low = middle + 1 } else { high = middle }
@@ -178,7 +179,8 @@ struct Neighbours: Sendable {
         set(isLeaving ? .silent : .upgraded, index, into: &effects)
         review(at: now, into: &effects)
         // A relay of 3a82cd2 that has just restarted soon decides whether its daemon needs it.
-        if !isLeaving, hasNews || (tail == nil && bypass.progress == .aside && greeting.progress != .aside) {
+        let hasMissedBypass = tail == nil && bypass.progress == .aside && greeting.progress != .aside
+        if !isLeaving, hasNews || hasMissedBypass {
             greet(index, onAllPaths: true, at: now, into: &effects)
         }
         return !wasUpgraded && !isLeaving
@@ -220,7 +222,8 @@ struct Neighbours: Sendable {
     private mutating func greetAll(at now: Instant, into effects: inout RelayEffects) {
         let greetsFast = now < fastGreetingEnds
         nextGreeting = now + (greetsFast ? Self.fastGreeting.period : Self.period)
-        let (greetsOld, probes) = (now >= nextGreetingOfOld, greetsFast || now + Self.period / 2 >= nextProbe)
+        let greetsOld = now >= nextGreetingOfOld
+        let probes = greetsFast || now + Self.period / 2 >= nextProbe
         if greetsOld { nextGreetingOfOld = now + Self.oldNodePeriod }
         if probes { nextProbe = now + Self.probePeriod }
         // Two muted relays whose own port is closed have no other way to find each other.
@@ -252,8 +255,11 @@ struct Neighbours: Sendable {
         into effects: inout RelayEffects
     ) {
         var tail = GreetingExtension()
-        (tail.heard, tail.echo) = (heard(index, at: now), echo ?? all[index].session?.stamp ?? tail.echo)
-        (tail.completion, tail.isRecorded, tail.isLeaving) = (bypass.completion, recorded == bypass.completion, isLeaving)
+        tail.heard = heard(index, at: now)
+        tail.echo = echo ?? all[index].session?.stamp ?? tail.echo
+        tail.completion = bypass.completion
+        tail.isRecorded = recorded == bypass.completion
+        tail.isLeaving = isLeaving
         tail.isAnswer = echo != nil
         greeter.greet(all[index].node, on: path, (bypass.progress, oldForm, tail), at: now, into: &effects)
     }

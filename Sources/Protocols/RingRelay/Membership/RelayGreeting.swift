@@ -24,7 +24,9 @@ struct RelayGreeting: WireStructure, Hashable {
     }
 
     mutating func visit<V: WireVisitor>(_ visitor: inout V) throws(WireError) {
-        var (magic, version, progress) = (Self.magic, Self.version, progress.rawValue)
+        var magic = Self.magic
+        var version = Self.version
+        var progress = progress.rawValue
         try visitor.field("magic", &magic, order: .little, .hexadecimal)
         guard magic == Self.magic else { throw WireError(.invalidValue(UInt64(magic)), field: "magic", offset: 0) }
         try visitor.field("version", &version)

@@ -75,7 +75,10 @@ struct SenderTrace: Sendable {
         if earlier.number == number, earlier.state == .ordinary || earlier.state == .cut, earlier.ring != ring { self = SenderTrace() }
         if first == nil { first = number }
         var packet = Packet(number: number, ring: ring, fragment: fragment, state: .ordinary)
-        if case .cut(let cut) = end { (packet.cut, packet.state) = (cut, .cut) }
+        if case .cut(let cut) = end {
+            packet.cut = cut
+            packet.state = .cut
+        }
         packets[place(number)] = packet
     }
 

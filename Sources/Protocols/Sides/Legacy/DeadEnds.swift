@@ -37,7 +37,11 @@ extension LegacySide {
     var silenceDeadline: Instant? { deadEnds.unheardSince.map { $0 + configuration.legacy.timers.deadNode } }
 
     mutating func noteSilence(at now: Instant) {
-        deadEnds.unheardSince = natives.isEmpty || hearsNatives ? nil : deadEnds.unheardSince ?? now
+        if natives.isEmpty || hearsNatives {
+            deadEnds.unheardSince = nil
+        } else if deadEnds.unheardSince == nil {
+            deadEnds.unheardSince = now
+        }
     }
 
     private var settledProxies: [Int] {

@@ -56,7 +56,8 @@ extension LegacySide {
         var check = CmanTransitionStart()
         check.reason = CmanTransitionReason.check.rawValue
         var packet = CmanPacket()
-        (packet.header.sourcePort, packet.header.targetPort) = (CmanPort.membership, CmanPort.membership)
+        packet.header.sourcePort = CmanPort.membership
+        packet.header.targetPort = CmanPort.membership
         packet.header.cluster = clusterNumber
         packet.header.sequence = 1
         packet.header.flags = .noAck

@@ -106,10 +106,12 @@ extension LegacySide {
             guard let packet = try? CmanPacket(reading: datagram), packet.header.cluster == clusterNumber,
                 case .joinConf(let list) = packet.body
             else { return false }
-            var (parts, members) = ([Array(datagram)], list.entries.compactMap { CmanMember(ifMember: $0) })
+            var parts = [Array(datagram)]
+            var members = list.entries.compactMap { CmanMember(ifMember: $0) }
             if isTester, case .confirmation(let earlier, source, _, let listed)? = linkTest?.purpose {
                 guard earlier.count < configuration.legacy.timers.maxNodes else { return true }
-                (parts, members) = (earlier + parts, listed + members)
+                parts = earlier + parts
+                members = listed + members
                 linkTest?.purpose = .confirmation(parts: parts, source: source, arrival: arrival, members: members)
             } else {
                 let purpose = LinkTest.Purpose.confirmation(parts: parts, source: source, arrival: arrival, members: members)

@@ -54,7 +54,8 @@ extension TotemNode {
 
     /// Completes the header of a waiting message: only now are its ring and its number known.
     private mutating func number(_ packet: PacketStore.Handle, _ sequence: UInt32) {
-        let (counter, byteOrder) = (messageCounter, byteOrder)
+        let counter = messageCounter
+        let byteOrder = byteOrder
         let ring = ringID
         messageCounter &+= 1
         packets.withMutableBytes(packet) { bytes in

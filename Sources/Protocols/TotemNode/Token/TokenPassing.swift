@@ -45,7 +45,8 @@ extension TotemNode {
         noticeIdleness(at: now)
         var forward = decideHold()
         if rules.packsForEveryToken { flushPacker() }
-        guard state == .operational || state == .recovery || state == .gather && rules.passesTokensWhileGathering else { return }
+        let passesInGather = state == .gather && rules.passesTokensWhileGathering
+        guard state == .operational || state == .recovery || passesInGather else { return }
         guard token.ring == ringID, isSane else {
             counters.tokensDiscarded += 1
             expectHeartbeat(isForwarding: forward, at: now)
@@ -147,7 +148,8 @@ extension TotemNode {
         let repeated = answerRequests(allowed: allowed, into: &effects)
         allowed &-= repeated
         requestMissing()
-        let releases = configuration.timers.cancelsHoldOnRetransmit && passing.isHeld && (repeated > 0 || !token.retransmitList.isEmpty)
+        let hasRetransmissions = repeated > 0 || !token.retransmitList.isEmpty
+        let releases = configuration.timers.cancelsHoldOnRetransmit && passing.isHeld && hasRetransmissions
         if releases { passing.isHeld = false }
         // The window of the sort queue must hold what everyone may still send.
         let window = UInt32(SortQueue.windowSize) &- allowed &- configuration.timers.windowSize

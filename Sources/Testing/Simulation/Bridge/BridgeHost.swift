@@ -66,7 +66,8 @@ package final class BridgeHost: SimulatedHost {
     /// Stops the bridge, and replaces `proxies` with kernel nodes.
     func replace(with proxies: [CmanNode], isAccusation: @escaping (UnsafeRawBufferPointer) -> Bool) {
         standIns = StandIns(for: proxies, host: number, on: network, isAccusation: isAccusation)
-        (engine, engineDeadline) = (nil, nil)
+        engine = nil
+        engineDeadline = nil
         network.rearm(number)
     }
 
@@ -77,7 +78,8 @@ package final class BridgeHost: SimulatedHost {
             held[side] = []
             pending[side] = []
         }
-        (engine, engineDeadline) = (nil, nil)
+        engine = nil
+        engineDeadline = nil
         network.takeDown(number)
     }
 

@@ -194,7 +194,9 @@ package final class BridgedCluster {
 
     /// Whether the address that `node` has on the ring is its own host's, and not the bridge's.
     func livesOnRing(_ node: UInt32) -> Bool {
-        nodeIDs.firstIndex(of: node).map { !isLegacy[$0] && !moving.contains($0) || totemHosts[$0].engine != nil } ?? false
+        guard let index = nodeIDs.firstIndex(of: node) else { return false }
+        let belongsToRing = !isLegacy[index] && !moving.contains(index)
+        return belongsToRing || totemHosts[index].engine != nil
     }
 
     /// Makes the ring hold its token after two idle rotations instead of thirty, which spares runs about the legacy side most of their datagrams.

@@ -67,7 +67,8 @@ extension BridgedCluster {
         for host in totemHosts {
             guard let engine = host.engine else { continue }
             guard let program = parts?.totem.program else { continue }
-            let (members, quorum) = (program.members(of: engine), program.quorum(of: engine))
+            let members = program.members(of: engine)
+            let quorum = program.quorum(of: engine)
             guard engine.isSynchronised, members == expected, quorum?.votes == votes, quorum?.isQuorate == true else {
                 violations.append(
                     Violation(

@@ -167,7 +167,8 @@ final class TotemPart: EngineEnvironment {
         on host: EngineHost<TotemPart>
     ) {
         let node = cluster.nodeIDs[host.number]
-        var (target, members) = (destination, engine.members)
+        var target = destination
+        var members = engine.members
         if program.generation == .totem2005 {
             members = members.map(program.node(onRing:))
             if case .node(let ringID) = destination { target = .node(program.node(onRing: ringID)) }

@@ -54,7 +54,8 @@ struct StaleAcknowledgements {
         var sender = senders[source] ?? Sender()
         if sender.sequence != header.sequence {
             sender.earlierVictims = sender.victims
-            (sender.sequence, sender.copies) = (header.sequence, 0)
+            sender.sequence = header.sequence
+            sender.copies = 0
             for node in nodes where target == 0 || target == node { sender.exchanges[node] = Exchange(sequence: header.sequence) }
         }
         sender.copies += 1

@@ -47,7 +47,8 @@ public struct FaultMix: Sendable, Hashable {
         if crashes { kinds.append(.crash) }
         if pauses { kinds.append(.pause) }
         if partitions { kinds += [.isolation, .oneWay] }
-        if loss > 0 || jitter > .zero || damage > 0 { kinds += victim == nil ? [.badNetwork, .badLink] : [.badLinks] }
+        let hasBadLinks = loss > 0 || jitter > .zero || damage > 0
+        if hasBadLinks { kinds += victim == nil ? [.badNetwork, .badLink] : [.badLinks] }
         if networks > 1 { kinds.append(.cut) }
         if staggeredCuts { kinds += [.staggeredCut, .staggeredCut] }
         guard !kinds.isEmpty, count > 0 else { return [] }

@@ -322,7 +322,8 @@ public struct ExtendedVirtualSynchrony {
     /// Since when two processes have been on the same rings, up to the segments given.
     private func togetherSince(_ first: (process: ProcessID, index: Int), _ other: (process: ProcessID, index: Int)) -> Instant {
         guard let these = segments[first.process], let those = segments[other.process] else { return .zero }
-        var (here, there) = (first.index, other.index)
+        var here = first.index
+        var there = other.index
         while here > 0, there > 0, these[here - 1].ring == those[there - 1].ring {
             here -= 1
             there -= 1

@@ -223,12 +223,17 @@ public struct LegacyInvariants {
                     )
                 }
                 if view.quorum.isQuorate, other.quorum.isQuorate, Set(view.members).isDisjoint(with: other.members) {
+                    var known: HistoricalException?
+                    if isDecreased(view) || isDecreased(other) {
+                        known = .decreasedQuorum
+                    } else if countsAbsent(view) || countsAbsent(other) {
+                        known = .countedJoiner
+                    }
                     report(
                         "one quorate component at the most",
                         "\(view.members) at process \(name(view.process)) and \(other.members) at \(name(other.process)) "
                             + "from \(view.from.seconds)",
-                        exception: isDecreased(view) || isDecreased(other)
-                            ? .decreasedQuorum : countsAbsent(view) || countsAbsent(other) ? .countedJoiner : nil
+                        exception: known
                     )
                 }
             }

@@ -231,7 +231,8 @@ final class RelayedCluster: EngineEnvironment {
     /// The reasons why the cluster is not one ring of all hosts.
     func convergenceViolations() -> [Violation] {
         if let host = network.stalledHost { return [Violation("time goes on", "host \(host) is woken for ever at \(network.now.seconds)")] }
-        let (nodes, rings) = (networks.nodes, rings)
+        let nodes = networks.nodes
+        let rings = rings
         return hosts.compactMap { host in
             guard let processor = host.engine?.processor else { return Violation("one ring of all", "host \(host.number) is down") }
             if host.engine?.hasFailed == true { return Violation("a hung relay is replaced", "the guard has failed host \(host.number)") }

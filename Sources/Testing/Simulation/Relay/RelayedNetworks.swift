@@ -21,7 +21,8 @@ package struct RelayedNetworks: Sendable {
         package var number: Int { network << 16 | Int(port.rawValue) }
 
         package init(_ port: Port, on network: Int) {
-            (self.port, self.network) = (port, network)
+            self.port = port
+            self.network = network
         }
 
         init?(number: Int) {
@@ -74,7 +75,8 @@ package struct RelayedNetworks: Sendable {
     package func addresses(of node: UInt32) -> [IPAddress] {
         // Mostly the ids are 1, 2 and so on.
         let likely = Int(node) - 1
-        return table[nodes.indices.contains(likely) && nodes[likely] == node ? likely : nodes.firstIndex(of: node) ?? 0]
+        if nodes.indices.contains(likely), nodes[likely] == node { return table[likely] }
+        return table[nodes.firstIndex(of: node) ?? 0]
     }
 
     /// A port of `node` on a network.

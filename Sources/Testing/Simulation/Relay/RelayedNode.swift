@@ -92,8 +92,10 @@ package struct RelayedNode: NodeEngine {
     private mutating func startRelay(inheritsDaemon: Bool, at now: Instant) {
         let nodes = networks.nodes.map { RelayNode(id: $0, addresses: networks.addresses(of: $0)) }
         var configuration = RelayConfiguration(node: node, nodes: nodes, relayPort: RelayedNetworks.Port.relay.rawValue)
-        (configuration.links, configuration.isOverKnet) = (max(1, networks.links), knet != nil)
-        (configuration.completion, configuration.inheritsDaemon) = (completion, inheritsDaemon)
+        configuration.links = max(1, networks.links)
+        configuration.isOverKnet = knet != nil
+        configuration.completion = completion
+        configuration.inheritsDaemon = inheritsDaemon
         configuration.incarnation = UInt64(bitPattern: now.nanoseconds)
         var engine = RelayEngine(configuration)
         engine.tokenTimeout = tokenTimeout
@@ -325,7 +327,8 @@ package struct RelayedNode: NodeEngine {
             case .transmit(let range, .relay(let target, .direct(let link))):
                 transmit(wanted.withBytes(range) { output.keep($0) }, from: .relay, to: target, .new, over: link, into: &output)
             case .transmit(let range, .relay(let target, let path)):
-                let (packet, port) = (wanted.withBytes(range) { output.keep($0) }, path == .oldPort ? RelayedNetworks.Port.old : .relay)
+                let packet = wanted.withBytes(range) { output.keep($0) }
+                let port = path == .oldPort ? RelayedNetworks.Port.old : .relay
                 for network in 0..<networks.count { transmit(packet, from: .relay, to: target, port, over: network, into: &output) }
             case .transmit(let range, .successor(let target, let isOld, let network)):
                 let packet = wanted.withBytes(range) { output.keep($0) }

@@ -84,7 +84,8 @@ public struct RelayedScenario: Scenario {
     /// The same scenario with the address order reversed.
     fileprivate var reversed: RelayedScenario {
         var result = self
-        (result.name, result.reversesAddresses) = (name + "-reversed", true)
+        result.name = name + "-reversed"
+        result.reversesAddresses = true
         return result
     }
 
@@ -181,7 +182,8 @@ public enum RelayedFamilies {
         _ adjust: (inout RelayedScenario) -> Void
     ) -> RelayedScenario {
         family(name, hosts: hosts) {
-            ($0.mode, $0.links) = (mode, links)
+            $0.mode = mode
+            $0.links = links
             adjust(&$0)
         }
     }

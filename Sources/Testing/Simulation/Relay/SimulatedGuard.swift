@@ -27,7 +27,10 @@ struct SimulatedGuard: Sendable {
     mutating func advance(to now: Instant) -> Bool {
         guard let (sighting, isReplaceable) = hang, rules.nextLook <= now else { return false }
         let action = rules.look(sighting, at: now) { true }
-        if case .failNode = action { (hasFailedNode, hang) = (true, nil) }
+        if case .failNode = action {
+            hasFailedNode = true
+            hang = nil
+        }
         return action == .startStandIn && isReplaceable
     }
 }
