@@ -68,12 +68,12 @@ public struct StatusClient: Sendable {
     }
 
     /// The only status socket in `directory`.
-    static func onlySocket(in folder: String = "/run/ringbridge") throws -> String {
-        let sockets = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).filter { $0.hasSuffix(".sock") }.sorted()
-        if sockets.count == 1 { return "\(folder)/\(sockets[0])" }
+    static func onlySocket(in directory: String = "/run/ringbridge") throws -> String {
+        let sockets = ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []).filter { $0.hasSuffix(".sock") }.sorted()
+        if sockets.count == 1 { return "\(directory)/\(sockets[0])" }
         let cause =
             sockets.isEmpty
-            ? "no bridge or relay of this host has a socket in \(folder): name it with --socket or --config, or ask only the daemons with --cluster"
+            ? "no bridge or relay of this host has a socket in \(directory): name it with --socket or --config, or ask only the daemons with --cluster"
             : "several bridges or relays run on this host (\(sockets.joined(separator: ", "))): name one with --socket or --config"
         throw NoAnswer(at: nil, cause: cause) ?? Failure(description: cause)
     }

@@ -53,8 +53,8 @@ public final class StatusEndpoint: Sendable {
     public static func ask(_ path: String, timeout: Interval = .seconds(5)) throws(SystemCallError) -> [UInt8] {
         let number = try SystemCallError.check(linuxnet_unix_connect(path), "connect to \(path)")
         defer { close(number) }
-        var patience = timeval(tv_sec: Int(timeout.milliseconds / 1000), tv_usec: Int(timeout.milliseconds % 1000) * 1000)
-        setsockopt(number, SOL_SOCKET, SO_RCVTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
+        var limit = timeval(tv_sec: Int(timeout.milliseconds / 1000), tv_usec: Int(timeout.milliseconds % 1000) * 1000)
+        setsockopt(number, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
         var answer: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 65_536)
         while true {
@@ -89,8 +89,8 @@ public final class StatusEndpoint: Sendable {
         private func answer(_ client: Int32) {
             guard let json = snapshot.latest.withLock({ $0 })?() else { return }
             // A client that does not read must not keep the next one waiting.
-            var patience = timeval(tv_sec: 2, tv_usec: 0)
-            setsockopt(client, SOL_SOCKET, SO_SNDTIMEO, &patience, socklen_t(MemoryLayout<timeval>.size))
+            var limit = timeval(tv_sec: 2, tv_usec: 0)
+            setsockopt(client, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
             var rest = json[...]
             while !rest.isEmpty {
                 let count = rest.withUnsafeBytes { Glibc.send(client, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }

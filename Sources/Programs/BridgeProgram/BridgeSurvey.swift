@@ -29,7 +29,7 @@ public struct BridgeSurvey {
         var sightings = Sightings(settings)
         let now = MonotonicClock.now()
         TrafficSurvey.listen(at: try settings.openLegacyGroup(on: interfaces.legacy), for: settings.legacyTimers.hello * 5 / 2) {
-            sightings.take($0, from: $1, on: .legacy, at: now) { _, _ in false }
+            sightings.observe($0, from: $1, on: .legacy, at: now) { _, _ in false }
         }
         var results: [Finding] = settings.nodes.compactMap { node in
             if let fault = sightings.fault(of: node.id, on: .legacy, at: now) {

@@ -69,7 +69,7 @@ final class DemoNode {
     /// Processes the node's output since the last call.
     func poll() {
         client.poll()
-        for line in client.lines[seen...] { take(line) }
+        for line in client.lines[seen...] { parse(line) }
         seen = client.lines.count
     }
 
@@ -96,7 +96,7 @@ final class DemoNode {
         try files.write(DemoFiles.name("events", of: id, side), client.lines.joined(separator: "\n") + "\n")
     }
 
-    private func take(_ line: String) {
+    private func parse(_ line: String) {
         var fields: [String: String] = [:]
         // The demonstration's own texts contain no spaces.
         for word in line.split(separator: " ").dropFirst() {

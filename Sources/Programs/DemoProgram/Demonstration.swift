@@ -27,7 +27,7 @@ public final class Demonstration {
     private let showsRelay: Bool
 
     /// The timeout of every wait, in seconds.
-    private static let patience: Int64 = 20
+    private static let timeout: Int64 = 20
 
     /// Prepares a demonstration in the directory `path`, or in a new one. `executable` is the ringbridge command
     /// itself. With a `ring` it shows only the bridge to that ring; otherwise it shows the relay and the bridge to
@@ -43,13 +43,13 @@ public final class Demonstration {
     public func run() -> Bool {
         do {
             try play()
-            say("\nPASS  all checks passed, \(elapsed) s")
-            explainFolder()
+            printLine("\nPASS  all checks passed, \(elapsed) s")
+            describeFiles()
             return true
         } catch {
             cleanUp()
-            say("\nFAIL  \(error.fileErrorReason)")
-            explainFolder()
+            printLine("\nFAIL  \(error.fileErrorReason)")
+            describeFiles()
             return false
         }
     }
@@ -70,10 +70,10 @@ public final class Demonstration {
         try mergeCaptures()
     }
 
-    // MARK: Acts
+    // MARK: Steps
 
     private func introduce() {
-        say(
+        printLine(
             """
             \(showsRelay ? "Two small clusters, in each of which" : "A small cluster, in which") node3 is upgraded while the other \
             nodes keep running. No packet leaves this host, and nothing needs root.
@@ -84,7 +84,7 @@ public final class Demonstration {
     }
 
     private func introduceBridge() {
-        say(
+        printLine(
             """
 
             The bridge joins a legacy cman cluster (node1 node2 node3) and a \(files.ring.rawValue) Totem ring (node4 node5 node6) into one
@@ -140,7 +140,7 @@ public final class Demonstration {
         traffic.unicast("only-for-node5", from: try node(1), to: 5)
         traffic.unicast("only-for-node2", from: try node(6), to: 2)
         try waitForMessages()
-        say("   each node got 100 broadcasts from the other five, in order, without duplicates; only node5 and node2 got their unicasts")
+        printLine("   each node got 100 broadcasts from the other five, in order, without duplicates; only node5 and node2 got their unicasts")
     }
 
     private func upgradeNode3() throws {
@@ -211,14 +211,14 @@ public final class Demonstration {
         try check(traffic.fault(of: new, from: joined))
         for node in others { try check(traffic.fault(of: node)) }
         let total = traffic.counts.values.reduce(0, +)
-        say("   \(total) broadcasts in total: none lost, duplicated or out of order, even during the upgrade")
+        printLine("   \(total) broadcasts in total: none lost, duplicated or out of order, even during the upgrade")
     }
 
     private func checkOrder() throws {
         let rings = nodes.filter { $0.side == .totem && $0.id != 3 }
         let orders = rings.map { $0.messages.filter { $0.target == 0 } }
         try check(orders.allSatisfy { $0 == orders.first } ? nil : "the Totem nodes delivered in different orders")
-        say("   node4, node5 and node6 delivered all messages in the same order")
+        printLine("   node4, node5 and node6 delivered all messages in the same order")
     }
 
     private func stopEverything() throws {
@@ -232,7 +232,7 @@ public final class Demonstration {
             try node.saveEvents()
             try check(node.exitStatus == 0 ? nil : "\(node.title) exited with status \(node.exitStatus ?? -1)")
         }
-        say("   the bridge and all nodes exited with status 0")
+        printLine("   the bridge and all nodes exited with status 0")
     }
 
     private func mergeCaptures() throws {
@@ -252,7 +252,7 @@ public final class Demonstration {
         let packets = text.utf8.count { $0 == UInt8(ascii: "\n") }
         let bad = text.split(separator: "\n").count { !$0.contains("\"problems\":[]") || $0.contains("\"dialect\":null") }
         try check(bad == 0 && packets > 0 ? nil : "\(bad) of \(packets) packets of the capture could not be decoded")
-        say("   \(packets) packets recorded, all of them decoded without a problem")
+        printLine("   \(packets) packets recorded, all of them decoded without a problem")
     }
 
     // MARK: Waiting and checking
@@ -272,13 +272,13 @@ public final class Demonstration {
 
     /// Waits until `condition` holds.
     func wait(_ what: String, until condition: () throws -> Bool) throws {
-        let end = MonotonicClock.now() + .seconds(Self.patience)
+        let end = MonotonicClock.now() + .seconds(Self.timeout)
         while true {
             for node in nodes { node.poll() }
             if try condition() { return }
             try checkProcesses()
             guard MonotonicClock.now() < end else {
-                throw Failure(description: "timed out after \(Self.patience) s waiting until: \(what)")
+                throw Failure(description: "timed out after \(Self.timeout) s waiting until: \(what)")
             }
             usleep(5000)
         }
@@ -308,7 +308,7 @@ public final class Demonstration {
             showViews()
             throw error
         }
-        say("   \(what) (\(elapsed) s)")
+        printLine("   \(what) (\(elapsed) s)")
     }
 
     func waitForMessages(ignoring newcomer: DemoNode? = nil) throws {
@@ -344,13 +344,13 @@ public final class Demonstration {
                     && status.legacy.quorum?.votes == 6 && status.totem.quorum?.votes == 6
             }
         } catch {
-            if let last { say(indented(StatusText.render(last))) }
+            if let last { printLine(indented(StatusText.render(last))) }
             throw error
         }
-        if let last { say(indented(StatusText.render(last))) }
+        if let last { printLine(indented(StatusText.render(last))) }
     }
 
-    // MARK: Telling
+    // MARK: Reporting
 
     private var elapsed: String {
         let tenths = (MonotonicClock.now() - start).milliseconds / 100
@@ -359,10 +359,10 @@ public final class Demonstration {
 
     func begin(_ what: String) {
         step += 1
-        say("\n\(step)  \(what)")
+        printLine("\n\(step)  \(what)")
     }
 
-    func say(_ text: String) {
+    func printLine(_ text: String) {
         print(text)
         fflush(nil)
     }
@@ -374,16 +374,16 @@ public final class Demonstration {
     func showViews() {
         for node in nodes.sorted(by: { $0.id < $1.id }) {
             guard let view = node.view else {
-                say("   \(node.title): no answer")
+                printLine("   \(node.title): no answer")
                 continue
             }
             let members = view.members.map { "node\($0)" }.joined(separator: " ")
-            say("   \(node.title): \(members); \(view.isQuorate ? "quorate" : "not quorate"), \(view.votes) votes, \(view.needed) needed")
+            printLine("   \(node.title): \(members); \(view.isQuorate ? "quorate" : "not quorate"), \(view.votes) votes, \(view.needed) needed")
         }
     }
 
-    private func explainFolder() {
-        say(
+    private func describeFiles() {
+        printLine(
             """
             \(files.path) has the configurations, the logs (*.log), each node's events (*.events) and a capture of all traffic:
                 ringbridge decode \(files.path("demo.pcap"))

@@ -3,13 +3,13 @@ import UpgradeDriver
 /// The driver of `ringbridge upgrade`. Real nodes would need ssh, systemd and root, so here it runs against a model.
 extension Demonstration {
     func upgradeByPlan() throws {
-        say("\nThe planner and the gates of `ringbridge upgrade`, on a model of three nodes with Pacemaker and a database.")
+        printLine("\nThe planner and the gates of `ringbridge upgrade`, on a model of three nodes with Pacemaker and a database.")
         let cluster = ModelCluster(size: 3)
         let plan = cluster.plan(.relay)
         begin("ringbridge upgrade plan")
-        say(indented(plan.text(in: cluster.survey(plan))))
+        printLine(indented(plan.text(in: cluster.survey(plan))))
         cluster.listener = { [self] event in
-            if event.state == .started, !event.text.isEmpty { say("   | \(event.line)") }
+            if event.state == .started, !event.text.isEmpty { printLine("   | \(event.line)") }
         }
         func run(_ command: String, expecting expected: DriverOutcome.Kind, _ body: (Driver) throws -> DriverOutcome) throws {
             begin("ringbridge upgrade \(command)")
@@ -21,7 +21,7 @@ extension Demonstration {
             outcome.interruptions = []
             outcome.withoutRedundancy = []
             outcome.notes = []
-            say(indented(outcome.text))
+            printLine(indented(outcome.text))
             try check(
                 outcome.outcome == expected && cluster.serviceNode != nil ? cluster.harm.first : "the driver ended as \(outcome.outcome)"
             )

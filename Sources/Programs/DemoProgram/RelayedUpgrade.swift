@@ -8,7 +8,7 @@ import LinuxRuntime
 /// routing rules. Only one node can be upgraded this way.
 extension Demonstration {
     func upgradeThroughRelay() throws {
-        say(
+        printLine(
             """
 
             Three ring members use the corosync 2 protocol (node1 node2 node3). node3 is upgraded to the corosync 3 protocol, with a relay.

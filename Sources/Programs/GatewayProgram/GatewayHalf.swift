@@ -43,7 +43,7 @@ final class GatewayHalf {
             logger: journal.logger
         )
         let path = "\(stateDirectory)/gateway-\(ring.gateway.ring).state"
-        try RuntimeFolder.make(containing: path)
+        try RuntimeDirectory.make(containing: path)
         let state = try StateFile(path: path)
         self.state = state
         let settings = ProcessorConfiguration(starting: ring.node, ring.totem, state: state)

@@ -51,7 +51,7 @@ public struct GatewayProcess: LoopParticipant {
         let loop = try EventLoop(handlingSignals: true)
         var process = try GatewayProcess(settings, registry: loop.registry, journal: journal)
         if settings.usesRealTimePriority, !settings.rings[0].node.local.address.isLoopback {
-            for problem in RealTimePriority.take() { journal.logger.warning("\(problem)") }
+            for problem in RealTimePriority.acquire() { journal.logger.warning("\(problem)") }
         }
         for half in process.halves { half.start(at: MonotonicClock.now()) }
         ServiceReadiness.announce()
@@ -60,7 +60,7 @@ public struct GatewayProcess: LoopParticipant {
     }
 
     private init(_ settings: GatewaySettings, registry: EventLoop.Registry, journal: GatewayJournal) throws {
-        try RuntimeFolder.make(containing: settings.socket)
+        try RuntimeDirectory.make(containing: settings.socket)
         endpoint = try StatusEndpoint(path: settings.socket, of: "gateway")
         (self.journal, groups) = (journal, settings.rings[0].gateway.groups)
         halves = try settings.rings.enumerated().map { index, ring in
@@ -68,7 +68,7 @@ public struct GatewayProcess: LoopParticipant {
             return try GatewayHalf(ring, stateDirectory: settings.stateDirectory, registry: registry, tokenBase: base, journal: journal)
         }
         link = try settings.peer.map { try SecureLink($0, timeout: settings.rings[0].gateway.timeout) }
-        if let link { try registry.watch(link.news.reading, as: Self.linkToken) }
+        if let link { try registry.watch(link.wakeUp.reading, as: Self.linkToken) }
     }
 
     public var nextDeadline: Instant? { halves.reduce(min(nextTick, batchEnd ?? nextTick)) { min($0, $1.nextDeadline ?? $0) } }

@@ -30,7 +30,7 @@ public struct GatewaySettings {
 
     public init(contentsOf path: String) throws(ConfigurationError) {
         let root = try YAMLSection(text: ConfigurationFile.text(of: path), file: path)
-        let folder = FilePaths.folder(of: path)
+        let directory = FilePaths.directory(of: path)
         try root.allowOnly(["groups", "rings", "peer", "queueMiB", "header", "socket", "state", "realTime"])
         let groups = try Self.groups(of: root)
         let (sections, peerSection) = (try root.sections("rings") ?? [], try root.section("peer"))
@@ -47,13 +47,13 @@ public struct GatewaySettings {
             if let size = try root.number("queueMiB", 2...4095) { gateway.queueLimit = size << 20 }
             gateway.addsHeader = try root.flag("header") ?? false
             if let peerSection, let timeout = try Self.timeout(of: peerSection) { gateway.timeout = timeout }
-            let node = try Self.node(of: section, in: folder)
+            let node = try Self.node(of: section, in: directory)
             rings.append(Ring(gateway: gateway, node: node, totem: try node.ringForGateway()))
         }
-        if let peerSection { peer = try Self.peer(of: peerSection, in: folder) }
-        let standard = "\(RuntimeFolder.ofThisBoot)/gateway-\(rings[0].gateway.ring).sock"
-        socket = try root.text("socket").map { FilePaths.resolve($0, from: folder) } ?? standard
-        stateDirectory = try root.text("state").map { FilePaths.resolve($0, from: folder) } ?? RuntimeFolder.persistent
+        if let peerSection { peer = try Self.peer(of: peerSection, in: directory) }
+        let standard = "\(RuntimeDirectory.ofThisBoot)/gateway-\(rings[0].gateway.ring).sock"
+        socket = try root.text("socket").map { FilePaths.resolve($0, from: directory) } ?? standard
+        stateDirectory = try root.text("state").map { FilePaths.resolve($0, from: directory) } ?? RuntimeDirectory.persistent
         usesRealTimePriority = try root.flag("realTime") ?? true
     }
 
@@ -99,14 +99,14 @@ public struct GatewaySettings {
         return name
     }
 
-    private static func node(of ring: YAMLSection, in folder: String) throws(ConfigurationError) -> NodeConfiguration {
+    private static func node(of ring: YAMLSection, in directory: String) throws(ConfigurationError) -> NodeConfiguration {
         let name = try ring.text("dialect")
         let dialect = name.flatMap { RingDialect(name: $0) }
         if let name, dialect == nil {
             let remedy = "use one of \(RingDialect.names.joined(separator: ", "))"
             throw ConfigurationError(ring.place(of: "dialect"), "dialect \(name.visible) is unknown", remedy: remedy)
         }
-        let path = FilePaths.resolve(try ring.requiredText("config"), from: folder)
+        let path = FilePaths.resolve(try ring.requiredText("config"), from: directory)
         do {
             return try NodeConfiguration(contentsOf: path, name: try ring.text("node"), dialect: dialect)
         } catch var error {
@@ -124,7 +124,7 @@ public struct GatewaySettings {
         return timeout
     }
 
-    private static func peer(of section: YAMLSection, in folder: String) throws(ConfigurationError) -> Peer {
+    private static func peer(of section: YAMLSection, in directory: String) throws(ConfigurationError) -> Peer {
         try section.allowOnly(["listen", "connect", "keyFile", "timeout"])
         let listens = section.has("listen")
         guard listens != section.has("connect") else {
@@ -143,7 +143,7 @@ public struct GatewaySettings {
         return Peer(
             endpoint: endpoint,
             listens: listens,
-            key: try Self.key(at: FilePaths.resolve(section.requiredText("keyFile"), from: folder))
+            key: try Self.key(at: FilePaths.resolve(section.requiredText("keyFile"), from: directory))
         )
     }
 

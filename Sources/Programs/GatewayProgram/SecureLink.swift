@@ -29,7 +29,7 @@ final class SecureLink: Sendable {
     static let bufferSize = 256 << 10
 
     /// Readable when there are events, or there is room to send again.
-    let news: WakeUp
+    let wakeUp: WakeUp
     fileprivate let orders: WakeUp
     fileprivate let mailbox = Mutex(Mailbox())
     fileprivate let peer: GatewaySettings.Peer
@@ -38,10 +38,10 @@ final class SecureLink: Sendable {
 
     /// Binds the port if this end listens.
     init(_ peer: GatewaySettings.Peer, timeout: Interval) throws(SystemCallError) {
-        let (news, orders) = (try WakeUp(), try WakeUp())
+        let (wakeUp, orders) = (try WakeUp(), try WakeUp())
         // poll ignores a negative number.
         listener = peer.listens ? try StreamSocket.bind(to: peer.endpoint) : FileDescriptor(owning: -1)
-        (self.news, self.orders, self.peer, self.timeout) = (news, orders, peer, timeout)
+        (self.wakeUp, self.orders, self.peer, self.timeout) = (wakeUp, orders, peer, timeout)
     }
 
     /// Starts to connect or accept, and retries after every failure.
@@ -54,7 +54,7 @@ final class SecureLink: Sendable {
     func stop() { order { $0.isStopped = true } }
 
     func takeEvents() -> [Event] {
-        news.wait(atMost: .zero)
+        wakeUp.wait(atMost: .zero)
         var events: [Event] = []
         order {
             swap(&events, &$0.events)
@@ -155,7 +155,7 @@ private final class LinkWorker {
                 defer { mailbox.outgoing = [] }
                 return mailbox.outgoing[...]
             }
-            if unwritten.count >= SecureLink.bufferSize { link.news.raise() }
+            if unwritten.count >= SecureLink.bufferSize { link.wakeUp.raise() }
         }
         while !unwritten.isEmpty, case let count = try session.write(unwritten), count > 0 { unwritten = unwritten.dropFirst(count) }
     }
@@ -175,7 +175,7 @@ private final class LinkWorker {
             if case .received(let bytes) = event { mailbox.receivedBytes += bytes.count }
             mailbox.events.append(event)
         }
-        link.news.raise()
+        link.wakeUp.raise()
     }
 
     private func wait() {

@@ -19,7 +19,7 @@ public enum MonitorProcess {
         for signal in [SIGINT, SIGTERM] { sigaddset(&signals, signal) }
         pthread_sigmask(SIG_BLOCK, &signals, nil)
 
-        if case .path(let path) = address { try RuntimeFolder.make(containing: path) }
+        if case .path(let path) = address { try RuntimeDirectory.make(containing: path) }
         let watch = StatusWatch(client)
         let server = try MonitorServer(Site(watch: watch), at: address)
         try watch.begin(logger: logger)

@@ -48,18 +48,18 @@ public struct StatusScreen {
         // The first word of a line identifies its subject.
         let subject = line.split(separator: " ").first
         let earlier = previous.first { $0.split(separator: " ").first == subject && !lines.contains($0) }
-        let news = Self.news(in: line.split(separator: " "), since: earlier?.split(separator: " ") ?? [])
+        let changedWords = Self.changedWords(in: line.split(separator: " "), since: earlier?.split(separator: " ") ?? [])
         var (result, index, isInWord) = (Line(), -1, false)
         for character in line {
             if character != " ", !isInWord { index += 1 }
             isInWord = character != " "
-            result.append((character, isInWord && news.contains(index)))
+            result.append((character, isInWord && changedWords.contains(index)))
         }
         return result
     }
 
     /// The indices of the words that are new or have moved since `earlier`.
-    private static func news(in words: [Substring], since earlier: [Substring]) -> Set<Int> {
+    private static func changedWords(in words: [Substring], since earlier: [Substring]) -> Set<Int> {
         if words.count == earlier.count { return Set(words.indices.filter { words[$0] != earlier[$0] }) }
         return Set(
             words.difference(from: earlier).insertions.map { change in

@@ -10,7 +10,7 @@ import UpgradeModel
 /// Polls a bridge or relay, and keeps its latest answer. Whatever the number of clients, the program is queried once a
 /// second and the daemons every few seconds.
 final class StatusWatch: Sendable {
-    struct Picture: Sendable {
+    struct Snapshot: Sendable {
         /// Nil if the latest query got no answer.
         var status: ProgramStatus?
         /// Why there is no answer.
@@ -25,7 +25,7 @@ final class StatusWatch: Sendable {
 
     private let client: StatusClient
     private let observe: @Sendable () -> ClusterObservation
-    private let latest = Mutex(Picture())
+    private let latest = Mutex(Snapshot())
     private let observation = Mutex<(value: ClusterObservation, time: Instant)?>(nil)
 
     init(
@@ -37,27 +37,27 @@ final class StatusWatch: Sendable {
         (self.client, self.observe) = (client, observe)
     }
 
-    var picture: Picture { latest.withLock { $0 } }
+    var snapshot: Snapshot { latest.withLock { $0 } }
 
     /// Starts polling on a separate thread, until the watch is deallocated.
     func begin(logger: Logger) throws(SystemCallError) {
         try BackgroundThread.start { [weak self] in
-            var isTold: Bool?
+            var wasAnswering: Bool?
             while true {
                 guard let self else { return }
-                let picture = look()
-                if let status = picture.status, isTold != true {
+                let snapshot = refresh()
+                if let status = snapshot.status, wasAnswering != true {
                     logger.info(
                         "\(status.summary.process.map { "process \($0.id) answers at \(self.client.path)" } ?? "querying daemons only")"
                     )
-                } else if picture.status == nil, isTold != false {
-                    logger.warning("\(picture.failure)")
+                } else if snapshot.status == nil, wasAnswering != false {
+                    logger.warning("\(snapshot.failure)")
                 }
-                isTold = picture.status != nil
+                wasAnswering = snapshot.status != nil
                 // Query the daemons after the snapshot is updated, so that a tool that hangs does not make the relay
                 // look hung.
                 let isDue = observation.withLock { $0.map { MonotonicClock.now() - $0.time > Self.renewal } ?? false }
-                if isDue, picture.status != nil { renewObservation() } else { usleep(1_000_000) }
+                if isDue, snapshot.status != nil { renewObservation() } else { usleep(1_000_000) }
             }
         }
     }
@@ -71,7 +71,7 @@ final class StatusWatch: Sendable {
 
     /// Queries the program once.
     @discardableResult
-    func look() -> Picture {
+    func refresh() -> Snapshot {
         let answer = Result {
             try client.ask {
                 let known = observation.withLock { $0 }.flatMap {
@@ -80,15 +80,15 @@ final class StatusWatch: Sendable {
                 return known ?? renewObservation()
             }
         }
-        return latest.withLock { picture in
-            picture.number += 1
+        return latest.withLock { snapshot in
+            snapshot.number += 1
             switch answer {
-            case .success(let status): picture.status = status
+            case .success(let status): snapshot.status = status
             case .failure(let error):
-                picture.status = nil
-                picture.failure = "\(error)"
+                snapshot.status = nil
+                snapshot.failure = "\(error)"
             }
-            return picture
+            return snapshot
         }
     }
 }

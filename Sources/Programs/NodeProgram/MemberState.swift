@@ -4,9 +4,9 @@ import LinuxRuntime
 extension StateFile {
     /// The state file of the member that `configuration` describes; nil if it keeps no state.
     static func ofMember(_ configuration: NodeConfiguration) throws(SystemCallError) -> StateFile? {
-        guard let folder = configuration.stateFolder ?? RuntimeFolder.ofService else { return nil }
-        let path = "\(folder)/\(configuration.name).state"
-        try RuntimeFolder.make(containing: path)
+        guard let directory = configuration.stateFolder ?? RuntimeDirectory.ofService else { return nil }
+        let path = "\(directory)/\(configuration.name).state"
+        try RuntimeDirectory.make(containing: path)
         return try StateFile(path: path)
     }
 }

@@ -90,7 +90,7 @@ public struct NodeProcess: LoopParticipant {
         member.start(at: now)
         let isWatched = registry.watchStandardInput(as: MemberToken.input)
         // A regular file is always ready, and epoll does not support it.
-        while !isWatched, !input.isAtEnd { take(input.read(from: STDIN_FILENO), at: now) }
+        while !isWatched, !input.isAtEnd { execute(input.read(from: STDIN_FILENO), at: now) }
         if !isWatched { inputEnded(at: now) }
         output.flush()
     }
@@ -104,7 +104,7 @@ public struct NodeProcess: LoopParticipant {
 
     public mutating func ready(_ token: EventLoop.Token, at now: Instant) {
         guard token == MemberToken.input else { return member.ready(token, at: now) }
-        take(input.read(from: STDIN_FILENO), at: now)
+        execute(input.read(from: STDIN_FILENO), at: now)
         if input.isAtEnd {
             registry.forgetStandardInput()
             inputEnded(at: now)
@@ -136,7 +136,7 @@ public struct NodeProcess: LoopParticipant {
         member.perform(.leave(removed: false), at: now)
     }
 
-    private mutating func take(_ lines: [String], at now: Instant) {
+    private mutating func execute(_ lines: [String], at now: Instant) {
         for line in lines {
             do throws(NodeCommand.Fault) {
                 guard let command = try NodeCommand.parse(line[...]) else { continue }

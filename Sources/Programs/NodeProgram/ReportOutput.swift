@@ -10,7 +10,7 @@ final class ReportOutput {
     /// The backlog in bytes at which the member blocks, because no report may be lost.
     private static let limit = 64 << 20
     /// How long the process waits for the reader when it exits.
-    private static let patience = Interval.seconds(60)
+    private static let shutdownTimeout = Interval.seconds(60)
 
     /// Writes to `descriptor`, as JSON lines or as text.
     init(descriptor: Int32, asJSON: Bool) {
@@ -34,6 +34,6 @@ final class ReportOutput {
     /// Flushes the output before the process exits.
     func finish() {
         flush()
-        output.finish(within: Self.patience)
+        output.finish(within: Self.shutdownTimeout)
     }
 }

@@ -167,7 +167,7 @@ final class TotemMember: ClusterMember {
         case .barrier: fail("barriers require cman")
         case .reread:
             // Before corosync 2 there is no reload request for the other members.
-            if !engine.orderReload(at: now, into: &effects) { takeChangedConfiguration(at: now) }
+            if !engine.orderReload(at: now, into: &effects) { reloadConfiguration(at: now) }
         case .expect(let votes):
             if !engine.reconfigure(expectedVotes: votes, at: now, into: &effects) { fail("cannot set expected votes to \(votes)") }
         case .votes(let votes):
@@ -176,7 +176,7 @@ final class TotemMember: ClusterMember {
         case .start:
             guard wasLeft else { return fail("cannot start: the node has not left the cluster") }
             // Read the configuration, as a starting daemon does.
-            guard takeChangedConfiguration(at: now) else { return }
+            guard reloadConfiguration(at: now) else { return }
             engine = Self.engine(configuration, totem, state, lastRing: engine.ring.sequence)
             joined.removeAll()
             askedListeners.removeAll()
@@ -318,7 +318,7 @@ final class TotemMember: ClusterMember {
         }
         if mustReread {
             mustReread = false
-            takeChangedConfiguration(at: now)
+            reloadConfiguration(at: now)
             carryOut(at: now)
         }
         guard let reason = expulsion else { return }

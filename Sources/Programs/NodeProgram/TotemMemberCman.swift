@@ -83,7 +83,7 @@ extension TotemMember {
             effects.withBytes(payload) {
                 output.report(NodeReport("message").with("from", node).with("port", port).with("to", target).with(payload: $0))
             }
-        case .unheard: break  // Told only to those who ask for it.
+        case .unheard: break  // Reported only on request.
         case .barrier(let name): output.report(NodeReport("barrier").with("name", name).with("result", "completed"))
         case .left: break  // The ring is left next.
         case .newerConfiguration(let version, let node):
@@ -98,17 +98,17 @@ extension TotemMember {
     @discardableResult
     func reread(announcing: Bool = false, at now: Instant) -> Bool {
         guard let file = totem.cman?.file else { return false }
-        let isNews = nextReading == .zero
+        let isFirstAttempt = nextReading == .zero
         nextReading = nil
         var isNewer = false
         do {
             let conf = try ClusterConf(text: ConfigurationFile.text(of: file), file: file, isOnTotem: true)
             isNewer = engine.reread(CmanOnTotemFile(conf), announcing: announcing, at: now, into: &effects)
             if isNewer {
-                takeChangedConfiguration(at: now)
-                let strangers = conf.nodes.compactMap(\.id).filter { id in !totem.peers.contains { $0.id == id } }
-                if !strangers.isEmpty {
-                    logger.error("\(file) has nodes \(strangers), but this node's own configuration does not: add them to it")
+                reloadConfiguration(at: now)
+                let unknownNodes = conf.nodes.compactMap(\.id).filter { id in !totem.peers.contains { $0.id == id } }
+                if !unknownNodes.isEmpty {
+                    logger.error("\(file) has nodes \(unknownNodes), but this node's own configuration does not: add them to it")
                 }
             }
         } catch {
@@ -116,7 +116,7 @@ extension TotemMember {
         }
         if let newest = engine.cmanWantedVersion {
             nextReading = now + .seconds(1)
-            guard isNews else { return isNewer }
+            guard isFirstAttempt else { return isNewer }
             logger.error("other nodes have config_version \(newest): update \(file)")
             output.report(NodeReport("outdated-configuration").with("newest", newest))
         }

@@ -12,7 +12,7 @@ extension TotemMember {
     /// the nodes with their addresses and votes, expected votes, `two_node`, timers and the version. New nodes can then
     /// join. If the file is invalid, nothing changes and the result is false.
     @discardableResult
-    func takeChangedConfiguration(at now: Instant) -> Bool {
+    func reloadConfiguration(at now: Instant) -> Bool {
         let new: NodeConfiguration
         do throws(ConfigurationError) {
             new = try configuration.reread()

@@ -6,7 +6,7 @@ import Synchronization
 /// Polls corosync's membership on a separate thread, so that a hung daemon causes no packet loss.
 final class MembershipPoll: Sendable {
     /// Raised when `take` has a new state.
-    let news: WakeUp
+    let wakeUp: WakeUp
 
     private let states = Mutex<[MembershipState]>([])
 
@@ -15,7 +15,7 @@ final class MembershipPoll: Sendable {
 
     /// Polls until the process ends.
     init() throws(SystemCallError) {
-        news = try WakeUp()
+        wakeUp = try WakeUp()
         try BackgroundThread.start { [self] in
             var last: MembershipState?
             while true {
@@ -23,7 +23,7 @@ final class MembershipPoll: Sendable {
                 if state != last {
                     last = state
                     states.withLock { $0.append(state) }
-                    news.raise()
+                    wakeUp.raise()
                 }
                 sleep(Self.seconds)
             }
@@ -32,7 +32,7 @@ final class MembershipPoll: Sendable {
 
     /// The states since the last call. Each differs from the one before it.
     func take() -> [MembershipState] {
-        news.wait(atMost: .seconds(0))
+        wakeUp.wait(atMost: .seconds(0))
         return states.withLock { states in
             defer { states = [] }
             return states

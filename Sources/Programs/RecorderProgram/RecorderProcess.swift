@@ -43,7 +43,7 @@ public struct RecorderProcess {
 
         var limits = FlightRecorder.Limits()
         (limits.memory, limits.files) = (settings.mebibytes << 20, settings.files)
-        let flight = FlightRecorder(folder: directory, name: hostName, limits: limits, logger: logger)
+        let flight = FlightRecorder(directory: directory, name: hostName, limits: limits, logger: logger)
         let aftermath = Interval.seconds(Int64(settings.secondsAfter))
         var process = RecorderProcess(
             capture: capture,
@@ -55,7 +55,7 @@ public struct RecorderProcess {
         let borrowed = FileDescriptor(owning: capture.descriptor)
         try loop.registry.watch(borrowed, as: packets)
         _ = borrowed.release()
-        try loop.registry.watch(process.poll.news.reading, as: membership)
+        try loop.registry.watch(process.poll.wakeUp.reading, as: membership)
         logger.info("capturing on \(settings.interface) into \(settings.mebibytes) MiB; recordings go to \(directory)")
         try loop.run(&process)
         process.incidents.finish()
@@ -76,7 +76,7 @@ public struct RecorderProcess {
         return short.isEmpty ? "host" : String(short)
     }
 
-    private mutating func takePackets(at now: Instant) {
+    private mutating func readPackets(at now: Instant) {
         do throws(CaptureError) {
             for _ in 0..<Self.packetsPerTurn {
                 guard let packet = try capture.packetAtHand() else { return }
@@ -96,7 +96,7 @@ extension RecorderProcess: LoopParticipant {
     public var isFinished: Bool { exitStatus != nil }
 
     public mutating func ready(_ token: EventLoop.Token, at now: Instant) {
-        guard token == Self.membership else { return takePackets(at: now) }
+        guard token == Self.membership else { return readPackets(at: now) }
         for state in poll.take() {
             logger.notice("\(state)")
             if hasFirstState { incidents.noteChange(at: now) }

@@ -55,8 +55,8 @@ public struct RecorderSettings: Sendable {
 
     /// Creates the directory for the recordings, and returns it. An error after an outage would come too late.
     func prepareDirectory() throws(SystemCallError) -> String {
-        let path = directory ?? "\(RuntimeFolder.persistent)/recordings"
-        if directory == nil { try RuntimeFolder.make(containing: path) }
+        let path = directory ?? "\(RuntimeDirectory.persistent)/recordings"
+        if directory == nil { try RuntimeDirectory.make(containing: path) }
         if mkdir(path, 0o700) != 0, errno != EEXIST { throw SystemCallError("create the directory \(path)", code: errno) }
         guard access("\(path)/.", W_OK) == 0 else { throw SystemCallError("write to the directory \(path)", code: errno) }
         return path

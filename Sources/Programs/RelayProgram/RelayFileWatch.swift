@@ -42,7 +42,7 @@ final class RelayFileWatch: Sendable {
     var result: Result { latest.withLock { $0 } }
 
     /// Asks the thread to compare the files with the running configuration.
-    func look(_ inputs: RelayInputs, _ completion: RelayCompletion) {
+    func requestCheck(_ inputs: RelayInputs, _ completion: RelayCompletion) {
         wanted.withLock { $0 = (inputs, completion) }
         request.raise()
     }

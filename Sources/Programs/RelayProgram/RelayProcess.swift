@@ -39,7 +39,7 @@ struct RelayProcess: LoopParticipant {
     private var nextCheck = Instant.zero
     private var lastBeat = Instant.zero
     private var nextLookAhead = Instant.zero
-    private var nextEarlyLook = Instant.zero
+    private var nextEarlyCheck = Instant.zero
 
     private(set) var isFinished = false
 
@@ -109,7 +109,7 @@ struct RelayProcess: LoopParticipant {
         sockets.flush()
         beat(at: now)
         claimHeartbeat()
-        if settings.usesRealTimePriority { for problem in RealTimePriority.take() { logger.warning("\(problem)") } }
+        if settings.usesRealTimePriority { for problem in RealTimePriority.acquire() { logger.warning("\(problem)") } }
     }
 
     // MARK: The loop
@@ -123,7 +123,7 @@ struct RelayProcess: LoopParticipant {
 
     mutating func ready(_ token: EventLoop.Token, at now: Instant) {
         exitIfReplaced()
-        guard token.rawValue < RelaySockets.firstFreeToken else { return notice(token, at: now) }
+        guard token.rawValue < RelaySockets.firstFreeToken else { return handleWakeUp(token, at: now) }
         latency.begin()
         sockets.receive(token, at: now) { datagram, source, way in
             switch way {
@@ -137,7 +137,7 @@ struct RelayProcess: LoopParticipant {
         carryOut(at: now)
     }
 
-    private mutating func notice(_ token: EventLoop.Token, at now: Instant) {
+    private mutating func handleWakeUp(_ token: EventLoop.Token, at now: Instant) {
         (token == Self.filesToken ? files.wakeUp : routing.wakeUp).wait(atMost: .zero)
         followRouting(at: now)
         nextCheck = now
@@ -149,7 +149,7 @@ struct RelayProcess: LoopParticipant {
         sockets.flush()
         latency.end(sockets.arrival)
         if nextLookAhead <= now { sendAhead(at: now) }
-        doWhatIsRegular(at: now)
+        runPeriodicTasks(at: now)
     }
 
     mutating func advance(to now: Instant) {
@@ -158,7 +158,7 @@ struct RelayProcess: LoopParticipant {
         carryOut(at: now)
         sockets.advance(to: now)
         sockets.flush()
-        doWhatIsRegular(at: now)
+        runPeriodicTasks(at: now)
     }
 
     private mutating func sendAhead(at now: Instant) {
@@ -169,7 +169,7 @@ struct RelayProcess: LoopParticipant {
         sockets.flush()
     }
 
-    private mutating func doWhatIsRegular(at now: Instant) {
+    private mutating func runPeriodicTasks(at now: Instant) {
         // The loop wakes no later than the next beat, so a longer gap means that this process has stalled.
         if intercepts, now > lastBeat + beatPeriod * 3 / 2 { sockets.resume(at: now) }
         beat(at: now)
@@ -181,7 +181,7 @@ struct RelayProcess: LoopParticipant {
 
     mutating func recordingRequested(at now: Instant) { status.recorder.record("request", at: now) }
 
-    // MARK: The guard, and the end
+    // MARK: Heartbeat and shutdown
 
     private mutating func beat(at now: Instant) {
         lastBeat = now
@@ -259,9 +259,9 @@ struct RelayProcess: LoopParticipant {
             nextCheck = now
         case .refused(_, .unknownAddress), .refused(_, .unknownNode):
             // The node may just have been added to the files.
-            guard now >= nextEarlyLook else { return }
-            nextEarlyLook = now + Self.reactionPeriod
-            files.look(setup.saved.inputs, engine.completion)
+            guard now >= nextEarlyCheck else { return }
+            nextEarlyCheck = now + Self.reactionPeriod
+            files.requestCheck(setup.saved.inputs, engine.completion)
         case .standing, .progress, .otherConfiguration, .startedToken, .refused: break
         }
     }
@@ -286,7 +286,7 @@ struct RelayProcess: LoopParticipant {
             exit(2)
         }
         intercepts = true
-        sockets.setAside(false, at: now)
+        sockets.setBypassed(false, at: now)
         save()
         routing.establish()
         routed = routing.report
@@ -298,7 +298,7 @@ struct RelayProcess: LoopParticipant {
     /// Lets the daemon's packets go directly to the other hosts.
     private mutating func release(at now: Instant) {
         (intercepts, isCutOff, saveFailure) = (false, false, nil)
-        sockets.setAside(true, at: now)
+        sockets.setBypassed(true, at: now)
         // Disarm the watchdog first, because removing the rules can block indefinitely.
         heartbeat.expect(within: nil)
         routing.remove()
@@ -306,7 +306,7 @@ struct RelayProcess: LoopParticipant {
         SavedRelay.remove()
     }
 
-    // MARK: Changes around the relay
+    // MARK: Routing and configuration changes
 
     private mutating func followRouting(at now: Instant) {
         let before = routed
@@ -342,7 +342,7 @@ struct RelayProcess: LoopParticipant {
         let ring = engine.ring.state(at: now, token: setup.saved.timeouts.token)
         let reload = RelayReload(engine.completion.phase == .committed ? nil : found.edit, of: setup, ring: hasDaemon ? ring : nil)
         if !isStopping { follow(reload) }
-        files.look(setup.saved.inputs, engine.completion)
+        files.requestCheck(setup.saved.inputs, engine.completion)
         let limit = setup.saved.timeouts.forGuard.limit
         let host = RelayFindings.Host(
             hasDaemon: hasDaemon,

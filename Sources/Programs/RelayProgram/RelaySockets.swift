@@ -177,9 +177,9 @@ final class RelaySockets {
     func pingAhead(until limit: Instant, at now: Instant) { daemon.pingAhead(until: limit, at: now) }
 
     /// While the relay is bypassed, the other nodes talk to the daemon directly.
-    func setAside(_ isAside: Bool, at now: Instant) {
-        daemon.setSilent(isAside, at: now)
-        if isAside { probes.close() }
+    func setBypassed(_ isBypassed: Bool, at now: Instant) {
+        daemon.setSilent(isBypassed, at: now)
+        if isBypassed { probes.close() }
     }
 
     /// Call after a period in which the relay did not answer the daemon.

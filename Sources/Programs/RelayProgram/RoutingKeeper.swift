@@ -38,7 +38,7 @@ final class RoutingKeeper: Sendable {
         let isUrgent = setup.settings.usesRealTimePriority
         try BackgroundThread.start {
             // The event loop logs the warning if this fails.
-            if isUrgent { _ = RealTimePriority.take() }
+            if isUrgent { _ = RealTimePriority.acquire() }
             self.serve()
         }
     }

@@ -15,7 +15,7 @@ public struct UpgradeRehearsal: Sendable {
 
     public let plan: UpgradeSchedule
     /// The problems of the files that are known without a run.
-    let premises: [RehearsalFinding]
+    let fileProblems: [RehearsalFinding]
     let timing: RingTiming
     /// The steps to perform on each node, by its index.
     let instructions: [[String]]
@@ -34,23 +34,23 @@ public struct UpgradeRehearsal: Sendable {
         var report = RehearsalReport(
             plan: plan,
             instructions: instructions,
-            findings: premises,
+            findings: fileProblems,
             outcomes: [],
             seeds: seeds,
             virtualSeconds: 0,
             command: command
         )
         guard let cluster else { return report }
-        let passages: [Episode.Passage] = [.upgrade, .back]
-        let quiet = passages.map { (passage: $0, seed: Self.quietSeed, hasFaults: false) }
-        let jobs = quiet + seeds.flatMap { seed in passages.map { (passage: $0, seed: seed, hasFaults: true) } }
+        let directions: [Episode.Direction] = [.upgrade, .back]
+        let quiet = directions.map { (direction: $0, seed: Self.quietSeed, hasFaults: false) }
+        let jobs = quiet + seeds.flatMap { seed in directions.map { (direction: $0, seed: seed, hasFaults: true) } }
         let results = Mutex<[Int: (run: UpgradeRun.Record, seconds: Int64)]>([:])
         progress(0, jobs.count)
         DispatchQueue.concurrentPerform(iterations: jobs.count) { index in
             let job = jobs[index]
-            let hosts = cluster(UpgradeRun.moved(plan, before: job.passage), job.seed)
+            let hosts = cluster(UpgradeRun.upgraded(plan, before: job.direction), job.seed)
             let start = hosts.network.now
-            var run = UpgradeRun(plan, hosts, job.passage, seed: job.seed, hasFaults: job.hasFaults)
+            var run = UpgradeRun(plan, hosts, job.direction, seed: job.seed, hasFaults: job.hasFaults)
             run.perform()
             let seconds = (hosts.network.now - start).milliseconds / 1000
             let done = results.withLock { results in
@@ -60,7 +60,7 @@ public struct UpgradeRehearsal: Sendable {
             progress(done, jobs.count)
         }
         let done = results.withLock { results in jobs.indices.compactMap { results[$0] } }
-        report.findings += Diagnosis(plan: plan, timing: timing).findings(of: done.flatMap(\.run.breaches))
+        report.findings += Diagnosis(plan: plan, timing: timing).findings(of: done.flatMap(\.run.violations))
         if plan.hasQuorumDevice { report.findings.append(Self.deviceWarning) }
         report.outcomes = Self.outcomes(of: done.map(\.run))
         report.virtualSeconds = Int(done.reduce(0) { $0 + $1.seconds })
@@ -77,12 +77,12 @@ public struct UpgradeRehearsal: Sendable {
     private static func outcomes(of runs: [UpgradeRun.Record]) -> [RehearsalReport.Outcome] {
         var outcomes: [RehearsalReport.Outcome] = []
         for run in runs {
-            let broken = Set(run.breaches.map(\.place))
+            let broken = Set(run.violations.map(\.place))
             for episode in run.episodes {
-                let isBack = episode.passage == .back
-                let index = outcomes.firstIndex { $0.step == episode.step && $0.isOnTheWayBack == isBack && $0.fault == episode.fault }
+                let isRollback = episode.direction == .back
+                let index = outcomes.firstIndex { $0.step == episode.step && $0.isRollback == isRollback && $0.fault == episode.fault }
                 if index == nil {
-                    outcomes.append(.init(step: episode.step, isOnTheWayBack: isBack, fault: episode.fault, count: 0, broken: 0))
+                    outcomes.append(.init(step: episode.step, isRollback: isRollback, fault: episode.fault, count: 0, broken: 0))
                 }
                 let place = index ?? outcomes.count - 1
                 outcomes[place].count += 1

@@ -6,7 +6,7 @@ struct AddressClaim {
     enum Action: Equatable {
         case probe
         /// No host answered: add the address to the interface.
-        case take
+        case acquire
         case announce
     }
 
@@ -63,7 +63,7 @@ struct AddressClaim {
         case .probing:
             state = .held(1)
             nextDeadline = now + Self.announceInterval
-            return [.take, .announce]
+            return [.acquire, .announce]
         case .held(let sent):
             state = .held(sent + 1)
             nextDeadline = sent + 1 < Self.announcements ? now + Self.announceInterval : nil

@@ -39,7 +39,7 @@ package final class AddressManager {
         var stage: Stage
         let token: EventLoop.Token
         /// `held` has been reported to the caller.
-        var isGiven = false
+        var isReported = false
         /// The address was reported as held, but is currently not configured.
         var isMissing = false
 
@@ -103,7 +103,7 @@ package final class AddressManager {
     }
 
     /// Whether any address has been reported as held.
-    package var holdsAny: Bool { entries.values.contains { $0.isGiven } }
+    package var holdsAny: Bool { entries.values.contains { $0.isReported } }
 
     /// Another bridge that this one must yield to: while this manager holds no address, a host that holds several of
     /// the wanted addresses, or probes for them and wins the tie. A node's own host does not match, because this
@@ -137,7 +137,7 @@ package final class AddressManager {
             switch policy {
             case .present:
                 entries[address] = Entry(interface: try NetworkInterface.holding(address).interface, stage: .there, token: token())
-                give(address, at: now)
+                reportHeld(address, at: now)
             case .hook(let program):
                 guard let interface else { return outcomes.append((address, .refused("no interface is configured for it"))) }
                 let child = try ChildProcess(program, ["acquire", "\(address)", interface.name])
@@ -152,10 +152,10 @@ package final class AddressManager {
     }
 
     /// Reports `address` as held, or as restored.
-    private func give(_ address: IPAddress, at now: Instant) {
+    private func reportHeld(_ address: IPAddress, at now: Instant) {
         guard let entry = entries[address] else { return }
-        if !entry.isGiven { outcomes.append((address, .held)) } else if entry.isMissing { outcomes.append((address, .restored)) }
-        entry.isGiven = true
+        if !entry.isReported { outcomes.append((address, .held)) } else if entry.isMissing { outcomes.append((address, .restored)) }
+        entry.isReported = true
         entry.isMissing = false
         if nextInspection == nil { nextInspection = now + Self.inspection }
         for other in sightings.keys { sightings[other]?.addresses.remove(address) }
@@ -211,11 +211,11 @@ package final class AddressManager {
         nextInspection = holdsAny ? now + Self.inspection : nil
         guard holdsAny, let present = try? NetworkInterface.localAddresses() else { return }
         var interfaces: [String: NetworkInterface] = [:]
-        for (address, entry) in entries where entry.isGiven && !address.isLoopback {
+        for (address, entry) in entries where entry.isReported && !address.isLoopback {
             let name = entry.interface.name
             if interfaces[name] == nil { interfaces[name] = try? NetworkInterface(named: name) }
             if present.contains(address) {
-                if entry.isMissing { give(address, at: now) }
+                if entry.isMissing { reportHeld(address, at: now) }
                 guard case .managed = policy, let interface = interfaces[name], interface.hardwareAddress != entry.interface.hardwareAddress
                 else { continue }
                 renew(entry, AddressClaim(announcingAt: now), address)
@@ -297,7 +297,7 @@ package final class AddressManager {
             (try? NetworkInterface.localAddresses(withoutNetwork: true))?.contains(address) == true
         else { return false }
         let entry = Entry(interface: interface, stage: .there, token: token())
-        entry.isGiven = true
+        entry.isReported = true
         entries[address] = entry
         renew(entry, AddressClaim(announcingAt: now), address)
         if nextInspection == nil { nextInspection = now + Self.inspection }
@@ -331,13 +331,13 @@ package final class AddressManager {
         sightings[other, default: Sighting()].addresses.insert(address)
         if holder != nil { sightings[other]?.holdsAny = true }
         registry.forget(socket.descriptor)
-        if entry.isGiven {
+        if entry.isReported {
             entry.stage = .there
             outcomes.append((address, .lost("\(other)")))
         } else {
             entries[address] = nil
-            let deed = holder == nil ? "is also probing for it" : "answers for it"
-            outcomes.append((address, .refused("\(other) on \(entry.interface.name) \(deed)")))
+            let conflict = holder == nil ? "is also probing for it" : "answers for it"
+            outcomes.append((address, .refused("\(other) on \(entry.interface.name) \(conflict)")))
         }
     }
 
@@ -352,7 +352,7 @@ package final class AddressManager {
                 for action in actions { try perform(action, address, frames, socket, entry.interface, at: now) }
             } catch {
                 registry.forget(socket.descriptor)
-                guard !entry.isGiven else {
+                guard !entry.isReported else {
                     // The next inspection retries.
                     entry.stage = .there
                     continue
@@ -376,14 +376,14 @@ package final class AddressManager {
         switch action {
         case .probe: try socket.send(try frames.probe())
         case .announce: try socket.send(try frames.announcement())
-        case .take:
+        case .acquire:
             var system = linuxnet_address(address)
             let result = linuxnet_address_change(1, interface.index, &system)
             // An earlier process of this bridge may have left the address behind; no other host answers for it.
             guard result == 0 || -result == EEXIST else { throw SystemCallError("add \(address) to \(interface.name)", code: -result) }
             // An IPv6 packet socket receives all IPv6 traffic, and only probing needs it.
             if address.family == .ipv6 { registry.forget(socket.descriptor) }
-            give(address, at: now)
+            reportHeld(address, at: now)
         }
     }
 
@@ -398,8 +398,8 @@ package final class AddressManager {
             }
             if status == 0 {
                 entry.stage = .there
-                give(address, at: now)
-            } else if entry.isGiven {
+                reportHeld(address, at: now)
+            } else if entry.isReported {
                 // The next inspection runs the hook again.
                 entry.stage = .there
             } else {

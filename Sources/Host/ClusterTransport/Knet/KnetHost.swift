@@ -20,7 +20,7 @@ package final class KnetHost {
     private let sockets: [DatagramSocket]
     private var reception = JointReception()
     private let settings: KnetSettings
-    private let room: KnetPacketRoom
+    private let buffers: KnetPacketBuffers
     private let recorder: PacketRecorder?
     /// The effects of received datagrams and of timers.
     private var effects = KnetNode.Output()
@@ -33,11 +33,11 @@ package final class KnetHost {
     /// A copy of a packet with the target node id filled in.
     private var addressed: [UInt8] = []
     /// When the interface MTUs were last queried, and how many datagrams had been too large by then.
-    private var latestLook: Instant?
+    private var latestMTUCheck: Instant?
     private var knownTooLarge: UInt64 = 0
 
     /// The interval between MTU queries while an interface refuses packets as too large.
-    private static let lookInterval = Interval.milliseconds(100)
+    private static let mtuCheckInterval = Interval.milliseconds(100)
 
     /// Opens the sockets of host `id` at `ends`, one for each link. `peers` are the other hosts.
     package init(
@@ -46,7 +46,7 @@ package final class KnetHost {
         peers: [KnetConfiguration.Peer],
         _ settings: KnetSettings,
         _ security: RingSecurity?,
-        in room: KnetPacketRoom,
+        in buffers: KnetPacketBuffers,
         recorder: PacketRecorder?
     ) throws {
         let envelope = try security.map { try KnetEnvelope($0.scheme, key: $0.key) }
@@ -66,7 +66,7 @@ package final class KnetHost {
             return socket
         }
         self.settings = settings
-        self.room = room
+        self.buffers = buffers
         self.recorder = recorder
     }
 
@@ -91,7 +91,7 @@ package final class KnetHost {
         guard sockets.indices.contains(link) else { return }
         if let isWanted = reception.change() { for socket in sockets { socket.receiveTogether(isWanted) } }
         let socket = sockets[link]
-        room.receive(from: socket) { datagram, source in
+        buffers.receive(from: socket) { datagram, source in
             recorder?.received(datagram, from: source, at: socket.local)
             node.receive(datagram, from: source, arrival: Arrival(), at: now, into: &effects)
         }
@@ -100,18 +100,18 @@ package final class KnetHost {
 
     /// Runs the timers that are due.
     package func advance(to now: Instant, _ handler: Handler) {
-        let isPacketRefused = room.tooLarge != knownTooLarge
-        if latestLook.map({ $0 + (isPacketRefused ? Self.lookInterval : settings.timers.pathMTUInterval) <= now }) ?? true {
-            lookAtInterfaces(at: now)
+        let isPacketRefused = buffers.tooLarge != knownTooLarge
+        if latestMTUCheck.map({ $0 + (isPacketRefused ? Self.mtuCheckInterval : settings.timers.pathMTUInterval) <= now }) ?? true {
+            checkInterfaceMTUs(at: now)
         }
         node.advance(to: now, into: &effects)
         carryOut(handler)
     }
 
     /// The MTU of an interface can change at run time.
-    private func lookAtInterfaces(at now: Instant) {
-        latestLook = now
-        knownTooLarge = room.tooLarge
+    private func checkInterfaceMTUs(at now: Instant) {
+        latestMTUCheck = now
+        knownTooLarge = buffers.tooLarge
         for (link, socket) in sockets.enumerated() {
             // A missing interface is skipped: it will come back with its own MTU.
             guard let interface = try? NetworkInterface.holding(socket.local.address).interface else { continue }
@@ -164,7 +164,7 @@ package final class KnetHost {
         node.beginAnew(at: now, into: &sending)
         transmit(sending)
         sending.removeAll()
-        room.flush()
+        buffers.flush()
     }
 
     /// Copies a packet and puts `id` in its header, by which the daemon recognises a packet for itself.
@@ -182,10 +182,10 @@ package final class KnetHost {
     }
 
     private func transmit(_ effects: borrowing KnetNode.Output) {
-        room.beginMessages()
+        buffers.beginMessages()
         var run: KnetPacketRun?
         for case .transmit(let packet, let destination) in effects.effects {
-            if run?.takes(packet, to: destination) ?? false { continue }
+            if run?.appendIfContiguous(packet, to: destination) ?? false { continue }
             if let run { send(run, effects) }
             run = KnetPacketRun(packet, to: destination)
         }
@@ -196,7 +196,7 @@ package final class KnetHost {
         let socket = sockets[Int(run.destination.link)]
         effects.withBytes(run.place) { bytes in
             if let recorder { run.forEach(in: bytes) { recorder.sent($0, from: socket.local, to: run.destination.endpoint) } }
-            room.send(run, bytes, through: socket)
+            buffers.send(run, bytes, through: socket)
         }
     }
 }

@@ -9,7 +9,7 @@ import WireFormat
 /// The knet transport of one Totem processor.
 final class KnetTransport: TotemTransport {
     private let host: KnetHost
-    private let room = KnetPacketRoom()
+    private let buffers = KnetPacketBuffers()
     private let id: UInt32
     private var totem: NodeConfiguration.Totem
     private let logger: Logger
@@ -38,7 +38,7 @@ final class KnetTransport: TotemTransport {
             peers: totem.knetPeers(of: id),
             settings,
             totem.security,
-            in: room,
+            in: buffers,
             recorder: recorder
         )
         self.id = id
@@ -50,8 +50,8 @@ final class KnetTransport: TotemTransport {
     }
 
     var nextDeadline: Instant? { host.nextDeadline }
-    var sent: UInt64 { room.sent }
-    var failed: UInt64 { room.failed }
+    var sent: UInt64 { buffers.sent }
+    var failed: UInt64 { buffers.failed }
 
     var networkStates: [NetworkState] { host.status.map(NetworkState.link) }
 
@@ -104,9 +104,9 @@ final class KnetTransport: TotemTransport {
         host.send(datagram, to: destination, at: now)
     }
 
-    func flush() { room.flush() }
+    func flush() { buffers.flush() }
 
-    // MARK: What only redundant rings need
+    // MARK: Redundant ring only
 
     func membersChanged(to members: [UInt32]) {}
 

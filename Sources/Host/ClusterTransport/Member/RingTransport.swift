@@ -109,14 +109,14 @@ final class RingTransport: TotemTransport {
         guard let (number, viaGroup) = MemberToken.network(of: token), networks.indices.contains(number) else { return }
         if networks.count == 1 {
             networks[number].receive(viaGroup: viaGroup, inOrder: true) {
-                take($0, from: $1, over: number, viaGroup: $2, at: now, receiver)
+                handleDatagram($0, from: $1, over: number, viaGroup: $2, at: now, receiver)
             }
         } else {
             for (number, sockets) in networks.enumerated() {
-                sockets.receiveMulticasts { take($0, from: $1, over: number, viaGroup: $2, at: now, receiver) }
+                sockets.receiveMulticasts { handleDatagram($0, from: $1, over: number, viaGroup: $2, at: now, receiver) }
             }
             for (number, sockets) in networks.enumerated() {
-                sockets.receive(viaGroup: false, inOrder: false) { take($0, from: $1, over: number, viaGroup: $2, at: now, receiver) }
+                sockets.receive(viaGroup: false, inOrder: false) { handleDatagram($0, from: $1, over: number, viaGroup: $2, at: now, receiver) }
             }
         }
         ring.monitor(receptions, at: now, into: &effects)
@@ -124,7 +124,7 @@ final class RingTransport: TotemTransport {
         carryOut(at: now, receiver)
     }
 
-    private func take(
+    private func handleDatagram(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
         over number: Int,

@@ -10,7 +10,7 @@ package enum AddressSurvey {
     package static func holders(
         of addresses: [IPAddress],
         on interface: NetworkInterface,
-        patience: Interval = .milliseconds(600)
+        timeout: Interval = .milliseconds(600)
     ) throws(SystemCallError) -> [IPAddress: Set<HardwareAddress>]? {
         guard let hardware = interface.hardwareAddress, !interface.isLoopback, let family = addresses.first?.family else { return nil }
         let socket = try PacketSocket(on: interface, type: family == .ipv4 ? EtherType.arp : EtherType.ipv6)
@@ -20,7 +20,7 @@ package enum AddressSurvey {
             try socket.send(probe)
         }
         var holders = Dictionary(uniqueKeysWithValues: addresses.map { ($0, Set<HardwareAddress>()) })
-        let end = MonotonicClock.now() + patience
+        let end = MonotonicClock.now() + timeout
         while PortSurvey.wait(for: socket.descriptor.number, until: end) {
             socket.receive { frame in
                 for each in frames {

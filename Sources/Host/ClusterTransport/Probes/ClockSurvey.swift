@@ -10,7 +10,7 @@ package enum ClockSurvey {
     /// are left out; many never answer.
     package static func differences(
         to hosts: [IPAddress],
-        patience: Interval = .milliseconds(600)
+        timeout: Interval = .milliseconds(600)
     ) throws(SystemCallError) -> [IPAddress: Int] {
         let socket = FileDescriptor(owning: try SystemCallError.check(linuxnet_clock_open(), "query the clocks of other hosts"))
         let identifier = UInt16(truncatingIfNeeded: getpid())
@@ -24,7 +24,7 @@ package enum ClockSurvey {
         var differences: [IPAddress: Int] = [:]
         var source = linuxnet_address()
         var milliseconds: UInt32 = 0
-        while differences.count < asked.count, PortSurvey.wait(for: socket.number, until: begin + patience) {
+        while differences.count < asked.count, PortSurvey.wait(for: socket.number, until: begin + timeout) {
             while linuxnet_clock_answer(socket.number, identifier, &source, &milliseconds) > 0 {
                 guard let host = source.ipAddress, let question = asked[host] else { continue }
                 // Assume that the host read its clock halfway through the round trip.

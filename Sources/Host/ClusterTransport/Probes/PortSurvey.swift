@@ -26,13 +26,13 @@ package enum PortSurvey {
         _ targets: [Endpoint],
         size: Int = 0,
         from local: IPAddress,
-        patience: Interval = .milliseconds(1500)
+        timeout: Interval = .milliseconds(1500)
     ) throws(SystemCallError) -> [Endpoint: Answer] {
         let socket = try DatagramSocket(bindingTo: Endpoint(local, 0), role: .node)
         let descriptor = socket.descriptor.number
         try SystemCallError.check(linuxnet_probe_prepare(descriptor, Int32(local.family.rawValue)), "enable ICMP error reports on a socket")
         var answers: [Endpoint: Answer] = [:]
-        let end = MonotonicClock.now() + patience
+        let end = MonotonicClock.now() + timeout
         var isOver = false
         while !isOver {
             for target in targets where answers[target] == nil {
@@ -42,13 +42,13 @@ package enum PortSurvey {
             }
             // Hosts limit the rate of ICMP errors.
             let round = min(end, MonotonicClock.now() + .milliseconds(500))
-            while answers.count < targets.count, wait(for: descriptor, until: round) { takeReports(descriptor, into: &answers) }
+            while answers.count < targets.count, wait(for: descriptor, until: round) { readReports(descriptor, into: &answers) }
             isOver = answers.count >= targets.count || MonotonicClock.now() >= end
         }
         return targets.reduce(into: [:]) { $0[$1] = answers[$1] ?? .nothing }
     }
 
-    private static func takeReports(_ descriptor: Int32, into answers: inout [Endpoint: Answer]) {
+    private static func readReports(_ descriptor: Int32, into answers: inout [Endpoint: Answer]) {
         var report = linuxnet_report()
         while linuxnet_probe_report(descriptor, &report) > 0 {
             guard let address = report.target.ipAddress else { continue }

@@ -37,7 +37,7 @@ package final class FlightRecorder {
         let writer: PcapngWriter
     }
 
-    private let folder: String
+    private let directory: String
     private let name: String
     private let limits: Limits
     private let logger: Logger
@@ -56,8 +56,8 @@ package final class FlightRecorder {
     private static let parts = 32
 
     /// File names begin with `name`. `directory` is created when first needed.
-    package init(folder: String, name: String, limits: Limits = Limits(), logger: Logger) {
-        self.folder = folder
+    package init(directory: String, name: String, limits: Limits = Limits(), logger: Logger) {
+        self.directory = directory
         self.name = name
         self.limits = limits
         self.logger = logger
@@ -117,7 +117,7 @@ package final class FlightRecorder {
     package func record(_ event: String, at now: Instant, keepingOpen: Bool = false) {
         recorded[event] = now
         guard !isWriting else { return logger.warning("no recording of this \(event): the last one is still being written") }
-        let (batches, recording) = (batches, Recording(folder: folder, name: name, event: event, files: limits.files))
+        let (batches, recording) = (batches, Recording(directory: directory, name: name, event: event, files: limits.files))
         (unwritten, fileSize) = (0, batches.reduce(0) { $0 + $1.byteCount })
         // The writer shares the memory of the existing batches until it is done.
         beginBatch()
@@ -169,19 +169,19 @@ package final class FlightRecorder {
 
 /// A file of a `FlightRecorder`.
 private struct Recording: Sendable {
-    let folder: String
+    let directory: String
     let name: String
     let event: String
     let files: Int
 
     /// Writes the packets of `batches` into a new file, removes older files of the same kind, and returns the new one.
     func write(_ batches: [PacketBatch]) throws -> PcapngWriter {
-        if mkdir(folder, 0o700) != 0, errno != EEXIST { throw SystemCallError("create the directory \(folder)", code: errno) }
+        if mkdir(directory, 0o700) != 0, errno != EEXIST { throw SystemCallError("create the directory \(directory)", code: errno) }
         // The file names of one kind sort by time.
         let kind = "\(name)-\(event)-"
         let file = "\(kind)\(Self.stamp()).pcapng"
         do throws(CaptureError) {
-            let writer = try PcapngWriter(path: "\(folder)/\(file)")
+            let writer = try PcapngWriter(path: "\(directory)/\(file)")
             for batch in batches { try batch.write(to: writer) }
             // The host may be fenced at any moment.
             try writer.synchronise()
@@ -189,7 +189,7 @@ private struct Recording: Sendable {
             return writer
         } catch {
             // The partial file lacks the newest packets, and would later displace a complete one.
-            unlink("\(folder)/\(file)")
+            unlink("\(directory)/\(file)")
             throw error
         }
     }
@@ -205,7 +205,7 @@ private struct Recording: Sendable {
 
     /// `new` stays even if the clock has been set back.
     private func removeOldest(of kind: String, sparing new: String) {
-        guard let entries = opendir(folder) else { return }
+        guard let entries = opendir(directory) else { return }
         defer { closedir(entries) }
         var found: [String] = []
         while let entry = readdir(entries) {
@@ -214,6 +214,6 @@ private struct Recording: Sendable {
             }
             if file.hasPrefix(kind), file.hasSuffix(".pcapng"), file != new { found.append(file) }
         }
-        for file in found.sorted().dropLast(max(0, files - 1)) { unlink("\(folder)/\(file)") }
+        for file in found.sorted().dropLast(max(0, files - 1)) { unlink("\(directory)/\(file)") }
     }
 }

@@ -30,7 +30,7 @@ final class RecordingQueue: Sendable {
     private let done: WakeUp
 
     /// How long the process waits for the file system when it exits.
-    private static let patience = Interval.seconds(1)
+    private static let shutdownTimeout = Interval.seconds(1)
 
     /// `limit` is the capacity in bytes.
     init(limit: Int = 32 << 20) throws(SystemCallError) {
@@ -67,7 +67,7 @@ final class RecordingQueue: Sendable {
     func finish() {
         state.withLock { $0.isClosing = true }
         work.raise()
-        done.wait(atMost: Self.patience)
+        done.wait(atMost: Self.shutdownTimeout)
     }
 
     private func write(into first: CaptureWriter, logger: Logger) {

@@ -8,7 +8,7 @@ package final class PortTap {
     package let descriptor: FileDescriptor
     private let port: UInt16
     private let sourcePort: UInt16
-    private var room = [UInt8](repeating: 0, count: 2048)
+    private var buffer = [UInt8](repeating: 0, count: 2048)
 
     /// The maximum number of datagrams per call of `receive`.
     private static let batch = 32
@@ -32,12 +32,12 @@ package final class PortTap {
     /// Calls `body` with each pending datagram and its sender.
     package func receive(_ body: (UnsafeRawBufferPointer, IPAddress) -> Void) {
         let number = descriptor.number
-        room.withUnsafeMutableBufferPointer { room in
+        buffer.withUnsafeMutableBufferPointer { buffer in
             for _ in 0..<Self.batch {
                 var (source, offset) = (linuxnet_address(), Int32(0))
-                let end = linuxnet_tap_receive(number, room.baseAddress, room.count, &source, &offset)
+                let end = linuxnet_tap_receive(number, buffer.baseAddress, buffer.count, &source, &offset)
                 guard end >= 0, let sender = source.ipAddress else { return }
-                body(UnsafeRawBufferPointer(rebasing: UnsafeRawBufferPointer(room)[Int(offset)..<Int(end)]), sender)
+                body(UnsafeRawBufferPointer(rebasing: UnsafeRawBufferPointer(buffer)[Int(offset)..<Int(end)]), sender)
             }
         }
     }

@@ -48,8 +48,8 @@ package final class TotemSockets {
         isSealed: Bool,
         recorder: PacketRecorder?
     ) throws(SystemCallError) {
-        // As with the daemons, one processor with udp per interface: each packet back from the kernel would cost a wake-up. On the
-        // loopback interface nobody would hear anything otherwise.
+        // Like the daemons, assume one udp processor per interface and disable multicast loopback, because each looped
+        // packet would cost a wakeup. On the loopback interface, no processor would hear anything without it.
         node = try DatagramSocket.node(at: local, on: interface, hops: hops, loops: interface.isLoopback)
         self.group = try group.map { group throws(SystemCallError) in try DatagramSocket.receivingGroup(group, on: interface) }
         self.generation = generation
@@ -93,18 +93,18 @@ package final class TotemSockets {
                 // With envelopes, treat every unicast as a token: almost all unicasts are.
                 let kind = isSealed ? (group == nil ? nil : .token) : generation.identify(datagram)?.kind
                 if kind != .mcast, let earlier = token {
-                    hand(earlier, inOrder: inOrder, body)
+                    deliver(earlier, inOrder: inOrder, body)
                     token = nil
                 }
                 if kind == .token {
                     token = Token(datagram: datagram, source: source, isFirst: isFirst)
                 } else {
-                    hand(datagram, from: source, viaGroup: false, body)
+                    deliver(datagram, from: source, viaGroup: false, body)
                 }
                 isFirst = false
             }
         }
-        if let token { hand(token, inOrder: inOrder, body) }
+        if let token { deliver(token, inOrder: inOrder, body) }
     }
 
     /// A token that is held back until the preceding multicasts are delivered.
@@ -115,9 +115,9 @@ package final class TotemSockets {
         var isFirst: Bool
     }
 
-    private func hand(_ token: Token, inOrder: Bool, _ body: (UnsafeRawBufferPointer, Endpoint, Bool) -> Void) {
+    private func deliver(_ token: Token, inOrder: Bool, _ body: (UnsafeRawBufferPointer, Endpoint, Bool) -> Void) {
         if group != nil, !inOrder || !token.isFirst || multicasts.isFull { receiveMulticasts(body) }
-        hand(token.datagram, from: token.source, viaGroup: false, body)
+        deliver(token.datagram, from: token.source, viaGroup: false, body)
     }
 
     /// Reads and delivers the pending multicasts.
@@ -128,13 +128,13 @@ package final class TotemSockets {
             multicasts.receive(from: group)
             for index in 0..<multicasts.count {
                 let source = multicasts.source(index)
-                multicasts.eachPart(of: index) { hand($0, from: source, viaGroup: true, body) }
+                multicasts.eachPart(of: index) { deliver($0, from: source, viaGroup: true, body) }
             }
             guard multicasts.isFull else { return }
         }
     }
 
-    private func hand(
+    private func deliver(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
         viaGroup: Bool,

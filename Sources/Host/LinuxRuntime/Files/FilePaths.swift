@@ -3,13 +3,13 @@ import Glibc
 /// Operations on file paths.
 package enum FilePaths {
     /// The directory of the file at `path`.
-    package static func folder(of path: String) -> String {
+    package static func directory(of path: String) -> String {
         guard let slash = path.lastIndex(of: "/") else { return "." }
         return slash == path.startIndex ? "/" : String(path[..<slash])
     }
 
     /// Resolves a relative `path` against `directory`.
-    package static func resolve(_ path: String, from folder: String) -> String { path.hasPrefix("/") ? path : "\(folder)/\(path)" }
+    package static func resolve(_ path: String, from directory: String) -> String { path.hasPrefix("/") ? path : "\(directory)/\(path)" }
 
     /// Whether the file at `path` is a program that this process may run.
     package static func isExecutable(_ path: String) -> Bool {

@@ -23,7 +23,7 @@ package enum SmallFile {
     /// Atomically replaces the file at `path` with one of mode 0600, and creates its directory if needed. With
     /// `isDurable` it blocks, possibly for a long time, until the file would survive a host reset.
     package static func replace(_ path: String, with bytes: [UInt8], isDurable: Bool = false) throws(SystemCallError) {
-        try RuntimeFolder.make(containing: path)
+        try RuntimeDirectory.make(containing: path)
         var template = Array("\(path).XXXXXX".utf8CString)
         let number = mkstemp(&template)
         guard number >= 0 else { throw SystemCallError("write \(path)", code: errno) }
@@ -34,7 +34,7 @@ package enum SmallFile {
             throw SystemCallError("write \(path)", code: code)
         }
         guard isDurable else { return }
-        let directory = open(FilePaths.folder(of: path), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        let directory = open(FilePaths.directory(of: path), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         defer { close(directory) }
         guard directory >= 0, fsync(directory) == 0 else { throw SystemCallError("write \(path) to disk", code: errno) }
     }

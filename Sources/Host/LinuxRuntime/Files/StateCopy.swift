@@ -29,7 +29,7 @@ final class StateCopy: Sendable {
     /// How stale the file can be when the host crashes.
     private static let period = Interval.milliseconds(100)
     /// How long the process waits for the file system when it exits.
-    private static let patience = Interval.seconds(1)
+    private static let shutdownTimeout = Interval.seconds(1)
 
     init(path: String) throws(SystemCallError) {
         let number = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
@@ -142,6 +142,6 @@ final class StateCopy: Sendable {
     func finish() {
         isClosing.store(true, ordering: .releasing)
         work.raise()
-        done.wait(atMost: Self.patience)
+        done.wait(atMost: Self.shutdownTimeout)
     }
 }

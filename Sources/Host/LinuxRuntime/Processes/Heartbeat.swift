@@ -26,7 +26,7 @@ public final class Heartbeat {
         var magic: UInt64 = 0
         var beat: Int64 = 0
         /// 0 while the watchdog is disarmed.
-        var patience: Int64 = 0
+        var watchdogTimeout: Int64 = 0
         var process: Int64 = 0
         var watch: Int64 = 0
         /// The process that wrote the following fields. They are invalid unless it equals `process`.
@@ -63,7 +63,7 @@ public final class Heartbeat {
         munmap(content, MemoryLayout<Content>.size)
     }
 
-    // MARK: The process that beats
+    // MARK: Owner
 
     /// Records that the process is alive at `now`.
     public func beat(at now: Instant) { content.pointee.beat = now.nanoseconds }
@@ -82,7 +82,7 @@ public final class Heartbeat {
     }
 
     /// Arms the watchdog: this process must not be silent for longer than `watchdogTimeout`. Nil disarms it.
-    public func expect(within patience: Interval?) { content.pointee.patience = patience?.nanoseconds ?? 0 }
+    public func expect(within watchdogTimeout: Interval?) { content.pointee.watchdogTimeout = watchdogTimeout?.nanoseconds ?? 0 }
 
     /// Whether this process was the last to claim the heartbeat.
     public var isOwn: Bool { content.pointee.process == own }
@@ -92,7 +92,7 @@ public final class Heartbeat {
         content.pointee.watch > 0 && now - Instant(nanoseconds: content.pointee.watch) < .seconds(1)
     }
 
-    // MARK: Those who look
+    // MARK: Watchers
 
     /// The process that last claimed the heartbeat; 0 if none has.
     public var process: Int32 { Int32(truncatingIfNeeded: content.pointee.process) }
@@ -101,7 +101,7 @@ public final class Heartbeat {
     public var lastBeat: Instant { Instant(nanoseconds: content.pointee.beat) }
 
     /// How long the process may be silent; nil while its silence is harmless.
-    public var patience: Interval? { content.pointee.patience > 0 ? Interval(nanoseconds: content.pointee.patience) : nil }
+    public var watchdogTimeout: Interval? { content.pointee.watchdogTimeout > 0 ? Interval(nanoseconds: content.pointee.watchdogTimeout) : nil }
 
     /// Nil for a process of release 3a82cd2.
     public var details: Details? {

@@ -13,12 +13,12 @@ public enum HostProcesses {
     /// The processes whose name is in `names`, in that order. Only the first 15 bytes are compared, because the kernel
     /// keeps no more.
     public static func named(_ names: [String]) -> [Found] {
-        guard let folder = opendir("/proc") else { return [] }
-        defer { closedir(folder) }
+        guard let directory = opendir("/proc") else { return [] }
+        defer { closedir(directory) }
         let own = namespace(of: "self")
         let places = Dictionary(names.enumerated().map { (String($1.prefix(15)), $0) }, uniquingKeysWith: { first, _ in first })
         var found: [(place: Int, process: Found)] = []
-        while let entry = readdir(folder) {
+        while let entry = readdir(directory) {
             let text = withUnsafeBytes(of: &entry.pointee.d_name) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
             guard let id = Int32(text), let name = name(of: text), let place = places[name], namespace(of: text) == own else { continue }
             found.append((place, Found(id: id, name: name)))

@@ -9,7 +9,7 @@ public enum RealTimePriority {
     /// Kernels that budget real-time work by control group (CONFIG_RT_GROUP_SCHED) give no budget to services. corosync
     /// then moves to the root group, and so does this process (corosync 3.1.7, exec/main.c,
     /// corosync_move_to_root_cgroup).
-    public static func take() -> [String] {
+    public static func acquire() -> [String] {
         var problems: [String] = []
         var refusal = schedule()
         if refusal == EPERM, moveToRootGroup() { refusal = schedule() }

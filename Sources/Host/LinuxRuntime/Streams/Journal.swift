@@ -11,7 +11,7 @@ struct Journal: Sendable {
     let path: String
 
     /// Sends a record without blocking. Returns false if the journal does not accept it now.
-    func take(_ record: JournalRecord) -> Bool { linuxnet_unix_notify(path, record.bytes, record.bytes.count, 0) == 0 }
+    func send(_ record: JournalRecord) -> Bool { linuxnet_unix_notify(path, record.bytes, record.bytes.count, 0) == 0 }
 
     /// Whether `descriptor` is the stream that `name` identifies by device and inode, in the format of JOURNAL_STREAM
     /// (systemd.exec(5)).

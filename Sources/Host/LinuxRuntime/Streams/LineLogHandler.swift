@@ -35,7 +35,7 @@ public struct LineLogHandler: LogHandler {
         if let journal {
             var record = JournalRecord(text, level: event.level, program: program)
             for (key, value) in metadata.merging(event.metadata ?? [:], uniquingKeysWith: { $1 }) { record.add(key, "\(value)") }
-            if journal.take(record) { return }
+            if journal.send(record) { return }
         }
         // systemd parses the priority prefix and adds its own timestamp (sd-daemon(3)).
         let beginning = journal == nil ? "\(Self.timestamp(WallClock.now())) \(event.level) " : "<\(JournalRecord.priority(event.level))>"

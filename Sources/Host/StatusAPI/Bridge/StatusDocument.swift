@@ -6,7 +6,7 @@ import UpgradeModel
 /// The snapshot of a bridge that the admin endpoint returns as JSON. The field names are stable.
 public struct StatusDocument: Codable, Sendable, Equatable {
     /// The side on which a node is a native member, as far as the bridge knows.
-    public enum Standing: String, Codable, Sendable, CaseIterable {
+    public enum NodeState: String, Codable, Sendable, CaseIterable {
         case legacy, totem, both
         /// The node was a member, and has left.
         case down
@@ -24,9 +24,9 @@ public struct StatusDocument: Codable, Sendable, Equatable {
         public var legacyAddress: String
         public var totemAddress: String
         /// Earlier versions do not report it.
-        public var standing: Standing?
+        public var standing: NodeState?
 
-        package init(id: UInt32, name: String, votes: UInt32, legacyAddress: String, totemAddress: String, standing: Standing? = nil) {
+        package init(id: UInt32, name: String, votes: UInt32, legacyAddress: String, totemAddress: String, standing: NodeState? = nil) {
             (self.id, self.name, self.votes, self.legacyAddress) = (id, name, votes, legacyAddress)
             (self.totemAddress, self.standing) = (totemAddress, standing)
         }

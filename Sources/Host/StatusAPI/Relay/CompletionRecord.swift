@@ -30,7 +30,7 @@ package struct CompletionRecord: Codable, Equatable {
         case onDisk
         case ofThisBoot
 
-        var path: String { "\(self == .onDisk ? RuntimeFolder.persistent : RuntimeFolder.ofThisBoot)/completion.json" }
+        var path: String { "\(self == .onDisk ? RuntimeDirectory.persistent : RuntimeDirectory.ofThisBoot)/completion.json" }
     }
 
     /// A record that exists but cannot be used.

@@ -54,14 +54,14 @@ extension GuardAction {
     private static let name = "guard-action.json"
 
     /// While this file exists, corosync must not run. A boot removes it, and so can an administrator.
-    package static func latch(in folder: String = RuntimeFolder.ofThisBoot) -> String { "\(folder)/fence-required" }
+    package static func latch(in directory: String = RuntimeDirectory.ofThisBoot) -> String { "\(directory)/fence-required" }
 
     /// The record next to the relay's status socket, by default this host's, including a record from before a reset.
     /// Nil if the guard has not acted.
     public static func recorded(beside socket: String? = nil) -> GuardAction? {
-        let folder = FilePaths.folder(of: socket ?? RelayPaths.statusSocket)
-        let paths = ([folder] + (folder == RuntimeFolder.ofThisBoot ? [RuntimeFolder.persistent] : [])).map { "\($0)/\(name)" }
-        let (path, isLatched) = (paths.first { access($0, F_OK) == 0 }, access(latch(in: folder), F_OK) == 0)
+        let directory = FilePaths.directory(of: socket ?? RelayPaths.statusSocket)
+        let paths = ([directory] + (directory == RuntimeDirectory.ofThisBoot ? [RuntimeDirectory.persistent] : [])).map { "\($0)/\(name)" }
+        let (path, isLatched) = (paths.first { access($0, F_OK) == 0 }, access(latch(in: directory), F_OK) == 0)
         guard path != nil || isLatched else { return nil }
         let read = path.flatMap { try? SmallFile.read($0) }.flatMap { try? JSON.read(GuardAction.self, from: $0) }
         var action = read ?? GuardAction(time: Double(WallClock.now()) / 1e9, killed: [], active: nil)
@@ -71,10 +71,10 @@ extension GuardAction {
 
     /// Replaces the record of this boot, or the one on disk.
     package func record(onDisk: Bool) throws {
-        let folder = onDisk ? RuntimeFolder.persistent : RuntimeFolder.ofThisBoot
-        try SmallFile.replace("\(folder)/\(Self.name)", with: Array(try JSON.line(self).utf8), isDurable: onDisk)
+        let directory = onDisk ? RuntimeDirectory.persistent : RuntimeDirectory.ofThisBoot
+        try SmallFile.replace("\(directory)/\(Self.name)", with: Array(try JSON.line(self).utf8), isDurable: onDisk)
     }
 
     /// Removes the records of this host.
-    package static func clear() { for folder in [RuntimeFolder.ofThisBoot, RuntimeFolder.persistent] { unlink("\(folder)/\(name)") } }
+    package static func clear() { for directory in [RuntimeDirectory.ofThisBoot, RuntimeDirectory.persistent] { unlink("\(directory)/\(name)") } }
 }

@@ -44,9 +44,9 @@ extension RelayStatus {
         (next, nextStep) = (assessment.next, assessment.nextStep)
     }
 
-    /// The `known` nodes plus those that only corosync lists, which get `state`. All get corosync's votes and
+    /// The `known` nodes plus those that only corosync lists, which get `standing`. All get corosync's votes and
     /// membership.
-    static func nodes(of corosync: CorosyncState?, besides known: [Node], standing: RelayState.Standing) -> [Node] {
+    static func nodes(of corosync: CorosyncState?, besides known: [Node], standing: RelayState.NodeState) -> [Node] {
         let ids = Set(known.map(\.id))
         let others = (corosync?.nodes ?? []).filter { !ids.contains($0.id) }
         let members = Dictionary((corosync?.members ?? []).map { ($0.id, $0.votes) }) { first, _ in first }

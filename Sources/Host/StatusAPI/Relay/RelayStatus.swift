@@ -8,11 +8,11 @@ public struct RelayStatus: Codable, Sendable, Equatable {
         public var name: String
         public var address: String
         public var votes: UInt32
-        public var standing: RelayState.Standing
+        public var standing: RelayState.NodeState
         /// Whether the node is in the ring; nil if unknown. The client replaces the relay's view with corosync's.
         public var isMember: Bool?
 
-        package init(id: UInt32, name: String, address: String, votes: UInt32, standing: RelayState.Standing, isMember: Bool? = nil) {
+        package init(id: UInt32, name: String, address: String, votes: UInt32, standing: RelayState.NodeState, isMember: Bool? = nil) {
             (self.id, self.name, self.address, self.votes) = (id, name, address, votes)
             (self.standing, self.isMember) = (standing, isMember)
         }
@@ -90,7 +90,7 @@ public struct RelayStatus: Codable, Sendable, Equatable {
     public var clock: Double?
     /// Those of `problems` that only the relay can notice.
     public var relayProblems: [String]?
-    /// What the guard did on this node, while that still matters. The client adds this key and the next three.
+    /// The guard's action on this node, while it is still relevant. The client adds this key and the next three.
     public var guardAction: GuardAction?
     /// The state that the daemons report.
     public var observed: ClusterObservation?

@@ -1,7 +1,7 @@
 import Bridging
 import Logging
 
-extension BridgeWords {
+extension BridgeLogText {
     /// The journal fields that identify the subject of a log line.
     static func fields(node: UInt32? = nil, side: SideID? = nil) -> Logger.Metadata {
         var fields: Logger.Metadata = [:]

@@ -35,7 +35,7 @@ public struct BridgeProcess: LoopParticipant {
     private var history = MembershipHistory()
     private var members: BridgedView
     private var events = StatusEvents()
-    private var sending = SendTrouble()
+    private var sending = SendFailureWatch()
     private let beginning = MonotonicClock.now()
 
     private var engine: BridgeEngine
@@ -45,7 +45,7 @@ public struct BridgeProcess: LoopParticipant {
     private var reload: SettingsReload?
     /// Whether another reload must follow the current one.
     private var mustReload = false
-    private var nextLook = Instant.zero
+    private var nextReloadPoll = Instant.zero
     /// Addresses that were requested and have no outcome yet.
     private var awaitedAddresses: Set<IPAddress> = []
     /// Held addresses that have disappeared from this host, each with its remedy.
@@ -78,13 +78,13 @@ public struct BridgeProcess: LoopParticipant {
         // No real-time priority on the loopback interface, where the members share this host's CPUs, or if
         // corosync.conf disables it.
         if settings.corosyncConf.usesRealTimePriority, !process.interfaces.totem.isLoopback {
-            for problem in RealTimePriority.take() { logger.warning("\(problem)") }
+            for problem in RealTimePriority.acquire() { logger.warning("\(problem)") }
         }
         if options.stopsWithInput, !loop.registry.watchStandardInput(as: inputToken) {
             throw SystemCallError("watch the standard input: it is a file", code: 1)
         }
         try process.begin()
-        defer { process.giveBackAddresses() }
+        defer { process.releaseAllAddresses() }
         try loop.run(&process)
         logger.info("stopped")
         return process.isInterrupted ? 1 : 0
@@ -95,10 +95,10 @@ public struct BridgeProcess: LoopParticipant {
         self.registry = registry
         self.logger = logger
         interfaces = try settings.interfaces()
-        try RuntimeFolder.make(containing: settings.stateFile)
-        try RuntimeFolder.make(containing: settings.adminSocket)
+        try RuntimeDirectory.make(containing: settings.stateFile)
+        try RuntimeDirectory.make(containing: settings.adminSocket)
         state = try StateFile(path: settings.stateFile)
-        flight = settings.recordings.map { FlightRecorder(folder: $0, name: settings.cluster, logger: logger) }
+        flight = settings.recordings.map { FlightRecorder(directory: $0, name: settings.cluster, logger: logger) }
         let recorder =
             settings.capture == nil && flight == nil
             ? nil : try PacketRecorder(path: settings.capture, direction: settings.captureDirection, flight: flight, logger: logger)
@@ -164,16 +164,16 @@ public struct BridgeProcess: LoopParticipant {
     }
 
     /// Addresses are still held at exit only if the stop was interrupted.
-    private func giveBackAddresses() {
+    private func releaseAllAddresses() {
         for address in addresses.releaseAll(at: MonotonicClock.now()) {
             logger.error("\(address) may still be on this host: call the address hook with release, or its node cannot use it")
         }
         for (address, outcome) in addresses.takeOutcomes() {
-            if case .stuck(let reason) = outcome { tellStuck(address, reason) }
+            if case .stuck(let reason) = outcome { reportStuck(address, reason) }
         }
     }
 
-    private func tellStuck(_ address: IPAddress, _ reason: String) {
+    private func reportStuck(_ address: IPAddress, _ reason: String) {
         logger.error("\(address) is still on this host: \(reason); remove it manually, or its node cannot use it")
     }
 
@@ -183,7 +183,7 @@ public struct BridgeProcess: LoopParticipant {
         var earliest = snapshots.nextDeadline
         for deadline in [
             sockets.nextDeadline, engine.nextDeadline, addresses.nextDeadline, deadlineOfStop, flight?.nextDeadline,
-            reload.map { _ in nextLook },
+            reload.map { _ in nextReloadPoll },
         ] {
             if let deadline, deadline < earliest { earliest = deadline }
         }
@@ -202,8 +202,8 @@ public struct BridgeProcess: LoopParticipant {
             addresses.ready(token)
             settle(at: now)
         } else {
-            sockets.receive(token, at: now, refused: { sightings.takeUnconfirmed($0, from: $1, at: now) }) { datagram, source, arrival in
-                sightings.take(datagram, from: source, on: arrival.side, at: now) { [sockets] in sockets.isOpen($0, on: $1) }
+            sockets.receive(token, at: now, refused: { sightings.observeUnauthenticated($0, from: $1, at: now) }) { datagram, source, arrival in
+                sightings.observe(datagram, from: source, on: arrival.side, at: now) { [sockets] in sockets.isOpen($0, on: $1) }
                 engine.receive(datagram, from: source, arrival: arrival, at: now, into: &effects)
                 settle(at: now)
             }
@@ -221,7 +221,7 @@ public struct BridgeProcess: LoopParticipant {
         settle(at: now)
         flight?.advance(to: now)
         if snapshots.isDue(at: now) { publish(at: now) }
-        if reload != nil, nextLook <= now { finishReload(at: now) }
+        if reload != nil, nextReloadPoll <= now { finishReload(at: now) }
         // With two networks a node's own host has two of the addresses.
         if let rival = addresses.rival, !isInterrupted, Set(rival.addresses.map { sockets.owner(of: $0)?.node }).count > 1 {
             logger.error(
@@ -286,10 +286,10 @@ public struct BridgeProcess: LoopParticipant {
         circumstances.add(sightings, history, of: settings, at: now) { node, side in
             status.sides[side].natives.contains { $0.id == node }
         }
-        if sending.goesOn(sockets.counters.sendFailures, at: now), let error = sockets.lastSendError {
-            circumstances.troubles.append(SendTrouble.describe(error))
+        if sending.isPersistent(sockets.counters.sendFailures, at: now), let error = sockets.lastSendError {
+            circumstances.hostProblems.append(SendFailureWatch.describe(error))
         }
-        circumstances.troubles += missingAddresses.sorted { $0.key < $1.key }.map(\.value)
+        circumstances.hostProblems += missingAddresses.sorted { $0.key < $1.key }.map(\.value)
         return circumstances
     }
 
@@ -301,13 +301,13 @@ public struct BridgeProcess: LoopParticipant {
         while addresses.hasOutcomes {
             for (address, outcome) in addresses.takeOutcomes() {
                 guard let (node, side) = sockets.owner(of: address) else { continue }
-                take(outcome, of: node, on: side, address, at: now)
+                apply(outcome, of: node, on: side, address, at: now)
                 carryOut(at: now)
             }
         }
     }
 
-    private mutating func take(_ outcome: AddressManager.Outcome, of node: UInt32, on side: SideID, _ address: IPAddress, at now: Instant) {
+    private mutating func apply(_ outcome: AddressManager.Outcome, of node: UInt32, on side: SideID, _ address: IPAddress, at now: Instant) {
         switch outcome {
         case .held:
             // A proxy gets the addresses of all its networks, or none.
@@ -326,7 +326,7 @@ public struct BridgeProcess: LoopParticipant {
             releaseAddresses(of: node, on: side, at: now)
             engine.addressRefused(node, on: side, holder: holder, at: now, into: &effects)
         case .lost(let holder): engine.addressLost(node, on: side, holder: holder, at: now, into: &effects)
-        case .stuck(let reason): tellStuck(address, reason)
+        case .stuck(let reason): reportStuck(address, reason)
         case .missing(let reason):
             logger.error("\(reason)")
             missingAddresses[address] = reason
@@ -346,7 +346,7 @@ public struct BridgeProcess: LoopParticipant {
 
     private func logAddresses(of node: UInt32, on side: SideID, are state: String) {
         for (address, _) in sockets.addresses(of: node, on: side) {
-            logger.info("address \(address) of node \(node) is \(state)", metadata: BridgeWords.fields(node: node, side: side))
+            logger.info("address \(address) of node \(node) is \(state)", metadata: BridgeLogText.fields(node: node, side: side))
         }
     }
 
@@ -372,17 +372,17 @@ public struct BridgeProcess: LoopParticipant {
         }
         do throws(SystemCallError) {
             reload = try SettingsReload(of: settings.place.file)
-            nextLook = now + Self.reloadPoll
+            nextReloadPoll = now + Self.reloadPoll
         } catch {
             logger.error("reload failed, keeping the current configuration: \(error)")
         }
     }
 
     private mutating func finishReload(at now: Instant) {
-        nextLook = now + Self.reloadPoll
+        nextReloadPoll = now + Self.reloadPoll
         guard let result = reload?.result else { return }
         reload = nil
-        take(result, at: now)
+        apply(result, at: now)
         settle(at: now)
         if mustReload {
             mustReload = false
@@ -391,7 +391,7 @@ public struct BridgeProcess: LoopParticipant {
     }
 
     /// Applies the settings that corosync reloads at run time: the ring's nodes, votes, timers and the version.
-    private mutating func take(_ result: Result<BridgeSettings, ConfigurationError>, at now: Instant) {
+    private mutating func apply(_ result: Result<BridgeSettings, ConfigurationError>, at now: Instant) {
         do throws(ConfigurationError) {
             let new = try result.get()
             settings.corosyncConf = new.corosyncConf
@@ -437,17 +437,17 @@ public struct BridgeProcess: LoopParticipant {
         case .storeReliableSequence(let sender, let sequence): state.store(UInt64(sequence), .reliableSequence, of: sender)
         case .storeJoin(let join): state.store(join)
         case .alarm(let alarm):
-            let text = BridgeWords.describe(alarm, nodes: settings.nodes)
-            logger.warning("\(text)", metadata: BridgeWords.fields(of: alarm))
+            let text = BridgeLogText.describe(alarm, nodes: settings.nodes)
+            logger.warning("\(text)", metadata: BridgeLogText.fields(of: alarm))
             events.add(alarm, text, at: WallClock.now())
-            snapshots.hasNews = true
+            snapshots.hasChanges = true
         case .note(let note):
-            history.take(note, at: now)
-            let text = BridgeWords.describe(note, nodes: settings.nodes)
-            logger.info("\(text)", metadata: BridgeWords.fields(of: note))
-            let change = members.take(note) { [engine] in engine.bootTime(of: $0, on: $1) }
+            history.record(note, at: now)
+            let text = BridgeLogText.describe(note, nodes: settings.nodes)
+            logger.info("\(text)", metadata: BridgeLogText.fields(of: note))
+            let change = members.apply(note) { [engine] in engine.bootTime(of: $0, on: $1) }
             events.add(note, clm: change, text, at: WallClock.now())
-            snapshots.hasNews = true
+            snapshots.hasChanges = true
         case .reloadOrdered(let node):
             logger.notice("node \(node) asked all members of the ring to reload corosync.conf")
             beginReload(at: now)
@@ -458,7 +458,7 @@ public struct BridgeProcess: LoopParticipant {
                 the \(side.name) proxy of node \(proxy) refused \
                 \(reason)\(others > 0 ? "; \(others) more suppressed" : "")
                 """
-            logger.warning("\(text)", metadata: BridgeWords.fields(node: proxy, side: side))
+            logger.warning("\(text)", metadata: BridgeLogText.fields(node: proxy, side: side))
             events.add(.refused, side: side.name, text, at: WallClock.now())
         case .stopped: hasStopped = true
         }
@@ -469,17 +469,17 @@ public struct BridgeProcess: LoopParticipant {
 struct SnapshotSchedule {
     private var last = Instant.zero
     /// Set after a change that an operator may be waiting for.
-    var hasNews = false
+    var hasChanges = false
 
     private static let period = Interval.milliseconds(500)
-    private static let afterNews = Interval.milliseconds(50)
+    private static let afterChange = Interval.milliseconds(50)
 
-    var nextDeadline: Instant { last + (hasNews ? Self.afterNews : Self.period) }
+    var nextDeadline: Instant { last + (hasChanges ? Self.afterChange : Self.period) }
 
     func isDue(at now: Instant) -> Bool { nextDeadline <= now }
 
     mutating func published(at now: Instant) {
         last = now
-        hasNews = false
+        hasChanges = false
     }
 }

@@ -200,7 +200,7 @@ final class BridgeSockets {
             guard token.rawValue >= Self.firstProxyToken, let side = SideID(rawValue: UInt8(token.rawValue & 1)) else { return }
             let node = UInt32(truncatingIfNeeded: (token.rawValue - Self.firstProxyToken) >> 1)
             if side == .totem, let knet {
-                knet.receive(node, at: now) { take($0, from: $1, .proxy(node, side: side), body) }
+                knet.receive(node, at: now) { dispatch($0, from: $1, .proxy(node, side: side), body) }
             } else if let socket = proxies[side][node] {
                 receive(from: socket, .proxy(node, side: side), at: now, refused, body)
             }
@@ -223,11 +223,11 @@ final class BridgeSockets {
             }
             recorder?.received(datagram, from: source, at: socket.local)
             guard arrival.side == .totem, let envelopes else {
-                take(datagram, from: source, arrival, body)
+                dispatch(datagram, from: source, arrival, body)
                 continue
             }
             if let packet = envelopes.open(datagram, from: source, at: now) {
-                take(packet, from: source, arrival, body)
+                dispatch(packet, from: source, arrival, body)
             } else {
                 refused(datagram, source)
             }
@@ -245,7 +245,7 @@ final class BridgeSockets {
             guard let packet = envelopes == nil ? datagram : envelopes?.open(datagram, from: source, at: now) else {
                 return refused(datagram, sender)
             }
-            take(packet, from: sender, proxy.map { .proxy($0, side: .totem, interface: 1) } ?? .group(side: .totem, interface: 1), body)
+            dispatch(packet, from: sender, proxy.map { .proxy($0, side: .totem, interface: 1) } ?? .group(side: .totem, interface: 1), body)
         }
     }
 
@@ -263,7 +263,7 @@ final class BridgeSockets {
     }
 
     /// Delivers a datagram, or queues a token behind the packets that proxies have sent to each other.
-    private func take(
+    private func dispatch(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
         _ arrival: BridgeArrival,

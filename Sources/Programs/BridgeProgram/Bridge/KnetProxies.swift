@@ -15,7 +15,7 @@ final class KnetProxies {
     private let security: RingSecurity?
     private let logger: Logger
     private let recorder: PacketRecorder?
-    private let room = KnetPacketRoom()
+    private let buffers = KnetPacketBuffers()
     private var hosts: [UInt32: KnetHost] = [:]
     /// Every node of the ring, proxies included.
     private var endpoints: [UInt32: Endpoint] = [:]
@@ -29,11 +29,11 @@ final class KnetProxies {
     }
 
     /// Datagrams received.
-    var received: UInt64 { room.received }
+    var received: UInt64 { buffers.received }
     /// Datagrams that the kernel accepted.
-    var sent: UInt64 { room.sent }
+    var sent: UInt64 { buffers.sent }
     /// Datagrams that the kernel refused.
-    var failed: UInt64 { room.failed }
+    var failed: UInt64 { buffers.failed }
 
     /// The nodes that have a proxy.
     var proxies: some Collection<UInt32> { hosts.keys }
@@ -77,7 +77,7 @@ final class KnetProxies {
     func open(_ node: UInt32, watching token: EventLoop.Token, with registry: EventLoop.Registry) throws {
         guard let endpoint = endpoints[node] else { return }
         let natives = peers(besides: Array(hosts.keys) + [node])
-        let host = try KnetHost(node, at: [endpoint], peers: natives, settings, security, in: room, recorder: recorder)
+        let host = try KnetHost(node, at: [endpoint], peers: natives, settings, security, in: buffers, recorder: recorder)
         try host.watch(with: registry) { _ in token }
         hosts[node] = host
         setPeers()
@@ -129,5 +129,5 @@ final class KnetProxies {
     }
 
     /// Sends the queued packets.
-    func flush() { room.flush() }
+    func flush() { buffers.flush() }
 }

@@ -12,7 +12,7 @@ struct BridgedView {
     init(of nodes: [BridgeSettings.Node]) { self.nodes = nodes }
 
     /// Applies a note, and returns the resulting change for its node. `bootTime` returns when a native member started.
-    mutating func take(_ note: BridgeNote, bootTime: (UInt32, SideID) -> UInt64?) -> ClusterView.Notification? {
+    mutating func apply(_ note: BridgeNote, bootTime: (UInt32, SideID) -> UInt64?) -> ClusterView.Notification? {
         var subject: UInt32?
         switch note {
         case .memberUp(let member, let side): subject = natives[side].insert(member.id).memberAfterInsert

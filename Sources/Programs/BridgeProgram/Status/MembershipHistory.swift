@@ -4,13 +4,13 @@ import EngineKit
 /// Tracks departures and the ring's stability, which a single snapshot does not show.
 struct MembershipHistory {
     /// How a node last left.
-    struct Farewell: Sendable, Hashable {
+    struct LastDeparture: Sendable, Hashable {
         var side: SideID
         var departure: Departure
     }
 
     /// Former members, by id. The ids come from the network, so their number is bounded.
-    private(set) var farewells: [UInt32: Farewell] = [:]
+    private(set) var departures: [UInt32: LastDeparture] = [:]
     /// The latest times at which the ring stopped without a node joining or leaving.
     private var interruptions: [Instant] = []
     /// The latest times at which each node was lost.
@@ -23,16 +23,16 @@ struct MembershipHistory {
     private static let window = Interval.seconds(60)
     private static let nodeLimit = 4096
     /// Within this time the members notice that a killed bridge's proxies are dead, and admit new ones.
-    private static let patience = Interval.seconds(60)
+    private static let admissionTimeout = Interval.seconds(60)
 
-    mutating func take(_ note: BridgeNote, at now: Instant) {
+    mutating func record(_ note: BridgeNote, at now: Instant) {
         switch note {
         case .memberUp(let member, _):
-            farewells[member.id] = nil
+            departures[member.id] = nil
             interruptions.removeAll()
         case .memberDown(let node, let departure, let side):
-            guard farewells.count < Self.nodeLimit else { return }
-            farewells[node] = Farewell(side: side, departure: departure)
+            guard departures.count < Self.nodeLimit else { return }
+            departures[node] = LastDeparture(side: side, departure: departure)
             interruptions.removeAll()
             if departure == .died { losses[node] = Self.adding(now, to: losses[node] ?? []) }
         case .proxy(let node, let phase, let side):
@@ -52,14 +52,14 @@ struct MembershipHistory {
     }
 
     /// Whether the ring keeps re-forming although no node joins or leaves.
-    func isRingRestless(at now: Instant) -> Bool { Self.isOften(interruptions, at: now) }
+    func isRingFlapping(at now: Instant) -> Bool { Self.isOften(interruptions, at: now) }
 
     /// The nodes whose legacy proxies are not being admitted, ascending, and the longest wait among them.
     func unadmitted(at now: Instant) -> (nodes: [UInt32], time: Interval)? {
-        let inVain = asking.filter { now - $0.value > Self.patience }
-        return inVain.values.min().map { (inVain.keys.sorted(), now - $0) }
+        let overdue = asking.filter { now - $0.value > Self.admissionTimeout }
+        return overdue.values.min().map { (overdue.keys.sorted(), now - $0) }
     }
 
     /// The nodes that are lost repeatedly, ascending.
-    func restlessNodes(at now: Instant) -> [UInt32] { losses.filter { Self.isOften($0.value, at: now) }.keys.sorted() }
+    func flappingNodes(at now: Instant) -> [UInt32] { losses.filter { Self.isOften($0.value, at: now) }.keys.sorted() }
 }

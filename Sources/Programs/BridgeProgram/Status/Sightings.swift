@@ -63,7 +63,7 @@ struct Sightings {
     /// Members send a HELLO every 5 s, and declare a node dead if it is silent for longer than this.
     static let memory = Interval.seconds(26)
     /// A node is admitted within a token timeout plus a consensus timeout of its first JOIN.
-    private static let patience = Interval.seconds(12)
+    private static let joinTimeout = Interval.seconds(12)
 
     init(_ settings: BridgeSettings) {
         var places: [IPAddress: Place] = [:]
@@ -84,7 +84,7 @@ struct Sightings {
 
     /// Examines a datagram that arrived on `side`. `isOwn` returns whether the bridge itself holds a node's address on
     /// a side.
-    mutating func take(
+    mutating func observe(
         _ datagram: UnsafeRawBufferPointer,
         from source: Endpoint,
         on side: SideID,
@@ -94,12 +94,12 @@ struct Sightings {
         let place = places[source.address]
         if let place, isOwn(place.node, place.side) { return }
         switch side {
-        case .legacy: takeLegacy(datagram, from: source.address, place, at: now)
-        case .totem: takeTotem(datagram, from: source.address, place, at: now)
+        case .legacy: observeLegacy(datagram, from: source.address, place, at: now)
+        case .totem: observeTotem(datagram, from: source.address, place, at: now)
         }
     }
 
-    private mutating func takeLegacy(_ datagram: UnsafeRawBufferPointer, from address: IPAddress, _ place: Place?, at now: Instant) {
+    private mutating func observeLegacy(_ datagram: UnsafeRawBufferPointer, from address: IPAddress, _ place: Place?, at now: Instant) {
         if let place, place.side == .legacy { lastOnLegacy = now }
         // Only HELLOs are examined: other messages come from members, whose HELLO carries the same information.
         guard case .hello = CmanPacket(shapeOf: datagram).body, let packet = try? CmanPacket(reading: datagram),
@@ -121,7 +121,7 @@ struct Sightings {
         views[id] = (View(members: Int(hello.members), isQuorate: hello.flags & CmanHello.quorateFlag != 0), now)
     }
 
-    private mutating func takeTotem(_ datagram: UnsafeRawBufferPointer, from address: IPAddress, _ place: Place?, at now: Instant) {
+    private mutating func observeTotem(_ datagram: UnsafeRawBufferPointer, from address: IPAddress, _ place: Place?, at now: Instant) {
         guard let kind = generation.identify(datagram)?.kind else {
             if let place, place.side == .totem { note(.speech(RingSpeech(datagram)), of: place, at: now) }
             return
@@ -145,12 +145,12 @@ struct Sightings {
         var seen = joins[place] ?? Seen(first: now, last: now)
         seen.note(now)
         joins[place] = seen
-        faults[place] = seen.last - seen.first > Self.patience ? (.unanswering, Seen(first: now, last: now)) : nil
+        faults[place] = seen.last - seen.first > Self.joinTimeout ? (.unanswering, Seen(first: now, last: now)) : nil
         hear(place, at: now)
     }
 
     /// Examines a datagram on the Totem side that failed authentication.
-    mutating func takeUnconfirmed(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, at now: Instant) {
+    mutating func observeUnauthenticated(_ datagram: UnsafeRawBufferPointer, from source: Endpoint, at now: Instant) {
         if let place = places[source.address], place.side == .totem { note(.speech(RingSpeech(datagram)), of: place, at: now) }
     }
 
@@ -173,7 +173,7 @@ struct Sightings {
         faults[place] = (fault, seen)
     }
 
-    // MARK: Telling
+    // MARK: Reporting
 
     /// The recently observed fault of `node` on `side`, if any.
     func fault(of node: UInt32, on side: SideID, at now: Instant) -> Fault? {

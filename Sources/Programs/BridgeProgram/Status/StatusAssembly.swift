@@ -39,7 +39,7 @@ extension StatusDocument {
                     votes: UInt32($0.legacyVotes),
                     legacyAddress: "\($0.legacyAddress)",
                     totemAddress: "\($0.totemAddress)",
-                    standing: Self.standing(of: $0.id, status, circumstances)
+                    standing: Self.state(of: $0.id, status, circumstances)
                 )
             },
             legacy: Side(.legacy, status, names, refusedPackets.legacy),
@@ -64,13 +64,13 @@ extension StatusDocument {
         isFinished = advice.isFinished
     }
 
-    private static func standing(of node: UInt32, _ status: BridgeStatus, _ circumstances: UpgradeCircumstances) -> Standing {
+    private static func state(of node: UInt32, _ status: BridgeStatus, _ circumstances: UpgradeCircumstances) -> NodeState {
         let sides = SideID.allCases.filter { side in status.sides[side].natives.contains { $0.id == node } }
         if let side = sides.first { return sides.count > 1 ? .both : side == .legacy ? .legacy : .totem }
         // Without a proxy in the ring the bridge sees none of its members (docs/upgrade/bridge.md#what-the-bridge-sees-of-a-side).
         let seesRing = status.sides.totem.proxies.contains { $0.phase == .member }
-        guard let farewell = circumstances.farewells[node] else { return seesRing ? .unheard : .unseen }
-        return seesRing || farewell.side == .legacy && !status.sides.legacy.natives.isEmpty ? .down : .unseen
+        guard let lastDeparture = circumstances.departures[node] else { return seesRing ? .unheard : .unseen }
+        return seesRing || lastDeparture.side == .legacy && !status.sides.legacy.natives.isEmpty ? .down : .unseen
     }
 }
 
@@ -91,7 +91,7 @@ extension StatusDocument.Side {
                 phase: $0.phase,
                 holdsAddress: $0.holdsAddress,
                 failures: $0.failures,
-                lastLoss: $0.lastLoss.map { BridgeWords.describe($0) },
+                lastLoss: $0.lastLoss.map { BridgeLogText.describe($0) },
                 addressHolder: $0.addressHolder
             )
         }

@@ -25,7 +25,7 @@ struct UpgradeAdvice {
     init(_ status: StatusDocument, _ circumstances: UpgradeCircumstances) {
         self.status = status
         self.circumstances = circumstances
-        problems = mishaps()
+        problems = detectedProblems()
         let missing = absences()
         nextStep = step(missing)
         problems += missing.map(\.problem)
@@ -37,23 +37,23 @@ struct UpgradeAdvice {
     /// Whether one node has left the legacy side cleanly, and the bridge saw all others on the ring until then.
     var isFinished: Bool {
         guard legacy.isEmpty, totem.isEmpty, !status.isStopping, circumstances.faults.isEmpty else { return false }
-        let farewells = status.nodes.map { circumstances.farewells[$0.id] }
-        let rest = farewells.filter { $0 != MembershipHistory.Farewell(side: .totem, departure: .unobserved) }
-        guard farewells.count > 1, rest.count == 1, let last = rest[0] else { return false }
+        let departures = status.nodes.map { circumstances.departures[$0.id] }
+        let rest = departures.filter { $0 != MembershipHistory.LastDeparture(side: .totem, departure: .unobserved) }
+        guard departures.count > 1, rest.count == 1, let last = rest[0] else { return false }
         return last.side == .legacy && [.left, .removed].contains(last.departure)
     }
 
     // MARK: Problems
 
     /// All problems except absent nodes.
-    private func mishaps() -> [String] {
+    private func detectedProblems() -> [String] {
         var problems: [String] = []
         for id in status.doubleIdentities {
             problems.append("\(name(id)) is a native member of both sides: stop cman or corosync on that node")
         }
         problems += status.nodes.compactMap { circumstances.faults[$0.id] }
-        problems += circumstances.troubles
-        for (side, other) in [(status.legacy, status.totem), (status.totem, status.legacy)] { problems += mishaps(of: side, other) }
+        problems += circumstances.hostProblems
+        for (side, other) in [(status.legacy, status.totem), (status.totem, status.legacy)] { problems += detectedProblems(of: side, other) }
         if !legacy.isEmpty, circumstances.isLegacyQuorate == false, status.legacy.quorum == nil {
             problems.append("the legacy side is not quorate, according to its members: start more legacy nodes")
         }
@@ -70,7 +70,7 @@ struct UpgradeAdvice {
             }
         }
         if !status.isConverged { problems.append("the two sides have not converged: they do not list the same members yet") }
-        if problems.isEmpty { problems = dissent }
+        if problems.isEmpty { problems = viewMismatches }
         return problems + [status.legacy, status.totem].flatMap(messageProblems)
     }
 
@@ -95,7 +95,7 @@ struct UpgradeAdvice {
     }
 
     /// Reports the legacy members whose view of the cluster differs from that of the bridge's proxies.
-    private var dissent: [String] {
+    private var viewMismatches: [String] {
         let members = legacy.union(status.legacy.proxies.filter { [.member, .draining, .leaving].contains($0.phase) }.map(\.id))
         return status.legacy.natives.compactMap { native in
             guard let view = circumstances.legacyViews[native.id] else { return nil }
@@ -110,7 +110,7 @@ struct UpgradeAdvice {
         }
     }
 
-    private func mishaps(of side: StatusDocument.Side, _ other: StatusDocument.Side) -> [String] {
+    private func detectedProblems(of side: StatusDocument.Side, _ other: StatusDocument.Side) -> [String] {
         var problems: [String] = []
         for proxy in side.proxies {
             if let holder = proxy.addressHolder {
@@ -141,7 +141,7 @@ struct UpgradeAdvice {
         }
     }
 
-    // MARK: Nodes that are away
+    // MARK: Absent nodes
 
     private struct Absence {
         var problem: String
@@ -153,15 +153,15 @@ struct UpgradeAdvice {
         guard away.count == status.nodes.count else {
             return away.filter { circumstances.faults[$0.id] == nil }.map(absence)
         }
-        let inRing = away.filter { circumstances.farewells[$0.id]?.side == .totem }
-        if !inRing.isEmpty { return [end(ring: inRing, rest: away.filter { circumstances.farewells[$0.id]?.side != .totem })] }
+        let inRing = away.filter { circumstances.departures[$0.id]?.side == .totem }
+        if !inRing.isEmpty { return [end(ring: inRing, rest: away.filter { circumstances.departures[$0.id]?.side != .totem })] }
         if !circumstances.faults.isEmpty { return [] }
         let age = circumstances.age
         guard age > 12 else {
             return [Absence(problem: "no node has been heard yet: the bridge started \(age) s ago", remedy: "wait a few seconds")]
         }
         let cause =
-            circumstances.farewells.isEmpty
+            circumstances.departures.isEmpty
             ? "no node has been heard since the bridge started, \(age) s ago"
             : "no node is heard any more: lost \(names(away))"
         return [
@@ -179,7 +179,7 @@ struct UpgradeAdvice {
     /// No native legacy member is left, so the bridge has no proxy through which to see the ring. The nodes in `ring`
     /// were last seen there; those in `rest` were not.
     private func end(ring: [StatusDocument.Node], rest: [StatusDocument.Node]) -> Absence {
-        let silent = rest.filter { circumstances.farewells[$0.id]?.departure == .died }
+        let silent = rest.filter { circumstances.departures[$0.id]?.departure == .died }
         guard silent.isEmpty else {
             return Absence(
                 problem:
@@ -211,8 +211,8 @@ struct UpgradeAdvice {
             )
         }
         let cause =
-            switch circumstances.farewells[node.id]?.departure {
-            case .left?, .removed?: "it has left the \(circumstances.farewells[node.id]?.side.name ?? "") side"
+            switch circumstances.departures[node.id]?.departure {
+            case .left?, .removed?: "it has left the \(circumstances.departures[node.id]?.side.name ?? "") side"
             case .died?: "it stopped responding"
             case .killed?: "it was killed"
             case .unobserved?, nil: "it is heard on neither side"

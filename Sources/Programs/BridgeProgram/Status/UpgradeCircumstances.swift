@@ -32,9 +32,9 @@ struct UpgradeCircumstances: Sendable {
     /// The fault of each node that is heard, by id: its name, address, cause and remedy.
     var faults: [UInt32: String] = [:]
     /// Other problems of the bridge's host or network.
-    var troubles: [String] = []
+    var hostProblems: [String] = []
     /// How the former members left.
-    var farewells: [UInt32: MembershipHistory.Farewell] = [:]
+    var departures: [UInt32: MembershipHistory.LastDeparture] = [:]
     /// How long the bridge has run, in whole seconds.
     var age = 0
     /// The ports of both sides, for advice about firewalls.
@@ -91,7 +91,7 @@ extension UpgradeCircumstances {
             else { continue }
             silentMembers[node.id] = Int(silence.milliseconds / 1000)
         }
-        farewells = history.farewells
+        departures = history.departures
         for node in settings.nodes {
             for side in SideID.allCases where !isMember(node.id, side) {
                 guard let fault = sightings.fault(of: node.id, on: side, at: now) else { continue }
@@ -100,7 +100,7 @@ extension UpgradeCircumstances {
         }
         func name(_ id: UInt32) -> String { settings.nodes.first { $0.id == id }?.name ?? "node \(id)" }
         if let (nodes, time) = history.unadmitted(at: now), settings.nodes.contains(where: { isMember($0.id, .legacy) }) {
-            troubles.append(
+            hostProblems.append(
                 """
                 the legacy members have not admitted the proxies of \(nodes.map(name).joined(separator: ", ")) for \
                 \(time.milliseconds / 1000) s: if `cman_tool status` there shows a transition that does not end, reboot the node \
@@ -108,11 +108,11 @@ extension UpgradeCircumstances {
                 """
             )
         }
-        for id in history.restlessNodes(at: now) {
-            troubles.append("\(name(id)) keeps dropping out: check its network, its load and its log")
+        for id in history.flappingNodes(at: now) {
+            hostProblems.append("\(name(id)) keeps dropping out: check its network, its load and its log")
         }
-        if history.isRingRestless(at: now) {
-            troubles.append(
+        if history.isRingFlapping(at: now) {
+            hostProblems.append(
                 "the ring keeps re-forming: a node can reach some members but not others; check firewalls (UDP \(totemPort)) and cables"
             )
         }
@@ -168,22 +168,22 @@ extension UpgradeCircumstances {
 }
 
 /// Detects persistent send failures. A single lost datagram is not worth reporting.
-struct SendTrouble {
+struct SendFailureWatch {
     private var failures: UInt64 = 0
     private var seen: (first: Instant, last: Instant)?
 
     private static let memory = Interval.seconds(10)
-    private static let patience = Interval.seconds(2)
+    private static let minimumDuration = Interval.seconds(2)
 
     /// Records the total number of failures, and returns whether they persist.
-    mutating func goesOn(_ count: UInt64, at now: Instant) -> Bool {
+    mutating func isPersistent(_ count: UInt64, at now: Instant) -> Bool {
         if count > failures {
             let isNew = seen.map { now - $0.last > Self.memory } ?? true
             seen = (isNew ? now : seen?.first ?? now, now)
             failures = count
         }
         guard let seen, now - seen.last <= Self.memory else { return false }
-        return seen.last - seen.first >= Self.patience
+        return seen.last - seen.first >= Self.minimumDuration
     }
 
     /// The error with its remedy.

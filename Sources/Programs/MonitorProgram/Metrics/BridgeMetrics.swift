@@ -6,8 +6,8 @@ extension ProgramMetrics {
     static func add(_ status: StatusDocument, to metrics: inout MetricsText) {
         let sides = [status.legacy, status.totem]
         add(
-            status.nodes.map { ($0.name, $0.id, status.standing(of: $0).rawValue) },
-            of: StatusDocument.Standing.allCases.map(\.rawValue),
+            status.nodes.map { ($0.name, $0.id, status.state(of: $0).rawValue) },
+            of: StatusDocument.NodeState.allCases.map(\.rawValue),
             to: &metrics
         )
         /// One sample per side.
@@ -108,9 +108,9 @@ extension ProgramMetrics {
 
 extension StatusDocument {
     /// The state of `node`. It is derived from the members for earlier versions, which do not report it.
-    func standing(of node: Node) -> Standing {
+    func state(of node: Node) -> NodeState {
         if let standing = node.standing { return standing }
         let sides = [legacy, totem].filter { side in side.natives.contains { $0.id == node.id } }
-        return sides.count > 1 ? .both : sides.first.flatMap { Standing(rawValue: $0.name) } ?? .down
+        return sides.count > 1 ? .both : sides.first.flatMap { NodeState(rawValue: $0.name) } ?? .down
     }
 }

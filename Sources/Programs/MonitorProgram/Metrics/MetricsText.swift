@@ -23,7 +23,7 @@ struct MetricsText {
     }
 
     /// Adds a gauge that is 1 or 0.
-    mutating func add(_ name: String, _ help: String, _ isSo: Bool) { add(name, .gauge, help, value: isSo ? 1 : 0) }
+    mutating func add(_ name: String, _ help: String, _ isSet: Bool) { add(name, .gauge, help, value: isSet ? 1 : 0) }
 
     /// Adds a histogram. `counts` has one more element than `limits`, for the unbounded bucket.
     mutating func add(_ name: String, _ help: String, limits: [Double], counts: [UInt64], sum: Double) {

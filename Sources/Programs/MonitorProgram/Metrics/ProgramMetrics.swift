@@ -5,10 +5,10 @@ import UpgradeModel
 /// subsystem and quantity, and a state has one series per possible value, of which exactly one is 1.
 enum ProgramMetrics {
     /// All metrics for `snapshot`.
-    static func text(of picture: StatusWatch.Picture) -> String {
+    static func text(of snapshot: StatusWatch.Snapshot) -> String {
         var metrics = MetricsText()
-        metrics.add("ringbridge_up", "Whether the bridge or relay responds and is not hung.", picture.status?.age.isFresh ?? false)
-        guard let status = picture.status else { return metrics.text }
+        metrics.add("ringbridge_up", "Whether the bridge or relay responds and is not hung.", snapshot.status?.age.isFresh ?? false)
+        guard let status = snapshot.status else { return metrics.text }
         addCommon(status, to: &metrics)
         switch status {
         case .bridge(let status): add(status, to: &metrics)

@@ -4,7 +4,7 @@ import StatusAPI
 
 /// The admin page. It works without its script, which only updates it in place.
 struct StatusPage {
-    let picture: StatusWatch.Picture
+    let snapshot: StatusWatch.Snapshot
 
     /// The number of events shown.
     private static let eventLimit = 20
@@ -16,9 +16,9 @@ struct StatusPage {
     static let policy = "default-src 'none'; style-src \(Page.source(of: style)); script-src \(Page.source(of: script)); connect-src 'self'"
 
     var html: String {
-        let upgrade = picture.status.map { UpgradePicture($0) }
+        let upgrade = snapshot.status.map { UpgradeView($0) }
         let cluster = upgrade?.cluster ?? ""
-        let subject = if case .gateway = picture.status { "Gateway" } else { "Upgrade" }
+        let subject = if case .gateway = snapshot.status { "Gateway" } else { "Upgrade" }
         return Page.head(title: "\(verdict.title)\(cluster.isEmpty ? "" : ": cluster \(cluster)")", style: Self.style)
             + """
             <header>
@@ -38,21 +38,21 @@ struct StatusPage {
             """
     }
 
-    private func source(_ upgrade: UpgradePicture?) -> String {
-        guard let upgrade, let status = picture.status else { return "" }
+    private func source(_ upgrade: UpgradeView?) -> String {
+        guard let upgrade, let status = snapshot.status else { return "" }
         return "\(upgrade.program) · \(Self.clock(Double(WallClock.now()) / 1e9 - status.age.seconds)) UTC"
     }
 
-    // MARK: What is safe next
+    // MARK: Next step
 
     private var verdict: (title: String, kind: String, sign: String) {
-        guard let status = picture.status else { return ("No answer", "critical", "■") }
+        guard let status = snapshot.status else { return ("No answer", "critical", "■") }
         return status.problems.isEmpty ? ("Healthy", "notice", "●") : ("Needs attention", "warning", "▲")
     }
 
     private var findings: String {
         let (title, kind, sign) = verdict
-        guard let status = picture.status else { return Self.list([(kind, "\(sign) \(title)", picture.failure)]) }
+        guard let status = snapshot.status else { return Self.list([(kind, "\(sign) \(title)", snapshot.failure)]) }
         // The first problem is also what the next step names.
         return Self.list(
             [(kind, "\(sign) \(title): next step", status.summary.nextStep)] + status.problems.map { (kind, "\(sign) problem", $0) }
@@ -68,11 +68,11 @@ struct StatusPage {
 
     // MARK: Nodes
 
-    private func nodes(_ upgrade: UpgradePicture) -> String {
+    private func nodes(_ upgrade: UpgradeView) -> String {
         var text =
             "<h2>Nodes</h2><p class=\"legend\">\(PageText.html(upgrade.progress))</p><table class=\"sides\"><thead><tr><th scope=\"col\">Node</th>"
         for side in upgrade.sides {
-            let votes = side.votes.isWell ? "<small>" : "<small class=\"bad\">▲ "
+            let votes = side.votes.isHealthy ? "<small>" : "<small class=\"bad\">▲ "
             text += "<th scope=\"col\">\(PageText.html(side.name))\(votes)\(side.votes.text)</small></th>"
         }
         text += "</tr></thead><tbody>"
@@ -94,7 +94,7 @@ struct StatusPage {
     // MARK: Events
 
     private var events: String {
-        let events = picture.status?.summary.events ?? []
+        let events = snapshot.status?.summary.events ?? []
         guard !events.isEmpty else { return "" }
         let rows = events.suffix(Self.eventLimit).reversed().map { event in
             let begin = event.kind == StatusEvent.Kind.alarm.rawValue ? "<td class=\"bad\">▲ " : "<td>"

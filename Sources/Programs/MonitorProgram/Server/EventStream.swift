@@ -5,7 +5,7 @@ import StatusAPI
 /// (https://html.spec.whatwg.org/multipage/server-sent-events.html).
 struct EventStream {
     /// The number of the last snapshot processed.
-    private var picture: UInt64 = 0
+    private var snapshot: UInt64 = 0
     /// The last event sent: the start time of its process, and its number.
     private var process: Int64 = 0
     private var event: UInt64 = 0
@@ -18,10 +18,10 @@ struct EventStream {
     }
 
     /// The part of `snapshot` that has not been sent yet, which may be empty.
-    mutating func news(of picture: StatusWatch.Picture) -> String {
-        guard picture.number != self.picture else { return "" }
-        self.picture = picture.number
-        guard let status = picture.status else { return "event: status\ndata: {\"answers\":false}\n\n" }
+    mutating func unsentText(of snapshot: StatusWatch.Snapshot) -> String {
+        guard snapshot.number != self.snapshot else { return "" }
+        self.snapshot = snapshot.number
+        guard let status = snapshot.status else { return "event: status\ndata: {\"answers\":false}\n\n" }
         let began = Int64(exactly: ((status.summary.process?.started ?? 0) * 1000).rounded()) ?? 0
         // A restarted program numbers its events from 1 again.
         if began != process { (process, event) = (began, 0) }
@@ -34,8 +34,8 @@ struct EventStream {
     }
 
     /// All events of `snapshot`, as one JSON object.
-    static func list(of picture: StatusWatch.Picture) -> String {
-        "{\"events\":[\((picture.status?.summary.events ?? []).map(json).joined(separator: ","))]}\n"
+    static func list(of snapshot: StatusWatch.Snapshot) -> String {
+        "{\"events\":[\((snapshot.status?.summary.events ?? []).map(json).joined(separator: ","))]}\n"
     }
 
     /// An event as JSON, on one line.

@@ -13,7 +13,7 @@ final class RequestHandler: ChannelInboundHandler {
     private var stream = EventStream(after: nil)
 
     /// The time limit for receiving a request and for the client to read the response.
-    static let patience = TimeAmount.seconds(10)
+    static let requestTimeout = TimeAmount.seconds(10)
     /// The interval at which an event stream checks for new events.
     private static let period = TimeAmount.milliseconds(250)
 
@@ -23,7 +23,7 @@ final class RequestHandler: ChannelInboundHandler {
     }
 
     func channelActive(context: ChannelHandlerContext) {
-        end = context.eventLoop.assumeIsolated().scheduleTask(in: Self.patience) { context.close(promise: nil) }
+        end = context.eventLoop.assumeIsolated().scheduleTask(in: Self.requestTimeout) { context.close(promise: nil) }
         context.fireChannelActive()
     }
 
@@ -79,8 +79,8 @@ final class RequestHandler: ChannelInboundHandler {
     private func continueStream(_ context: ChannelHandlerContext) {
         // Close slow clients instead of buffering; they resume with Last-Event-ID.
         guard context.channel.isWritable else { return context.close(promise: nil) }
-        let news = stream.news(of: site.watch.picture)
-        if !news.isEmpty { context.writeAndFlush(Self.wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: news)))), promise: nil) }
+        let text = stream.unsentText(of: site.watch.snapshot)
+        if !text.isEmpty { context.writeAndFlush(Self.wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: text)))), promise: nil) }
         end = context.eventLoop.assumeIsolated().scheduleTask(in: Self.period) { self.continueStream(context) }
     }
 }

@@ -27,20 +27,20 @@ struct Site: Sendable {
                 Response(status: .methodNotAllowed, body: "The monitor is read-only.\n", headers: [("Allow", "GET, HEAD")])
             )
         }
-        let picture = watch.picture
+        let snapshot = watch.snapshot
         switch request.uri.prefix(while: { $0 != "?" }) {
         case "/":
-            return .response(Response(type: "text/html; charset=utf-8", body: StatusPage(picture: picture).html, policy: StatusPage.policy))
+            return .response(Response(type: "text/html; charset=utf-8", body: StatusPage(snapshot: snapshot).html, policy: StatusPage.policy))
         case "/events":
             guard request.method == .GET, request.headers[canonicalForm: "Accept"].contains(where: { $0.hasPrefix("text/event-stream") })
-            else { return .response(Response(type: "application/json", body: EventStream.list(of: picture))) }
+            else { return .response(Response(type: "application/json", body: EventStream.list(of: snapshot))) }
             return .stream(EventStream(after: request.headers.first(name: "Last-Event-ID")))
-        case "/healthz": return .response(Self.health(picture))
+        case "/healthz": return .response(Self.health(snapshot))
         case "/metrics":
-            return .response(Response(type: "text/plain; version=0.0.4; charset=utf-8", body: ProgramMetrics.text(of: picture)))
+            return .response(Response(type: "text/plain; version=0.0.4; charset=utf-8", body: ProgramMetrics.text(of: snapshot)))
         case "/status":
-            guard let json = try? picture.status?.json else {
-                return .response(Response(status: .serviceUnavailable, body: "no answer: \(picture.failure)\n"))
+            guard let json = try? snapshot.status?.json else {
+                return .response(Response(status: .serviceUnavailable, body: "no answer: \(snapshot.failure)\n"))
             }
             return .response(Response(type: "application/json", body: json))
         default:
@@ -62,9 +62,9 @@ struct Site: Sendable {
     }
 
     /// A liveness check. Problems are listed but are not a failure, because nodes leave and join during an upgrade.
-    private static func health(_ picture: StatusWatch.Picture) -> Response {
-        guard let status = picture.status else {
-            return Response(status: .serviceUnavailable, body: "no answer: \(picture.failure)\n")
+    private static func health(_ snapshot: StatusWatch.Snapshot) -> Response {
+        guard let status = snapshot.status else {
+            return Response(status: .serviceUnavailable, body: "no answer: \(snapshot.failure)\n")
         }
         guard status.age.isFresh else {
             return Response(status: .serviceUnavailable, body: "hangs: \(status.problems.first?.visible ?? "")\n")

@@ -20,11 +20,11 @@ public enum Reopening {
     }
 
     /// Records the reopening, and waits up to `timeout` seconds for all relays to record it.
-    public static func run(patience: Int) throws -> Outcome {
+    public static func run(timeout: Int) throws -> Outcome {
         guard let record = try CompletionRecord.latest(of: nil), record.completion.isBypassed else { return .notCommitted }
         let reopened = CompletionRecord(record.completion.reopened, of: record.upgrade)
         for copy in CompletionRecord.Copy.allCases { try reopened.write(copy) }
-        let deadline = MonotonicClock.now() + .seconds(Int64(min(patience, 86_400)))
+        let deadline = MonotonicClock.now() + .seconds(Int64(min(timeout, 86_400)))
         while true {
             guard let status = RelayStatus.ask(nil) else { return .withoutRelay }
             let missing = unconfirmed(in: status)

@@ -30,28 +30,28 @@ public enum RingWait {
         _ status: RelayStatus?,
         needsRelay: Bool,
         after waited: Interval,
-        of patience: Interval,
+        of timeout: Interval,
         corosync: () -> Observed<CorosyncState>
     ) -> Outcome? {
-        if status == nil, needsRelay { return waited >= patience ? .alone(reason: "its relay does not answer") : nil }
+        if status == nil, needsRelay { return waited >= timeout ? .alone(reason: "its relay does not answer") : nil }
         // A relay of 3a82cd2 does not report whether it hears other nodes.
         guard let status, status.progress != .aside, let hearsOthers = status.hearsOthers else { return .go }
         let answer = corosync()
         if let ring = answer.value {
             if ring.members.count > 1 {
                 guard ring.lacksVotes else { return .go }
-                return waited >= patience ? .alone(reason: "corosync has not received the other members' votes") : nil
+                return waited >= timeout ? .alone(reason: "corosync has not received the other members' votes") : nil
             }
-            if !hearsOthers, waited >= min(silence, patience) { return .first }
+            if !hearsOthers, waited >= min(silence, timeout) { return .first }
         }
-        guard waited >= patience else { return nil }
+        guard waited >= timeout else { return nil }
         let reason = answer.state == .absent ? "corosync does not run" : answer.reason
         return .alone(reason: reason ?? status.relayProblems?.first ?? "corosync has no other member")
     }
 
     /// Polls corosync, and the relay at `socket`, for up to `timeout` seconds.
-    public static func wait(socket: String?, patience: Int) -> Outcome {
-        let (start, limit) = (MonotonicClock.now(), Interval.seconds(Int64(min(patience, 86_400))))
+    public static func wait(socket: String?, timeout: Int) -> Outcome {
+        let (start, limit) = (MonotonicClock.now(), Interval.seconds(Int64(min(timeout, 86_400))))
         while true {
             let status = RelayStatus.ask(socket)
             let needsRelay = status == nil && Heartbeat.isExpected(at: RelayPaths.heartbeat(beside: socket))

@@ -59,7 +59,7 @@ public struct GuardProcess: LoopParticipant {
         logger: Logger
     ) throws {
         let loop = try EventLoop(handlingSignals: true)
-        try RuntimeFolder.make(containing: RelayPaths.heartbeat)
+        try RuntimeDirectory.make(containing: RelayPaths.heartbeat)
         let heartbeat = try Heartbeat(path: RelayPaths.heartbeat)
         let isEarlier = heartbeat.process != 0 && heartbeat.details == nil
         var process = GuardProcess(
@@ -70,7 +70,7 @@ public struct GuardProcess: LoopParticipant {
             isStandIn: isStandIn,
             logger: logger
         )
-        if settings?.usesRealTimePriority ?? true { for problem in RealTimePriority.take() { logger.warning("\(problem)") } }
+        if settings?.usesRealTimePriority ?? true { for problem in RealTimePriority.acquire() { logger.warning("\(problem)") } }
         let task = settings.map { GuardTimeouts(token: $0.token, consensus: $0.consensus) }.map {
             "replaces a relay that is silent for \($0.hang), and kills corosync if none is back after \($0.limit)"
         }
@@ -129,7 +129,7 @@ public struct GuardProcess: LoopParticipant {
         case .killRelay(let relay):
             if HostProcesses.kill(relay, startedAt: details?.started) { logger.warning("killed the relay (process \(relay)), which hung") }
         case .startStandIn: startStandIn()
-        case .failNode(let silence): failure.bringAbout(because: "no heartbeat from the relay for \(silence.milliseconds) ms")
+        case .failNode(let silence): failure.trigger(because: "no heartbeat from the relay for \(silence.milliseconds) ms")
         case .cleanUp:
             removeRules()
             isFinished = isStandIn

@@ -28,7 +28,7 @@ struct NodeFailure {
     }
 
     /// Kills corosync, if it runs. `cause` is for the log.
-    mutating func bringAbout(because cause: String) {
+    mutating func trigger(because cause: String) {
         // One scan before the kill: dlm_controld exits as soon as corosync is gone.
         let running = HostProcesses.named(["corosync", "sbd", "dlm_controld"])
         let daemons = running.filter { $0.name == "corosync" }
@@ -90,7 +90,7 @@ struct NodeFailure {
     mutating func review() {
         guard let action else { return }
         if FileManager.default.fileExists(atPath: GuardAction.latch()) {
-            return bringAbout(because: "corosync was started although this node has not been fenced")
+            return trigger(because: "corosync was started although this node has not been fenced")
         }
         let killed = action.killed.map(\.id)
         guard HostProcesses.named(["corosync"]).contains(where: { !killed.contains($0.id) }) else { return }

@@ -38,8 +38,8 @@ extension RelaySettings {
 
 extension Heartbeat {
     /// Whether the heartbeat file at `path` shows that a daemon may depend on a relay. A missing file is not created.
-    static func isExpected(at path: String) -> Bool { access(path, F_OK) == 0 && (try? Heartbeat(path: path))?.patience != nil }
+    static func isExpected(at path: String) -> Bool { access(path, F_OK) == 0 && (try? Heartbeat(path: path))?.watchdogTimeout != nil }
 
     /// Nil while no daemon depends on a relay.
-    var timeouts: GuardTimeouts? { patience.map { GuardTimeouts(patience: $0, limit: details?.limit ?? $0) } }
+    var timeouts: GuardTimeouts? { watchdogTimeout.map { GuardTimeouts(patience: $0, limit: details?.limit ?? $0) } }
 }

@@ -83,7 +83,7 @@ public struct RelayLaunch {
         }
         var logger = logger
         logger[metadataKey: "cluster"] = setup.settings.cluster.map { "\($0)" }
-        try RuntimeFolder.make(containing: RelayPaths.heartbeat)
+        try RuntimeDirectory.make(containing: RelayPaths.heartbeat)
         let heartbeat = try Heartbeat(path: RelayPaths.heartbeat)
         let upgrade = try CompletionRecord.Upgrade(setup.saved.inputs)
         let completion = try recordedCompletion(of: upgrade, isUrgent: heartbeat.timeouts != nil, logger)

@@ -44,7 +44,7 @@ struct SavedRelay: Codable, Equatable {
     var timeouts: Timeouts
     var memory: RelayMemory?
 
-    private static var path: String { "\(RuntimeFolder.ofThisBoot)/relay-settings.json" }
+    private static var path: String { "\(RuntimeDirectory.ofThisBoot)/relay-settings.json" }
 
     init(_ inputs: RelayInputs, _ settings: RelaySettings, node: UInt32) {
         self.inputs = inputs

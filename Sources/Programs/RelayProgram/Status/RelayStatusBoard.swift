@@ -25,11 +25,11 @@ final class RelayStatusBoard {
     private var unconfirmedLog = RefusalLog()
     private var lastUnconfirmed: Instant?
     /// The latest packet of a known node that named an unknown one.
-    private var stranger: (error: TranslationError, at: Instant)?
+    private var unknownNodeRefusal: (error: TranslationError, at: Instant)?
     private var latency: (mean: Interval, longest: Interval)?
     private var events = StatusEvents()
     /// The state that was last reported.
-    private var told: (members: [UInt32]?, hasDaemon: Bool, rings: Int, problems: [String])
+    private var reported: (members: [UInt32]?, hasDaemon: Bool, rings: Int, problems: [String])
 
     /// The maximum number of reasons that are counted separately, because packets can cause any number.
     private static let reasonLimit = 32
@@ -39,7 +39,7 @@ final class RelayStatusBoard {
     /// Opens the relay's status socket.
     init(_ setup: RelaySetup, isStandIn: Bool, hasDaemon: Bool, recorder: RelayRecorder, logger: Logger) throws {
         (self.setup, self.isStandIn, self.recorder, self.logger) = (setup, isStandIn, recorder, logger)
-        told = (nil, hasDaemon, 0, [])
+        reported = (nil, hasDaemon, 0, [])
         let endpoint = try StatusEndpoint(path: RelayPaths.statusSocket, of: "relay")
         (self.endpoint, process, socketInode) = (endpoint, endpoint.process, Self.currentSocketInode)
     }
@@ -63,20 +63,20 @@ final class RelayStatusBoard {
     func note(_ event: RelayEvent, at now: Instant) {
         switch event {
         case .standing(let node, let standing):
-            tell(.notice, standing == .silent ? .down : .up, node: node, "\(name(of: node)) is \(standing)")
-        case .progress(.mixed): tell(.notice, .progress, "packets go through the relays")
-        case .progress(.complete): tell(.notice, .progress, "every node is upgraded, and the direct paths of this node are verified")
+            report(.notice, standing == .silent ? .down : .up, node: node, "\(name(of: node)) is \(standing)")
+        case .progress(.mixed): report(.notice, .progress, "packets go through the relays")
+        case .progress(.complete): report(.notice, .progress, "every node is upgraded, and the direct paths of this node are verified")
         case .progress(.aside):
-            tell(.notice, .progress, "every node is upgraded: the relays are bypassed, and corosync communicates directly")
+            report(.notice, .progress, "every node is upgraded: the relays are bypassed, and corosync communicates directly")
         case .completion(let completion) where completion.phase == .reopened:
-            tell(.notice, .progress, "the upgrade is reopened: the relay listens to old nodes again")
+            report(.notice, .progress, "the upgrade is reopened: the relay listens to old nodes again")
         case .completion, .intercepts: break
         case .otherConfiguration(let node):
             let text = "the relay of \(name(of: node)) has different nodes, names or addresses; give both nodes the same corosync.conf"
-            tell(.error, .alarm, node: node, text)
+            report(.error, .alarm, node: node, text)
         case .startedToken(let sequence):
             let own = setup.node.name
-            tell(.info, .ring, "no member would have started ring \(sequence): sent its commit token on behalf of \(own)")
+            report(.info, .ring, "no member would have started ring \(sequence): sent its commit token on behalf of \(own)")
         case .refused(let node, let error): noteRefusal(error, of: node, at: now)
         }
     }
@@ -89,15 +89,15 @@ final class RelayStatusBoard {
             case .unknownNode: ("with an unknown node id", true)
             case .notOld: ("forged or replayed", false)
             }
-        if isUnknown, node != nil { stranger = (error, now) }
+        if isUnknown, node != nil { unknownNodeRefusal = (error, now) }
         refused[refused.count < Self.reasonLimit || refused[reason] != nil ? reason : "for other reasons", default: 0] += 1
         guard let others = refusalLog.admit(at: now) else { return }
         recorder.note("refused-packet", at: now)
-        tell(.warning, .refused, node: node, "refused: a packet\(node.map { " from \(name(of: $0))" } ?? ""): \(error)\(Self.more(others))")
+        report(.warning, .refused, node: node, "refused: a packet\(node.map { " from \(name(of: $0))" } ?? ""): \(error)\(Self.more(others))")
     }
 
     /// Logs `text`, and adds it to the events of `ringbridge status`.
-    private func tell(_ level: Logger.Level, _ kind: StatusEvent.Kind, node: UInt32? = nil, _ text: String) {
+    private func report(_ level: Logger.Level, _ kind: StatusEvent.Kind, node: UInt32? = nil, _ text: String) {
         logger.log(level: level, "\(text)", metadata: node.map { ["node": "\($0)"] })
         events.add(kind, node: node, text, at: WallClock.now())
     }
@@ -142,9 +142,9 @@ final class RelayStatusBoard {
     private func findings(_ engine: RelayEngine, _ host: RelayFindings.Host, at now: Instant) -> RelayFindings {
         let isRefusingKeys = lastUnconfirmed.map { now - $0 < Self.memory } ?? false
         var findings = RelayFindings(setup, host, engine.findings(at: now), engine.completion, isRefusingKeys: isRefusingKeys)
-        if let stranger, now - stranger.at < Self.memory {
+        if let unknownNodeRefusal, now - unknownNodeRefusal.at < Self.memory {
             findings.problems.insert(
-                "the relay refuses packets of the ring, because \(stranger.error): add that node to both files on every upgraded node",
+                "the relay refuses packets of the ring, because \(unknownNodeRefusal.error): add that node to both files on every upgraded node",
                 at: 0
             )
         }
@@ -210,17 +210,17 @@ final class RelayStatusBoard {
 
     /// Records the changes for which the engine has no event.
     private func noteChanges(_ members: [UInt32]?, _ hasDaemon: Bool, _ rings: Int, _ problems: [String], at now: Instant) {
-        if hasDaemon != told.hasDaemon {
+        if hasDaemon != reported.hasDaemon {
             let text = "corosync \(hasDaemon ? "is running" : "has stopped") on this node"
             events.add(hasDaemon ? .up : .down, node: setup.node.id, text, at: WallClock.now())
         }
-        if let members, members != told.members {
+        if let members, members != reported.members {
             let names = setup.settings.nodes.filter { members.contains($0.id) }.map(\.name)
             events.add(.ring, node: nil, "a ring has formed: \(names.joined(separator: ", "))", at: WallClock.now())
         }
-        if rings != told.rings { recorder.note("new-ring", at: now) }
-        for problem in problems where !told.problems.contains(problem) { logger.notice("needs attention: \(problem)") }
-        told = (members, hasDaemon, rings, problems)
+        if rings != reported.rings { recorder.note("new-ring", at: now) }
+        for problem in problems where !reported.problems.contains(problem) { logger.notice("needs attention: \(problem)") }
+        reported = (members, hasDaemon, rings, problems)
     }
 }
 

@@ -1,6 +1,7 @@
 import Reporting
 
-/// What the target version of Pacemaker no longer accepts (the changes of 3.0.0 in Pacemaker's ChangeLog).
+/// Finds the features that the target version of Pacemaker no longer accepts (the changes of 3.0.0 in Pacemaker's
+/// ChangeLog).
 extension PacemakerUpgrade {
     var versions: [Finding] {
         let features = cib.featureSet.map { "feature set \($0)" } ?? "no feature set"

@@ -7,9 +7,9 @@ extension UpgradeReport {
     public init(bridge settings: BridgeSettings) {
         results = [.ok("\(settings.nodes.count) in both files, with the same ids, and an address on each side", about: "nodes")]
         let cautions = UpgradeCautions.all(settings.clusterConf, settings.corosyncConf) + [UpgradeCautions.viewSize(of: settings)]
-        let told = Set(cautions.map(UpgradeCautions.warning))
+        let reported = Set(cautions.map(UpgradeCautions.warning))
         results +=
-            cautions + settings.warnings.filter { !told.contains($0) }.map { Finding(.warning, about: "files", at: $0.place, $0.message) }
+            cautions + settings.warnings.filter { !reported.contains($0) }.map { Finding(.warning, about: "files", at: $0.place, $0.message) }
         results += UpgradeSchedule(bridge: settings).findings
     }
 }

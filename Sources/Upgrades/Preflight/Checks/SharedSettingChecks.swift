@@ -62,7 +62,7 @@ extension UpgradeCheck {
 }
 
 extension PreflightInput {
-    /// Whether the cluster has the DLM, or there is no CIB that says otherwise.
+    /// Whether the cluster has the DLM, or there is no CIB that rules it out.
     fileprivate var mayUseDLM: Bool { pacemaker == nil || pacemaker?.whereDLMIs != nil }
 
     /// Reports that the two files differ at `path`, and what follows from that.

@@ -42,7 +42,7 @@ package struct NetworkFindings: Sendable {
         return names.count < 2 ? names.joined() : "\(names.dropLast().joined(separator: ", ")) and \(names[names.count - 1])"
     }
 
-    // MARK: What is spoken
+    // MARK: Protocol
 
     private var generation: [Finding] {
         let subject = "generation"
@@ -67,7 +67,7 @@ package struct NetworkFindings: Sendable {
         }
     }
 
-    // MARK: Who is where
+    // MARK: Addresses
 
     private var addresses: [Finding] {
         guard let holders else { return [] }
@@ -106,7 +106,7 @@ package struct NetworkFindings: Sendable {
         (others + [own]).count { !addresses.isDisjoint(with: $0.addresses + $0.links) }
     }
 
-    // MARK: What comes through
+    // MARK: Firewalls
 
     private var firewall: [Finding] {
         let subject = "firewall"

@@ -16,12 +16,12 @@ extension UpgradeRehearsal {
         }
         let corosync = settings.corosyncConf
         let plan = UpgradeSchedule(bridge: settings)
-        (self.plan, premises) = (plan, [])
+        (self.plan, fileProblems) = (plan, [])
         instructions = plan.nodes.map {
             MoveInstructions.fromCman($0.id, legacyAddress: $0.oldAddress, totemAddress: $0.newAddress, settings)
         }
         timing = RingTiming(token: corosync.timers.token, waitsForAll: corosync.quorumOptions.waitForAll ?? corosync.quorumOptions.twoNode)
         let files = BridgeFiles(settings)
-        cluster = { moved, seed in RehearsedBridge(files, moved: moved, seed: seed) }
+        cluster = { upgraded, seed in RehearsedBridge(files, upgraded: upgraded, seed: seed) }
     }
 }

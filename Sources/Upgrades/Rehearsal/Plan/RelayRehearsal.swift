@@ -33,7 +33,7 @@ extension UpgradeRehearsal {
             )
         }
         self.plan = plan
-        premises = files.ringFailures.map { RehearsalFinding($0, headline: "the two files are incompatible") }
+        fileProblems = files.ringFailures.map { RehearsalFinding($0, headline: "the two files are incompatible") }
         instructions = plan.nodes.map { MoveInstructions.besideRelay($0.name, address: $0.oldAddress, count: plan.nodes.count) }
         timing = RingTiming(
             token: files.old.timers.token,
@@ -44,6 +44,6 @@ extension UpgradeRehearsal {
             return
         }
         let ring = RingFiles(old: files.old, new: files.new, settings)
-        cluster = { moved, seed in RehearsedRing(ring, upgraded: moved, seed: seed) }
+        cluster = { upgraded, seed in RehearsedRing(ring, upgraded: upgraded, seed: seed) }
     }
 }

@@ -9,21 +9,21 @@ struct Diagnosis {
 
     /// A finding for each kind of violation, and for the problems that the plan shows without a run; worst first. A
     /// repeated violation is reported once, for its first step.
-    func findings(of breaches: [Breach]) -> [RehearsalFinding] {
+    func findings(of violations: [InvariantViolation]) -> [RehearsalFinding] {
         struct Kind: Hashable {
-            var promise: Breach.Promise
-            var fault: NightFault?
+            var invariant: InvariantViolation.Invariant
+            var fault: InjectedFault?
         }
-        var groups: [Kind: [Breach]] = [:]
+        var groups: [Kind: [InvariantViolation]] = [:]
         var order: [Kind] = []
-        for var breach in breaches {
+        for var violation in violations {
             // Packet loss costs quorum only by costing members.
-            if breach.promise == .keepsQuorum, breach.place.fault == .loss { breach.promise = .keepsMembers }
+            if violation.invariant == .keepsQuorum, violation.place.fault == .loss { violation.invariant = .keepsMembers }
             // A step that lacks quorum shows that under every fault, so do not group by fault.
-            let isPlain = breach.promise == .keepsQuorum || breach.promise == .worksOnce
-            let kind = Kind(promise: breach.promise, fault: isPlain ? nil : breach.place.fault)
+            let isPlain = violation.invariant == .keepsQuorum || violation.invariant == .singleQuoratePartition
+            let kind = Kind(invariant: violation.invariant, fault: isPlain ? nil : violation.place.fault)
             if groups[kind] == nil { order.append(kind) }
-            groups[kind, default: []].append(breach)
+            groups[kind, default: []].append(violation)
         }
         var findings = order.compactMap { groups[$0].map(finding) }
         for planned in plan.findings
@@ -37,19 +37,19 @@ struct Diagnosis {
 
     private static let noQuorum = "the remaining nodes lose quorum"
 
-    private func finding(_ breaches: [Breach]) -> RehearsalFinding {
+    private func finding(_ violations: [InvariantViolation]) -> RehearsalFinding {
         // Prefer the upgrade to the rollback, and a run without faults to one with them.
-        func rank(_ breach: Breach) -> (Int, Int, Int) {
-            (breach.place.passage == .upgrade ? 0 : 1, breach.place.step ?? -1, breach.place.fault == nil ? 0 : 1)
+        func rank(_ violation: InvariantViolation) -> (Int, Int, Int) {
+            (violation.place.direction == .upgrade ? 0 : 1, violation.place.step ?? -1, violation.place.fault == nil ? 0 : 1)
         }
-        let breach = breaches.min { rank($0) < rank($1) } ?? breaches[0]
-        var finding = explanation(breach)
-        finding.step = breach.place.step.map { $0 + 1 }
-        finding.isOnTheWayBack = breach.place.passage == .back
-        finding.node = breach.place.step.map { plan.nodes[plan.steps[$0].node].name }
-        finding.repetition = breach.seed.map { "--seed \($0)" } ?? "--seeds 0"
-        finding.finding.details = ["seen \(when(breach)): \(breach.detail)"]
-        let steps = Set(breaches.compactMap(\.place.step)).subtracting([breach.place.step ?? -1]).sorted()
+        let violation = violations.min { rank($0) < rank($1) } ?? violations[0]
+        var finding = explanation(violation)
+        finding.step = violation.place.step.map { $0 + 1 }
+        finding.isRollback = violation.place.direction == .back
+        finding.node = violation.place.step.map { plan.nodes[plan.steps[$0].node].name }
+        finding.repetition = violation.seed.map { "--seed \($0)" } ?? "--seeds 0"
+        finding.finding.details = ["seen \(when(violation)): \(violation.detail)"]
+        let steps = Set(violations.compactMap(\.place.step)).subtracting([violation.place.step ?? -1]).sorted()
         if !steps.isEmpty {
             finding.finding.details.append(
                 "also at \(steps.count == 1 ? "step" : "steps") \(steps.map { "\($0 + 1)" }.joined(separator: ", "))"
@@ -58,30 +58,30 @@ struct Diagnosis {
         return finding
     }
 
-    private func when(_ breach: Breach) -> String {
-        let fault = breach.place.fault.map { "with \($0.title(plan.kind))" } ?? "without any fault"
-        return breach.place.isAway ? "\(fault) while the node was offline" : fault
+    private func when(_ violation: InvariantViolation) -> String {
+        let fault = violation.place.fault.map { "with \($0.title(plan.kind))" } ?? "without any fault"
+        return violation.place.isAway ? "\(fault) while the node was offline" : fault
     }
 
-    private func explanation(_ breach: Breach) -> RehearsalFinding {
+    private func explanation(_ violation: InvariantViolation) -> RehearsalFinding {
         let report = "do not start the upgrade; repeat the run, and report it with both files"
-        switch breach.promise {
-        case .keepsQuorum: return lossOfQuorum(breach)
-        case .worksOnce: return splitBrain()
-        case .keepsMembers where breach.place.fault == .loss && timing.token < .milliseconds(1000):
+        switch violation.invariant {
+        case .keepsQuorum: return lossOfQuorum(violation)
+        case .singleQuoratePartition: return splitBrain()
+        case .keepsMembers where violation.place.fault == .loss && timing.token < .milliseconds(1000):
             return RehearsalFinding(
                 .critical,
                 "brief packet loss splits the cluster, and healthy nodes are fenced",
                 cause:
-                    "the token times out after \(timing.token.milliseconds) ms, and a network can drop everything for \(NightFault.outage.length), as when a switch port restarts",
+                    "the token times out after \(timing.token.milliseconds) ms, and a network can drop everything for \(InjectedFault.outage.length), as when a switch port restarts",
                 remedy: "set token: 1000 or more in both files, and run `corosync-cfgtool -R` before the upgrade"
             )
         case .keepsMembers:
-            let names = breach.nodes.map { plan.nodes[$0].name }.joined(separator: ", ")
-            return RehearsalFinding(.critical, "\(names) is lost, although it is healthy", cause: breach.detail, remedy: report)
-        case .becomesWhole:
+            let names = violation.nodes.map { plan.nodes[$0].name }.joined(separator: ", ")
+            return RehearsalFinding(.critical, "\(names) is lost, although it is healthy", cause: violation.detail, remedy: report)
+        case .converges:
             let remedy = "compare both files with `ringbridge check`; if it finds nothing, repeat the run, and report it"
-            return RehearsalFinding(.critical, "the nodes do not form one cluster again", cause: breach.detail, remedy: remedy)
+            return RehearsalFinding(.critical, "the nodes do not form one cluster again", cause: violation.detail, remedy: remedy)
         case .delivers(let invariant):
             return RehearsalFinding(
                 .critical,
@@ -92,11 +92,11 @@ struct Diagnosis {
         }
     }
 
-    private func lossOfQuorum(_ breach: Breach) -> RehearsalFinding {
-        if let shortage = breach.place.step.flatMap(plan.shortage(in:)) ?? (plan.isQuorate(without: []) ? nil : plan.margin) {
+    private func lossOfQuorum(_ violation: InvariantViolation) -> RehearsalFinding {
+        if let shortage = violation.place.step.flatMap(plan.shortage(in:)) ?? (plan.isQuorate(without: []) ? nil : plan.margin) {
             return RehearsalFinding(shortage, headline: Self.noQuorum)
         }
-        guard timing.waitsForAll, breach.place.fault != nil else {
+        guard timing.waitsForAll, violation.place.fault != nil else {
             return RehearsalFinding(
                 .critical,
                 Self.noQuorum,

@@ -35,7 +35,7 @@ private struct RehearsalDocument: Encodable {
         var step: Int?
         var isOnTheWayBack: Bool
         /// Nil for the step without faults.
-        var fault: NightFault?
+        var fault: InjectedFault?
         var count: Int
         var broken: Int
     }
@@ -55,7 +55,7 @@ extension RehearsalReport {
     /// The report as one JSON object.
     public func json() throws -> String {
         let document = RehearsalDocument(
-            held: hasHeld,
+            held: hasPassed,
             kind: plan.kind,
             cluster: plan.cluster,
             steps: plan.steps.enumerated().map { index, step in
@@ -76,7 +76,7 @@ extension RehearsalReport {
                 RehearsalDocument.Finding(
                     severity: $0.finding.severity,
                     step: $0.step,
-                    isOnTheWayBack: $0.isOnTheWayBack,
+                    isOnTheWayBack: $0.isRollback,
                     node: $0.node,
                     summary: $0.finding.summary,
                     cause: $0.cause,
@@ -88,7 +88,7 @@ extension RehearsalReport {
             outcomes: outcomes.map {
                 RehearsalDocument.Outcome(
                     step: $0.step.map { $0 + 1 },
-                    isOnTheWayBack: $0.isOnTheWayBack,
+                    isOnTheWayBack: $0.isRollback,
                     fault: $0.fault,
                     count: $0.count,
                     broken: $0.broken

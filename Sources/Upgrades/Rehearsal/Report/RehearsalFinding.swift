@@ -7,7 +7,7 @@ public struct RehearsalFinding: Sendable, Hashable {
     /// The step in which it occurs, from 1; nil if it exists before the first one.
     public var step: Int?
     /// Whether it happens during the rollback.
-    public var isOnTheWayBack = false
+    public var isRollback = false
     /// The affected node.
     public var node: String?
     /// The option that reproduces the finding; nil if none is needed.

@@ -57,7 +57,7 @@ struct RehearsalPage {
         return """
             <section id="findings" class="findings">
             <h2>Findings</h2>
-            <p class="fine\(report.hasHeld ? "" : " bad")">\(html(report.result))</p>
+            <p class="fine\(report.hasPassed ? "" : " bad")">\(html(report.result))</p>
             <ol>
             \(items.joined())</ol>
             </section>
@@ -85,7 +85,7 @@ struct RehearsalPage {
             row("votes left", quorum { "\($0.votes)" }), row("needed", quorum { "\($0.needed)" }),
             row("quorum", quorum { $0.isQuorate ? "yes" : "<b class=\"bad\">no</b>" }),
             row("may also fail") { html(plan.spareText(plan.steps[$0])) },
-            row("faults") { count($0, isBack: false) }, row("rollback") { count($0, isBack: true) },
+            row("faults") { count($0, isRollback: false) }, row("rollback") { count($0, isRollback: true) },
         ].joined()
         return """
             <section id="timeline">
@@ -102,8 +102,8 @@ struct RehearsalPage {
             """
     }
 
-    private func count(_ step: Int, isBack: Bool) -> String {
-        let outcomes = report.outcomes.filter { $0.step == step && $0.isOnTheWayBack == isBack }
+    private func count(_ step: Int, isRollback: Bool) -> String {
+        let outcomes = report.outcomes.filter { $0.step == step && $0.isRollback == isRollback }
         guard !outcomes.isEmpty else { return "–" }
         let broken = outcomes.reduce(0) { $0 + $1.broken }
         let count = outcomes.reduce(0) { $0 + ($1.fault == nil ? 0 : $1.count) }
@@ -123,7 +123,7 @@ struct RehearsalPage {
                 <p>\(step.quorum.allSatisfy(\.isQuorate) ? "" : "<b class=\"bad\">No quorum.</b> ")Remaining votes: \
                 \(html(step.quorumText)). \
                 Nodes that may also fail: \(html(plan.spareText(step))).</p>
-                \(nights(index))
+                \(faultResults(index))
                 <details><summary>What to do on \(html(node.name))</summary>
                 <ol>\(report.instructions[step.node].map { "<li>\(marked($0))</li>" }.joined())</ol>
                 </details>
@@ -154,10 +154,10 @@ struct RehearsalPage {
     }
 
     /// The results of the faults at a step.
-    private func nights(_ step: Int) -> String {
-        let outcomes = report.outcomes.filter { $0.step == step && !$0.isOnTheWayBack }
+    private func faultResults(_ step: Int) -> String {
+        let outcomes = report.outcomes.filter { $0.step == step && !$0.isRollback }
         guard !outcomes.isEmpty else { return "" }
-        let items = ([nil] + NightFault.allCases).compactMap { fault -> String? in
+        let items = ([nil] + InjectedFault.allCases).compactMap { fault -> String? in
             let these = outcomes.filter { $0.fault == fault }
             let count = these.reduce(0) { $0 + $1.count }
             guard count > 0 else { return nil }

@@ -7,9 +7,9 @@ public struct RehearsalReport: Sendable {
     public struct Outcome: Sendable, Hashable {
         /// The index in the plan's steps; nil before the first one.
         public var step: Int?
-        public var isOnTheWayBack: Bool
+        public var isRollback: Bool
         /// Nil for the step without faults.
-        public var fault: NightFault?
+        public var fault: InjectedFault?
         /// The number of times it was run.
         public var count: Int
         /// The number of those runs that violated an invariant.
@@ -31,7 +31,7 @@ public struct RehearsalReport: Sendable {
     public var command: String
 
     /// Whether there is no critical finding.
-    public var hasHeld: Bool { !findings.contains { $0.finding.severity == .critical } }
+    public var hasPassed: Bool { !findings.contains { $0.finding.severity == .critical } }
 
     /// The number of injected faults.
     var faultCount: Int { outcomes.reduce(0) { $0 + ($1.fault == nil ? 0 : $1.count) } }
@@ -46,7 +46,7 @@ public struct RehearsalReport: Sendable {
         guard !outcomes.isEmpty else { return "Do not begin: the upgrade cannot be simulated with these files." }
         let time = virtualSeconds < 120 ? "\(virtualSeconds) seconds" : "\(virtualSeconds / 60) minutes"
         let what = "\(steps) and the rollback, \(faultCount) faults, \(time) of simulated time"
-        guard hasHeld else { return "Do not begin: \(critical) critical \(critical == 1 ? "finding" : "findings") in \(what)." }
+        guard hasPassed else { return "Do not begin: \(critical) critical \(critical == 1 ? "finding" : "findings") in \(what)." }
         return "Rehearsal passed: \(what)."
     }
 }

@@ -44,7 +44,7 @@ extension RehearsalReport {
 extension RehearsalFinding {
     /// The step of the upgrade or rollback in which the finding occurs.
     var place: String? {
-        step.map { "step \($0)\(isOnTheWayBack ? " of the rollback" : "")\(node.map { " (\($0))" } ?? "")" }
+        step.map { "step \($0)\(isRollback ? " of the rollback" : "")\(node.map { " (\($0))" } ?? "")" }
     }
 }
 

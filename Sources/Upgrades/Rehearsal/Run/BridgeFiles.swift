@@ -43,11 +43,11 @@ struct BridgeFiles: Sendable {
         port = (20...UInt8.max).first { !taken.contains($0) } ?? 20
     }
 
-    var patience: Patience {
+    var timeouts: RehearsalTimeouts {
         let legacy = engine.legacy.timers
         let ring = engine.totem.timers.token + engine.totem.timers.consensus
         // A silent member is detected, a transition removes it, and its proxy leaves.
         let loss = legacy.deadNode + legacy.hello + legacy.transition * 2 + ring * 2
-        return Patience(loss: loss, recovery: loss * 6 + .seconds(60), move: .seconds(5), pace: .seconds(1))
+        return RehearsalTimeouts(loss: loss, recovery: loss * 6 + .seconds(60), move: .seconds(5), pace: .seconds(1))
     }
 }

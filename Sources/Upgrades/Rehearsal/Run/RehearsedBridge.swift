@@ -22,7 +22,7 @@ final class RehearsedBridge: RehearsedCluster {
     private static let restart = Interval.milliseconds(100)
 
     let network: VirtualNetwork
-    let patience: Patience
+    let timeouts: RehearsalTimeouts
     private(set) var changes: [Change] = []
 
     private let configuration: BridgeEngineConfiguration
@@ -46,20 +46,20 @@ final class RehearsedBridge: RehearsedCluster {
     private var messages: MessageRecord
     private var random: RandomSource
 
-    /// All nodes start out stopped. Those in `moved` are already on the new side.
-    init(_ files: BridgeFiles, moved: Set<Int>, seed: UInt64) {
+    /// All nodes start out stopped. Those in `upgraded` are already on the new side.
+    init(_ files: BridgeFiles, upgraded: Set<Int>, seed: UInt64) {
         var random = RandomSource(seed: seed)
         let network = VirtualNetwork(seed: random.next())
         self.network = network
         self.random = random
-        patience = files.patience
+        timeouts = files.timeouts
         ids = files.engine.nodes.map(\.id)
         totemVotes = files.totemVotes
         port = files.port
         let transport = RingTransport(kind: .udpu, nodeIDs: ids)
         self.transport = transport
         configuration = files.engine
-        isNew = ids.indices.map(moved.contains)
+        isNew = ids.indices.map(upgraded.contains)
         wasQuorate = ids.map { _ in false }
         messages = MessageRecord(nodes: ids)
         legacy = EngineCluster(on: network, groups: [BridgedCluster.legacyGroup]) { destination, _, _ in
@@ -81,7 +81,7 @@ final class RehearsedBridge: RehearsedCluster {
         totem.observer = { [unowned self] host, event, effects in observe(event, effects, host) }
     }
 
-    // MARK: What happens to it
+    // MARK: Actions
 
     func run(for interval: Interval) {
         let end = network.now + interval
@@ -164,9 +164,9 @@ final class RehearsedBridge: RehearsedCluster {
         totem.command(node) { engine, now, effects in engine.leave(at: now, into: &effects) }
     }
 
-    func change(_ node: Int) { isNew[node].toggle() }
+    func switchSoftware(_ node: Int) { isNew[node].toggle() }
 
-    func isMoved(_ node: Int) -> Bool { isNew[node] }
+    func hasNewSoftware(_ node: Int) -> Bool { isNew[node] }
 
     func crash(_ node: Int) {
         leaving.remove(node)
@@ -207,8 +207,8 @@ final class RehearsedBridge: RehearsedCluster {
     }
 
     /// Two legacy clusters never merge: the smaller one is fenced, and its nodes restart.
-    func mend() {
-        run(for: patience.loss)
+    func fenceIsolatedNodes() {
+        run(for: timeouts.loss)
         let natives = ids.indices.filter { legacy[$0] != nil }
         let settled = natives.filter { legacy[$0]?.state == .member }
         let rank = { [ids] (node: Int) in
@@ -259,7 +259,7 @@ final class RehearsedBridge: RehearsedCluster {
         } ?? false
     }
 
-    // MARK: How it is
+    // MARK: State
 
     func isQuorate(_ node: Int) -> Bool { wasQuorate[node] }
 

@@ -17,7 +17,7 @@ struct Change: Sendable, Hashable {
 }
 
 /// The upper bounds on a simulated cluster's reaction times.
-struct Patience: Sendable {
+struct RehearsalTimeouts: Sendable {
     /// The time to detect a lost node and continue without it.
     var loss: Interval
     /// The time to merge into one membership after a fault has ended.
@@ -31,7 +31,7 @@ struct Patience: Sendable {
 /// A simulated cluster whose nodes can be upgraded, disrupted and inspected. Nodes are numbered as in the plan.
 protocol RehearsedCluster: AnyObject {
     var network: VirtualNetwork { get }
-    var patience: Patience { get }
+    var timeouts: RehearsalTimeouts { get }
     /// The changes that nodes noticed, oldest first.
     var changes: [Change] { get }
 
@@ -44,9 +44,9 @@ protocol RehearsedCluster: AnyObject {
     /// Starts a clean leave. The node keeps running for a moment.
     func leave(_ node: Int)
     /// Switches a stopped node between the old and the new software.
-    func change(_ node: Int)
+    func switchSoftware(_ node: Int)
     /// Whether a node has the new software.
-    func isMoved(_ node: Int) -> Bool
+    func hasNewSoftware(_ node: Int) -> Bool
     /// Stops a node without a leave.
     func crash(_ node: Int)
     /// Kills the bridge, or the relay of `node`, and restarts it at once.
@@ -58,7 +58,7 @@ protocol RehearsedCluster: AnyObject {
     /// Drops all traffic between `nodes` and the other nodes.
     func isolate(_ nodes: Set<Int>)
     /// Call after the network has healed. Emulates fencing for the nodes that cannot rejoin on their own.
-    func mend()
+    func fenceIsolatedNodes()
     /// Whether a node reports quorum.
     func isQuorate(_ node: Int) -> Bool
     /// Whether all running nodes have each other as members, and their services are synchronised.

@@ -14,7 +14,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
     private static var group: StaticString { "simulation" }
 
     let network: VirtualNetwork
-    let patience: Patience
+    let timeouts: RehearsalTimeouts
     private(set) var changes: [Change] = []
 
     private let files: RingFiles
@@ -37,7 +37,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         self.random = random
         self.files = files
         networks = files.networks
-        patience = files.patience
+        timeouts = files.timeouts
         let count = networks.nodes.count
         history = RingHistory(nodeIDs: networks.nodes, ringOrders: [networks.nodes, networks.byAddress])
         isUpgraded = (0..<count).map(upgraded.contains)
@@ -63,7 +63,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         ProcessID(host: host.number, incarnation: host.incarnation)
     }
 
-    // MARK: What happens to it
+    // MARK: Actions
 
     func run(for interval: Interval) {
         network.run(until: network.now + interval) { _ in }
@@ -107,7 +107,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
     }
 
     /// A rollback after the bypass begins with `ringbridge reopen`.
-    func change(_ node: Int) {
+    func switchSoftware(_ node: Int) {
         isUpgraded[node].toggle()
         for host in hosts where !isUpgraded[node] {
             completions[host.number] = completions[host.number].reopened
@@ -115,7 +115,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         }
     }
 
-    func isMoved(_ node: Int) -> Bool { isUpgraded[node] }
+    func hasNewSoftware(_ node: Int) -> Bool { isUpgraded[node] }
 
     func crash(_ node: Int) {
         let host = hosts[node]
@@ -141,7 +141,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
     func isolate(_ nodes: Set<Int>) { network.isolate(nodes) }
 
     /// Totem rings merge automatically.
-    func mend() {}
+    func fenceIsolatedNodes() {}
 
     func send(from node: Int, length: Int) {
         let host = hosts[node]
@@ -156,7 +156,7 @@ final class RehearsedRing: EngineEnvironment, RehearsedCluster {
         if isSent == true { sent[node] += 1 }
     }
 
-    // MARK: How it is
+    // MARK: State
 
     func isQuorate(_ node: Int) -> Bool { !files.old.countsVotes || wasQuorate[node] }
 

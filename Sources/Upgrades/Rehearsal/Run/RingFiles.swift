@@ -52,12 +52,12 @@ struct RingFiles: Sendable {
         )
     }
 
-    var patience: Patience {
+    var timeouts: RehearsalTimeouts {
         let timers = [old.timers, new.timers]
         let loss = (timers.map(\.token).max() ?? .zero) + (timers.map(\.consensus).max() ?? .zero)
         // With last_man_standing, the expected votes drop only after the window, which counts as part of the step.
         let window = old.options.lastManStanding ? old.options.lastManStandingWindow : .zero
-        return Patience(
+        return RehearsalTimeouts(
             loss: loss * 2 + .seconds(1),
             recovery: loss * 8 + .seconds(10),
             move: window + .seconds(2),

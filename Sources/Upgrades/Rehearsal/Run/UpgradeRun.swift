@@ -7,14 +7,14 @@ import UpgradeModel
 struct UpgradeRun {
     let plan: UpgradeSchedule
     let cluster: any RehearsedCluster
-    let passage: Episode.Passage
+    let direction: Episode.Direction
     let seed: UInt64
     /// Whether faults are injected.
     let hasFaults: Bool
 
     /// The result of a run.
     struct Record: Sendable {
-        var breaches: [Breach] = []
+        var violations: [InvariantViolation] = []
         /// The episodes that were run.
         var episodes: [Episode] = []
     }
@@ -28,65 +28,65 @@ struct UpgradeRun {
     /// The number of the cluster's changes that have been checked.
     private var seen = 0
 
-    init(_ plan: UpgradeSchedule, _ cluster: any RehearsedCluster, _ passage: Episode.Passage, seed: UInt64, hasFaults: Bool) {
+    init(_ plan: UpgradeSchedule, _ cluster: any RehearsedCluster, _ direction: Episode.Direction, seed: UInt64, hasFaults: Bool) {
         self.plan = plan
         self.cluster = cluster
-        self.passage = passage
+        self.direction = direction
         self.seed = seed
         self.hasFaults = hasFaults
         random = RandomSource(seed: seed)
-        place = Episode(passage: passage)
+        place = Episode(direction: direction)
     }
 
     /// The nodes that are already upgraded when a run begins.
-    static func moved(_ plan: UpgradeSchedule, before passage: Episode.Passage) -> Set<Int> {
-        passage == .upgrade ? [] : Set(plan.steps.dropLast().map(\.node))
+    static func upgraded(_ plan: UpgradeSchedule, before direction: Episode.Direction) -> Set<Int> {
+        direction == .upgrade ? [] : Set(plan.steps.dropLast().map(\.node))
     }
 
     private var nodes: Range<Int> { plan.nodes.indices }
     private var running: [Int] { nodes.filter(cluster.isRunning) }
 
-    // MARK: The way
+    // MARK: Steps
 
     mutating func perform() {
         for node in nodes { cluster.start(node) }
-        guard becomesWhole() else { return }
+        guard waitForConvergence() else { return }
         // The last old node is the point of no return.
-        let steps = passage == .upgrade ? Array(plan.steps.indices) : plan.steps.indices.dropLast().reversed()
+        let steps = direction == .upgrade ? Array(plan.steps.indices) : plan.steps.indices.dropLast().reversed()
         for step in steps {
-            guard take(step) else { return }
+            guard runStep(step) else { return }
         }
     }
 
     /// Upgrades or rolls back one node. Returns false if the run cannot continue.
-    private mutating func take(_ step: Int) -> Bool {
+    private mutating func runStep(_ step: Int) -> Bool {
         let node = plan.steps[step].node
-        begin(Episode(passage: passage, step: step))
+        begin(Episode(direction: direction, step: step))
         disturbed = [node]
         cluster.leave(node)
-        let hasLeft = pass(atMost: cluster.patience.recovery) { !$0.isRunning(node) && $0.isWhole }
+        let hasLeft = pass(atMost: cluster.timeouts.recovery) { !$0.isRunning(node) && $0.isWhole }
         guard hasLeft else {
-            return fail(.becomesWhole, running, "the remaining nodes did not form a membership without \(plan.nodes[node].name)")
+            return fail(.converges, running, "the remaining nodes did not form a membership without \(plan.nodes[node].name)")
         }
-        pass(cluster.patience.move)
+        pass(cluster.timeouts.move)
         checkQuorum(of: running)
         checkMembers()
         if hasFaults, nodes.count > 2 {
-            for fault in [NightFault.freeze, .partition].shuffled(using: &random) {
-                guard suffer(fault, step, isAway: true) else { return false }
+            for fault in [InjectedFault.freeze, .partition].shuffled(using: &random) {
+                guard inject(fault, step, isAway: true) else { return false }
             }
         }
-        begin(Episode(passage: passage, step: step))
-        cluster.change(node)
+        begin(Episode(direction: direction, step: step))
+        cluster.switchSoftware(node)
         cluster.start(node)
         disturbed = [node]
-        guard becomesWhole() else { return false }
+        guard waitForConvergence() else { return false }
         if hasFaults {
             // Only an upgraded node has a relay.
-            let isBesideGateway = plan.kind == .bridge || cluster.isMoved(node)
-            for fault in NightFault.allCases.shuffled(using: &random) {
+            let isBesideGateway = plan.kind == .bridge || cluster.hasNewSoftware(node)
+            for fault in InjectedFault.allCases.shuffled(using: &random) {
                 guard isBesideGateway || fault != .gatewayDeath && fault != .gatewayRestart else { continue }
-                guard suffer(fault, step, isAway: false) else { return false }
+                guard inject(fault, step, isAway: false) else { return false }
             }
         }
         return delivers()
@@ -102,17 +102,17 @@ struct UpgradeRun {
     // MARK: Faults
 
     /// Injects one fault and checks the result. Returns false if the run cannot continue.
-    private mutating func suffer(_ fault: NightFault, _ step: Int, isAway: Bool) -> Bool {
-        begin(Episode(passage: passage, step: step, fault: fault, isAway: isAway))
+    private mutating func inject(_ fault: InjectedFault, _ step: Int, isAway: Bool) -> Bool {
+        begin(Episode(direction: direction, step: step, fault: fault, isAway: isAway))
         let node = plan.steps[step].node
         switch fault {
         case .loss:
             cluster.network.apply(.links(LinkProfile(loss: 1)))
-            pass(NightFault.outage.length)
-            cluster.network.apply(.links(LinkProfile(loss: NightFault.aftermathLoss, jitter: .milliseconds(2))))
-            pass(NightFault.outage.aftermath)
+            pass(InjectedFault.outage.length)
+            cluster.network.apply(.links(LinkProfile(loss: InjectedFault.aftermathLoss, jitter: .milliseconds(2))))
+            pass(InjectedFault.outage.aftermath)
             cluster.network.apply(.heal)
-            pass(cluster.patience.loss)
+            pass(cluster.timeouts.loss)
         case .freeze:
             let victim = random.choice(running.filter { $0 != node })
             lose(victim) { $0.setFrozen(true, victim) }
@@ -123,29 +123,29 @@ struct UpgradeRun {
         case .gatewayRestart:
             if plan.kind == .bridge { disturbed = Set(nodes) }
             cluster.restartGateway(beside: node)
-            pass(cluster.patience.loss)
+            pass(cluster.timeouts.loss)
         case .gatewayDeath where plan.kind == .relay:
             lose(node) { $0.loseGateway(beside: node) }
             cluster.start(node)
         case .gatewayDeath:
             disturbed = Set(nodes)
             cluster.loseGateway(beside: node)
-            pass(cluster.patience.loss)
-            let sides = [running.filter(cluster.isMoved), running.filter { !cluster.isMoved($0) }]
+            pass(cluster.timeouts.loss)
+            let sides = [running.filter(cluster.hasNewSoftware), running.filter { !cluster.hasNewSoftware($0) }]
             checkParts(sides, connected: sides)
             cluster.start(node)
         case .partition: part(node)
         }
         cluster.network.apply(.heal)
-        cluster.mend()
-        return becomesWhole()
+        cluster.fenceIsolatedNodes()
+        return waitForConvergence()
     }
 
     /// Takes a node down, and checks that the others keep quorum if the plan guarantees it.
     private mutating func lose(_ node: Int, _ body: (any RehearsedCluster) -> Void) {
         disturbed.insert(node)
         body(cluster)
-        pass(cluster.patience.loss)
+        pass(cluster.timeouts.loss)
         let rest = running.filter { $0 != node }
         if plan.isQuorate(without: Set(nodes).subtracting(rest)) { checkQuorum(of: rest) }
     }
@@ -153,14 +153,14 @@ struct UpgradeRun {
     private mutating func part(_ node: Int) {
         disturbed = Set(nodes)
         let running = running
-        let moved = running.filter(cluster.isMoved)
+        let upgraded = running.filter(cluster.hasNewSoftware)
         // Old and upgraded nodes are often in two racks.
-        var part = Set(moved)
+        var part = Set(upgraded)
         if part.isEmpty || part.count == running.count || random.chance(0.5) {
             part = Set(running.shuffled(using: &random).prefix(1 + random.below(running.count - 1)))
         }
         cluster.isolate(part)
-        pass(cluster.patience.loss)
+        pass(cluster.timeouts.loss)
         let parts = [running.filter(part.contains), running.filter { !part.contains($0) }]
         // The bridge stays with the second partition.
         checkParts(parts, connected: plan.kind == .relay ? parts : [parts[1]])
@@ -172,27 +172,27 @@ struct UpgradeRun {
         let quorate = parts.filter { $0.contains(where: cluster.isQuorate) }
         if quorate.count > 1 {
             let names = parts.map(names).joined(separator: " and ")
-            breach(.worksOnce, running, "the cluster split into \(names), and both partitions had quorum")
+            recordViolation(.singleQuoratePartition, running, "the cluster split into \(names), and both partitions had quorum")
         }
         for part in connected where plan.isQuorate(without: Set(nodes).subtracting(part)) && plan.nodes.count > 2 { checkQuorum(of: part) }
     }
 
-    // MARK: Promises
+    // MARK: Invariants
 
     /// Waits until the running nodes form one quorate cluster, and checks which nodes they lost meanwhile. Returns
     /// false if they do not merge.
-    private mutating func becomesWhole() -> Bool {
-        let isPromised = !plan.hasQuorumDevice && plan.isQuorate(without: Set(nodes).subtracting(running))
+    private mutating func waitForConvergence() -> Bool {
+        let expectsQuorum = !plan.hasQuorumDevice && plan.isQuorate(without: Set(nodes).subtracting(running))
         let nodes = running
-        let isWhole = pass(atMost: cluster.patience.recovery) { cluster in
-            cluster.isWhole && (!isPromised || nodes.allSatisfy(cluster.isQuorate))
+        let isWhole = pass(atMost: cluster.timeouts.recovery) { cluster in
+            cluster.isWhole && (!expectsQuorum || nodes.allSatisfy(cluster.isQuorate))
         }
         checkMembers()
         if isWhole {
             if place.step == nil { checkQuorum(of: nodes) }
             return true
         }
-        guard cluster.isWhole else { return fail(.becomesWhole, nodes, "the nodes did not merge into one membership again") }
+        guard cluster.isWhole else { return fail(.converges, nodes, "the nodes did not merge into one membership again") }
         // Continue the run: quorum may return when the step's node is back.
         checkQuorum(of: nodes)
         return true
@@ -201,7 +201,7 @@ struct UpgradeRun {
     private mutating func checkQuorum(of nodes: [Int]) {
         let without = nodes.filter { !cluster.isQuorate($0) }
         guard !without.isEmpty, !plan.hasQuorumDevice else { return }
-        breach(.keepsQuorum, without, "remaining nodes: \(names(nodes)); without quorum: \(names(without))")
+        recordViolation(.keepsQuorum, without, "remaining nodes: \(names(nodes)); without quorum: \(names(without))")
     }
 
     /// Checks that no healthy node was lost, and that quorum was not lost, even briefly, while the votes were present.
@@ -209,13 +209,13 @@ struct UpgradeRun {
         let changes = cluster.changes[seen...]
         seen = cluster.changes.count
         let away = disturbed.union(nodes.filter { !cluster.isRunning($0) })
-        let isPromised = !plan.hasQuorumDevice && plan.isQuorate(without: away)
+        let expectsQuorum = !plan.hasQuorumDevice && plan.isQuorate(without: away)
         for change in changes where !disturbed.contains(change.node) {
             let name = plan.nodes[change.node].name
             switch change.kind {
             case .lost(let node) where !disturbed.contains(node):
-                breach(.keepsMembers, [node], "\(name) lost \(plan.nodes[node].name), which was healthy")
-            case .lostQuorum where isPromised: breach(.keepsQuorum, [change.node], "\(name) briefly lost quorum")
+                recordViolation(.keepsMembers, [node], "\(name) lost \(plan.nodes[node].name), which was healthy")
+            case .lostQuorum where expectsQuorum: recordViolation(.keepsQuorum, [change.node], "\(name) briefly lost quorum")
             case .lost, .lostQuorum: break
             }
         }
@@ -224,19 +224,19 @@ struct UpgradeRun {
     /// Whether all messages were delivered correctly.
     private mutating func delivers() -> Bool {
         // A lost token can delay messages for as long as it takes to detect a lost node.
-        cluster.run(for: cluster.patience.loss)
+        cluster.run(for: cluster.timeouts.loss)
         let violations = cluster.messageViolations(expectsAll: !hasFaults)
         guard let first = violations.first else { return true }
         return fail(.delivers(first.invariant), [], first.detail)
     }
 
-    private mutating func breach(_ promise: Breach.Promise, _ nodes: [Int], _ detail: String) {
-        guard !record.breaches.contains(where: { $0.promise == promise && $0.place == place }) else { return }
-        record.breaches.append(Breach(promise: promise, place: place, nodes: nodes, detail: detail, seed: hasFaults ? seed : nil))
+    private mutating func recordViolation(_ invariant: InvariantViolation.Invariant, _ nodes: [Int], _ detail: String) {
+        guard !record.violations.contains(where: { $0.invariant == invariant && $0.place == place }) else { return }
+        record.violations.append(InvariantViolation(invariant: invariant, place: place, nodes: nodes, detail: detail, seed: hasFaults ? seed : nil))
     }
 
-    private mutating func fail(_ promise: Breach.Promise, _ nodes: [Int], _ detail: String) -> Bool {
-        breach(promise, nodes, detail)
+    private mutating func fail(_ invariant: InvariantViolation.Invariant, _ nodes: [Int], _ detail: String) -> Bool {
+        recordViolation(invariant, nodes, detail)
         return false
     }
 
@@ -252,11 +252,11 @@ struct UpgradeRun {
         let end = cluster.network.now + limit
         while !condition(cluster) {
             guard cluster.network.now < end else { return false }
-            let speakers = running
-            if !speakers.isEmpty {
-                cluster.send(from: random.choice(speakers), length: MessageLabel.size + random.below(random.chance(0.1) ? 4000 : 200))
+            let senders = running
+            if !senders.isEmpty {
+                cluster.send(from: random.choice(senders), length: MessageLabel.size + random.below(random.chance(0.1) ? 4000 : 200))
             }
-            cluster.run(for: min(cluster.patience.pace, end - cluster.network.now))
+            cluster.run(for: min(cluster.timeouts.pace, end - cluster.network.now))
         }
         return true
     }

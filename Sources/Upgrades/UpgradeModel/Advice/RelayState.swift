@@ -1,7 +1,7 @@
 /// The state of the upgrade that a relay knows and the daemons do not.
 public struct RelayState: Sendable {
     /// Which corosync a node runs.
-    public enum Standing: String, Codable, Sendable {
+    public enum NodeState: String, Codable, Sendable {
         case old, upgraded
         /// The node is down, or has not been heard yet.
         case silent
@@ -25,9 +25,9 @@ public struct RelayState: Sendable {
     package struct Node: Sendable {
         package var id: UInt32
         package var name: String
-        package var standing: Standing
+        package var standing: NodeState
 
-        package init(id: UInt32, name: String, standing: Standing) { (self.id, self.name, self.standing) = (id, name, standing) }
+        package init(id: UInt32, name: String, standing: NodeState) { (self.id, self.name, self.standing) = (id, name, standing) }
     }
 
     package var nodes: [Node]

@@ -1,22 +1,22 @@
 import UpgradeModel
 
 /// An invariant that was violated in a run.
-struct Breach: Sendable, Hashable {
+struct InvariantViolation: Sendable, Hashable {
     /// The guarantees that follow from the files and the plan.
-    enum Promise: Sendable, Hashable {
+    enum Invariant: Sendable, Hashable {
         /// The cluster merges into one membership again after a fault has ended.
-        case becomesWhole
+        case converges
         /// No healthy node is lost.
         case keepsMembers
         /// The remaining nodes keep quorum.
         case keepsQuorum
         /// At most one partition has quorum.
-        case worksOnce
+        case singleQuoratePartition
         /// Messages arrive intact, in one order and without loss. The text is the checker's name for the invariant.
         case delivers(String)
     }
 
-    var promise: Promise
+    var invariant: Invariant
     /// The episode in which it was violated.
     var place: Episode
     /// The affected nodes.
@@ -29,16 +29,16 @@ struct Breach: Sendable, Hashable {
 
 /// A part of a run: the upgrade or rollback of one node, or a fault around it.
 struct Episode: Sendable, Hashable {
-    enum Passage: String, Sendable, Hashable, Encodable {
+    enum Direction: String, Sendable, Hashable, Encodable {
         case upgrade
         case back
     }
 
-    var passage: Passage
+    var direction: Direction
     /// The index in the plan's steps; nil before the first one.
     var step: Int?
     /// Nil for the step without faults.
-    var fault: NightFault?
+    var fault: InjectedFault?
     /// Whether the step's node is offline during the fault.
     var isAway = false
 }

@@ -4,7 +4,7 @@ import UpgradeModel
 
 /// The page's view of an upgrade: a column for each of the two sides, and a row for each node, which moves from the
 /// first column to the second.
-struct UpgradePicture {
+struct UpgradeView {
     /// A node's role on a side.
     enum Place {
         /// The node runs on this side.
@@ -19,7 +19,7 @@ struct UpgradePicture {
     struct Side {
         var name: String
         /// The side's votes in words, and whether they are healthy.
-        var votes: (text: String, isWell: Bool)
+        var votes: (text: String, isHealthy: Bool)
     }
 
     var cluster: String
@@ -42,8 +42,8 @@ struct UpgradePicture {
         cluster = status.cluster
         program = "bridge, process \(status.processID)"
         let sides = [status.legacy, status.totem]
-        let moved = status.nodes.count { node in status.totem.natives.contains { $0.id == node.id } }
-        progress = "\(moved) of \(status.nodes.count) nodes are upgraded"
+        let upgraded = status.nodes.count { node in status.totem.natives.contains { $0.id == node.id } }
+        progress = "\(upgraded) of \(status.nodes.count) nodes are upgraded"
         self.sides = sides.map { side in
             let isSeen = !side.natives.isEmpty || side.proxies.contains { $0.phase == .member }
             guard isSeen else { return Side(name: side.name, votes: ("no members visible", true)) }
@@ -53,7 +53,7 @@ struct UpgradePicture {
             return Side(name: side.name, votes: (text, quorum.isQuorate))
         }
         nodes = status.nodes.map { node in
-            let standing = status.standing(of: node)
+            let standing = status.state(of: node)
             let places = sides.map { side -> Place in
                 if side.natives.contains(where: { $0.id == node.id }) { return .home("member") }
                 if let proxy = side.proxies.first(where: { $0.id == node.id }) {
@@ -73,7 +73,7 @@ struct UpgradePicture {
         let count =
             "\(upgraded) of \(status.nodes.count) nodes are upgraded" + (status.progress == .aside ? ", and the relays are bypassed" : "")
         progress = ([count] + ClusterText.daemons(status.observed)).joined(separator: " · ")
-        sides = [RelayState.Standing.old, .upgraded].map { standing in
+        sides = [RelayState.NodeState.old, .upgraded].map { standing in
             let members = status.nodes.count { $0.standing == standing && $0.isMember == true }
             let isKnown = status.nodes.allSatisfy { $0.isMember != nil }
             return Side(name: standing.rawValue, votes: (isKnown ? "\(members) in the ring" : "membership unknown", isKnown))
@@ -107,7 +107,7 @@ struct UpgradePicture {
     }
 }
 
-extension UpgradePicture.Place {
+extension UpgradeView.Place {
     fileprivate init(_ node: RelayStatus.Node) {
         self = node.isMember.map { $0 ? .home("in the ring") : .gone("not in the ring") } ?? .standIn("unknown")
     }

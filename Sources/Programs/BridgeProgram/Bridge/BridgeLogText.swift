@@ -3,7 +3,7 @@ import Configuration
 import WireFormat
 
 /// The log messages for the bridge's events.
-enum BridgeWords {
+enum BridgeLogText {
     private static func name(of node: UInt32, _ nodes: [BridgeSettings.Node]) -> String {
         nodes.first { $0.id == node }.map { "\($0.name) (\(node))" } ?? "node \(node)"
     }

@@ -3,7 +3,7 @@ import Simulation
 import UpgradeModel
 
 /// A fault that the rehearsal injects.
-public enum NightFault: String, Sendable, Hashable, CaseIterable, Encodable {
+public enum InjectedFault: String, Sendable, Hashable, CaseIterable, Encodable {
     /// The network briefly drops all packets, as when a switch port restarts, and some packets afterwards.
     case loss
     /// A node other than the step's node hangs for longer than its peers' timeout.

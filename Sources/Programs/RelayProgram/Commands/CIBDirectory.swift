@@ -9,7 +9,7 @@ import UpgradeModel
 ///
 /// An upgraded node that was briefly its own DC has a CIB that older Pacemakers reject. If it joins them with that CIB,
 /// both sides retry the join forever, and no resource is managed. Without its files, the node gets the CIB from the DC.
-public struct CIBFolder {
+public struct CIBDirectory {
     package static let standardPath = "/var/lib/pacemaker/cib"
 
     public let path: String
@@ -29,14 +29,14 @@ public struct CIBFolder {
 
     /// Moves the files away if an old node's Pacemaker is in corosync's process groups now or within `timeout` seconds.
     /// Otherwise, or without a relay at `socket`, they stay.
-    public func setAside(socket: String?, patience: Int) throws -> Outcome {
-        try setAside(socket: socket, patience: patience) { () throws(ClusterTool.Failure) in
+    public func setAside(socket: String?, timeout: Int) throws -> Outcome {
+        try setAside(socket: socket, timeout: timeout) { () throws(ClusterTool.Failure) in
             try DaemonQuery(until: MonotonicClock.now() + .seconds(3)).pacemakerGroups()
         }
     }
 
-    func setAside(socket: String?, patience: Int, listGroups: () throws(ClusterTool.Failure) -> PacemakerGroups) throws -> Outcome {
-        let deadline = MonotonicClock.now() + .seconds(Int64(min(patience, 86_400)))
+    func setAside(socket: String?, timeout: Int, listGroups: () throws(ClusterTool.Failure) -> PacemakerGroups) throws -> Outcome {
+        let deadline = MonotonicClock.now() + .seconds(Int64(min(timeout, 86_400)))
         while true {
             guard let status = RelayStatus.ask(socket), status.progress == .mixed,
                 status.nodes.contains(where: { $0.standing != .upgraded })
@@ -60,19 +60,19 @@ public struct CIBFolder {
     package func moveAway() throws(SystemCallError) -> String? {
         let trimmed = String(path.dropLast(path.reversed().prefix { $0 == "/" }.count))
         guard let name = trimmed.split(separator: "/").last.map(String.init),
-            let parent = try TrustedDirectory.open(FilePaths.folder(of: trimmed)),
-            let folder = try TrustedDirectory.open(name, from: parent)
+            let parent = try TrustedDirectory.open(FilePaths.directory(of: trimmed)),
+            let directory = try TrustedDirectory.open(name, from: parent)
         else { return nil }
-        let files = try folder.names().filter { $0 != "lost+found" }
+        let files = try directory.names().filter { $0 != "lost+found" }
         guard !files.isEmpty else { return nil }
         var number = WallClock.now() / 1_000_000_000
         while true {
-            guard let target = try parent.create("\(name).\(number)", like: folder) else {
+            guard let target = try parent.create("\(name).\(number)", like: directory) else {
                 number += 1
                 continue
             }
             // Move cib.xml last: if it is missing, Pacemaker falls back to an older copy in the same directory.
-            for file in files.filter({ $0 != "cib.xml" }) + files.filter({ $0 == "cib.xml" }) { try folder.move(file, to: target) }
+            for file in files.filter({ $0 != "cib.xml" }) + files.filter({ $0 == "cib.xml" }) { try directory.move(file, to: target) }
             return "\(trimmed).\(number)"
         }
     }

@@ -3,7 +3,7 @@ import WireFormat
 
 /// The receive and send buffers shared by all knet hosts of this process. The hosts take turns, so 2 MB suffice for any
 /// number of them.
-package final class KnetPacketRoom {
+package final class KnetPacketBuffers {
     private var incoming = ReceiveBatch()
     private var outgoing = SendBatch()
     /// The socket whose datagrams are in `outgoing`.
@@ -80,7 +80,7 @@ struct KnetPacketRun {
     var segment: Int { count > 1 ? packetSize : 0 }
 
     /// Appends `packet` if it continues the run, and returns whether it did.
-    mutating func takes(_ packet: ByteRange, to destination: KnetDestination) -> Bool {
+    mutating func appendIfContiguous(_ packet: ByteRange, to destination: KnetDestination) -> Bool {
         guard !isComplete, packet.start == place.end, packet.count <= packetSize, count < SendBatch.segmentLimit.count,
             place.count + packet.count <= SendBatch.segmentLimit.bytes, destination == self.destination
         else { return false }

@@ -1,7 +1,7 @@
 import Glibc
 
 /// The directories in which the bridge and the members keep their files.
-package enum RuntimeFolder {
+package enum RuntimeDirectory {
     /// The state directory of this process's systemd service (`StateDirectory=`, systemd.exec(5)); nil outside such a
     /// service. corosync also keeps its ring sequence number in its state directory
     /// (docs/protocol/totem-ring.md#ring-number).
@@ -24,7 +24,7 @@ package enum RuntimeFolder {
 
     /// Creates the directory of the file `path` with mode 0700 if it is missing. Its parent must exist.
     package static func make(containing path: String) throws(SystemCallError) {
-        let folder = FilePaths.folder(of: path)
-        if mkdir(folder, 0o700) != 0, errno != EEXIST { throw SystemCallError("create the directory \(folder)", code: errno) }
+        let directory = FilePaths.directory(of: path)
+        if mkdir(directory, 0o700) != 0, errno != EEXIST { throw SystemCallError("create the directory \(directory)", code: errno) }
     }
 }
