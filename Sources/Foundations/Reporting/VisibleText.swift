@@ -7,7 +7,7 @@ extension String {
         for scalar in unicodeScalars {
             if Self.isControl(scalar) {
                 for byte in UTF8.encode(scalar).map(Array.init) ?? [] {
-                    result += "\\x" + (byte < 0x10 ? "0" : "") + String(byte, radix: 16)
+                    result += "\\x" + Hex.digits(byte, width: 2)
                 }
             } else {
                 result += scalar == "\\" ? "\\\\" : String(scalar)

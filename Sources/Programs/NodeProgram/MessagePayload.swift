@@ -1,3 +1,5 @@
+import Reporting
+
 extension NodeReport {
     /// A copy with a message's length, hash and, if it is short and printable, text.
     func with(payload: UnsafeRawBufferPointer) -> NodeReport {
@@ -37,8 +39,7 @@ enum MessagePayload {
     static func hash(_ bytes: UnsafeRawBufferPointer) -> String {
         var hash: UInt32 = 0x811C_9DC5
         for byte in bytes { hash = (hash ^ UInt32(byte)) &* 0x0100_0193 }
-        let digits = String(hash, radix: 16)
-        return String(repeating: "0", count: 8 - digits.count) + digits
+        return Hex.digits(hash, width: 8)
     }
 
     /// The payload as text, when it is short and printable.

@@ -1,3 +1,4 @@
+import Reporting
 import WireFormat
 
 /// An Ethernet address.
@@ -32,9 +33,6 @@ public struct HardwareAddress: Sendable, Hashable, CustomStringConvertible {
 
     /// Six pairs of hexadecimal digits with colons.
     public var description: String {
-        (0..<6).map { index in
-            let digits = String(bytes[index], radix: 16)
-            return digits.count == 1 ? "0" + digits : digits
-        }.joined(separator: ":")
+        Hex.string((0..<6).map { bytes[$0] }, separator: ":")
     }
 }

@@ -1,5 +1,6 @@
 import CLinuxNet
 import Glibc
+import Reporting
 import WireFormat
 
 /// Detects whether a process on this host has bound a UDP socket to an address and port.
@@ -43,18 +44,13 @@ package final class PortWatch {
         guard let file = fopen(endpoint.address.family == .ipv4 ? "/proc/net/udp" : "/proc/net/udp6", "r") else { return false }
         defer { fclose(file) }
         var line = [CChar](repeating: 0, count: 256)
-        let wanted = ":" + hexadecimal(UInt32(endpoint.port), digits: 4)
-        let address = endpoint.address.ipv4Number.map { hexadecimal($0.byteSwapped, digits: 8) }
+        let wanted = ":" + Hex.digits(endpoint.port, width: 4, uppercase: true)
+        let address = endpoint.address.ipv4Number.map { Hex.digits($0.byteSwapped, width: 8, uppercase: true) }
         while fgets(&line, Int32(line.count), file) != nil {
             let words = String(decoding: line.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self).split(separator: " ")
             guard words.count > 1, words[1].hasSuffix(wanted) else { continue }
             if address.map({ words[1].hasPrefix($0) || words[1].hasPrefix("00000000") }) ?? true { return true }
         }
         return false
-    }
-
-    private func hexadecimal(_ number: UInt32, digits: Int) -> String {
-        let text = String(number, radix: 16, uppercase: true)
-        return String(repeating: "0", count: max(0, digits - text.count)) + text
     }
 }

@@ -40,7 +40,7 @@ extension PacemakerUpgrade {
         }
         var findings = missing.isEmpty ? [] : [finding(missing: missing, tools)]
         if !unchecked.isEmpty {
-            let names = Phrase.list(Set(unchecked.map(\.agent)).sorted())
+            let names = Phrase.shortList(Set(unchecked.map(\.agent)).sorted())
             findings.append(.note(nil, "not checked \(tools.location): \(names)", remedy: "run `check` again on the first upgraded node"))
         }
         return findings.isEmpty ? [.ok("every agent is installed \(tools.location)")] : findings
@@ -67,7 +67,7 @@ extension PacemakerUpgrade {
         return Finding(
             isNeededHere || examinedNode != nil ? .critical : .warning,
             at: missing.first?.place,
-            "agents are missing \(tools.location): \(Phrase.list(Set(missing.map(\.agent)).sorted()))",
+            "agents are missing \(tools.location): \(Phrase.shortList(Set(missing.map(\.agent)).sorted()))",
             remedy: "install them there and on every upgraded node, or change the resources to other agents first",
             details: missing.map { "\($0.place): \($0.label)" }
         )

@@ -67,12 +67,12 @@ extension PacemakerCIB {
     /// The features that make a forecast by crm_simulate unreliable.
     package var simulationLimits: [String] {
         let bundles = resources.filter { $0.kind == .bundle }.map(\.id)
-        var limits = bundles.isEmpty ? [] : ["what happens inside the bundles (\(Phrase.list(bundles)))"]
+        var limits = bundles.isEmpty ? [] : ["what happens inside the bundles (\(Phrase.shortList(bundles)))"]
         if let schema, ["pacemaker-next", "none"].contains(schema) {
             limits.append("the schema \(schema), which each version of Pacemaker reads in its own way")
         }
         let ruled = locations.filter { $0.rules.contains(where: \.hasOtherConditions) }.map(\.id)
-        if !ruled.isEmpty { limits.append("rules whose dates or attributes may change (\(Phrase.list(ruled)))") }
+        if !ruled.isEmpty { limits.append("rules whose dates or attributes may change (\(Phrase.shortList(ruled)))") }
         return limits
     }
 }

@@ -56,7 +56,7 @@ extension PacemakerUpgrade {
         return found.map {
             .note(
                 $0.place,
-                "an upgrade with \($0.name) has not been tested: \(Phrase.list($0.users))",
+                "an upgrade with \($0.name) has not been tested: \(Phrase.shortList($0.users))",
                 remedy: "try it on a copy of the cluster, or schedule downtime"
             )
         }

@@ -81,6 +81,6 @@ struct FenceRace {
             let reason = isShared ? " (a delay for each node needs Pacemaker \(FenceDelays.delayMaps))" : ""
             return "give \(last) a fence device of its own with pcmk_delay_base=5s\(reason)\(removal)"
         }
-        return "set pcmk_delay_base=\(isShared ? "\"\(last):5s\"" : "5s") on \(Phrase.list(ofLast))\(removal)"
+        return "set pcmk_delay_base=\(isShared ? "\"\(last):5s\"" : "5s") on \(Phrase.shortList(ofLast))\(removal)"
     }
 }

@@ -92,7 +92,7 @@ struct Fencing {
             findings.append(
                 .fail(
                     cib.place,
-                    "no working fence device covers \(Phrase.list(unfenced.map(\.name)))",
+                    "no working fence device covers \(Phrase.shortList(unfenced.map(\.name)))",
                     remedy: "configure one for each node, and test it with `stonith_admin --reboot NODE`"
                 ).listing(unfenced.map { "\($0.name): \($0.ability.reason ?? "")" })
             )
@@ -101,7 +101,7 @@ struct Fencing {
             findings.append(
                 .note(
                     cib.place,
-                    "the CIB does not show whether \(Phrase.list(uncertain.map(\.name))) can be fenced",
+                    "the CIB does not show whether \(Phrase.shortList(uncertain.map(\.name))) can be fenced",
                     remedy: "confirm it with `stonith_admin --list NODE` on another node"
                 ).listing(uncertain.map { "\($0.name): \($0.ability.reason ?? "")" })
             )
@@ -113,7 +113,7 @@ struct Fencing {
         }
         guard findings.isEmpty else { return findings }
         let used = methods.flatMap(\.attempts).filter { $0.ability == .yes }.flatMap(\.devices).map(\.resource.id)
-        return [.ok("every node has a fence device: \(Phrase.list(Set(used).sorted()))")]
+        return [.ok("every node has a fence device: \(Phrase.shortList(Set(used).sorted()))")]
     }
 
     /// The names under which old and upgraded nodes may read a renamed option.
@@ -238,7 +238,7 @@ struct Fencing {
     /// All of `devices` must succeed, and one of them must cut the node off.
     private func attempt(_ devices: [Device], on index: Int) -> Attempt {
         guard devices.contains(where: { !$0.isPassive }) else {
-            let names = devices.isEmpty ? "an empty fencing level" : Phrase.list(devices.map(\.resource.label))
+            let names = devices.isEmpty ? "an empty fencing level" : Phrase.shortList(devices.map(\.resource.label))
             return Attempt(devices: devices, ability: .no(reason: "\(names) cannot power off or cut off a node"))
         }
         if let kdump = devices.first(where: \.isKdump) {

@@ -14,7 +14,7 @@ extension PacemakerUpgrade {
     var names: [Finding] {
         guard !members.isEmpty else { return [] }
         guard !nodes.isEmpty else {
-            let found = cib.nodes.isEmpty ? "no cluster nodes" : "the nodes \(Phrase.list(cib.nodes.map { "\($0.name) (id \($0.id))" }))"
+            let found = cib.nodes.isEmpty ? "no cluster nodes" : "the nodes \(Phrase.shortList(cib.nodes.map { "\($0.name) (id \($0.id))" }))"
             return [
                 .fail(
                     cib.place,
@@ -30,7 +30,7 @@ extension PacemakerUpgrade {
             findings.append(
                 .warn(
                     first.place,
-                    "Pacemaker knows \(Phrase.list(stale.map(\.name))), which corosync.conf does not list",
+                    "Pacemaker knows \(Phrase.shortList(stale.map(\.name))), which corosync.conf does not list",
                     remedy: "add each missing node to both files, or remove it with `crm_node --force --remove NODE`"
                 )
             )

@@ -97,16 +97,3 @@ extension Finding {
         Finding(severity, about: subject, at: place, summary, remedy: remedy, details: details)
     }
 }
-
-/// Words for lists and counts.
-enum Phrase {
-    /// `1 node`, `2 nodes`.
-    static func count(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
-
-    /// `a, b and c`; beyond eight, only their number.
-    static func list(_ names: [String]) -> String {
-        guard names.count > 1, let last = names.last else { return names.joined() }
-        let shown = names.dropLast().prefix(7)
-        return shown.joined(separator: ", ") + " and " + (names.count > 8 ? "\(names.count - shown.count) more" : last)
-    }
-}

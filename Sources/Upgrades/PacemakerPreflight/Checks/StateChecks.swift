@@ -38,7 +38,7 @@ extension PacemakerUpgrade {
             findings.append(
                 .warn(
                     cib.place,
-                    "fail counts can keep resources off the nodes that they must move to: \(Phrase.list(failures))",
+                    "fail counts can keep resources off the nodes that they must move to: \(Phrase.shortList(failures))",
                     remedy: "fix the cause, then run `crm_resource --cleanup`"
                 )
             )
@@ -73,7 +73,7 @@ extension PacemakerUpgrade {
             findings.append(
                 .warn(
                     first.place,
-                    "unmanaged resources do not move when their node is upgraded: \(Phrase.list(unmanaged.map(\.id)))",
+                    "unmanaged resources do not move when their node is upgraded: \(Phrase.shortList(unmanaged.map(\.id)))",
                     remedy:
                         "remove is-managed=false and maintenance=true from them and from the defaults (is-managed-default), or stop them"
                 )
@@ -89,7 +89,7 @@ extension PacemakerUpgrade {
             findings.append(
                 .note(
                     cib.place,
-                    "rules decide on standby or maintenance for \(Phrase.list(ruled)), and were not evaluated",
+                    "rules decide on standby or maintenance for \(Phrase.shortList(ruled)), and were not evaluated",
                     remedy: "make sure that none of them applies during the upgrade"
                 )
             )
@@ -131,7 +131,7 @@ extension PacemakerUpgrade {
         var findings: [Finding] = []
         let leftovers = cib.locations.filter(\.isFromCommand)
         if let first = leftovers.first {
-            let summary = "constraints are left over from `crm_resource --move` or `--ban`: \(Phrase.list(leftovers.map(\.id)))"
+            let summary = "constraints are left over from `crm_resource --move` or `--ban`: \(Phrase.shortList(leftovers.map(\.id)))"
             let remedy = "remove each with `crm_resource --clear --resource RESOURCE`"
             findings.append(
                 stranded.isEmpty || hasRemoteNodes
@@ -168,17 +168,17 @@ extension PacemakerUpgrade {
             findings.append(
                 .warn(
                     first.place,
-                    "resource-stickiness is not above 0 for \(Phrase.list(loose.map(\.id))), which may move between healthy nodes",
+                    "resource-stickiness is not above 0 for \(Phrase.shortList(loose.map(\.id))), which may move between healthy nodes",
                     remedy:
                         "run `crm_attribute --type rsc_defaults --name resource-stickiness --update 1`, and remove lower values from resources"
                 )
             )
         }
         if !ruled.isEmpty {
-            findings.append(.note(cib.place, "rules decide the stickiness of \(Phrase.list(ruled)), and were not evaluated"))
+            findings.append(.note(cib.place, "rules decide the stickiness of \(Phrase.shortList(ruled)), and were not evaluated"))
         }
         if !returning.isEmpty {
-            let summary = "location scores outweigh the stickiness of \(Phrase.list(returning)), which may move back after a node's upgrade"
+            let summary = "location scores outweigh the stickiness of \(Phrase.shortList(returning)), which may move back after a node's upgrade"
             findings.append(.note(cib.place, summary))
         }
         return findings.isEmpty ? [.ok("no resource lacks a positive resource-stickiness")] : findings

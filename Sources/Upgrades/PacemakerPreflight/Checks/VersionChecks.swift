@@ -79,7 +79,7 @@ extension PacemakerUpgrade {
             findings.append(
                 forPacemaker3(
                     first.place,
-                    "Pacemaker 3 no longer supports \(Phrase.list(dropped.map(\.id)))",
+                    "Pacemaker 3 no longer supports \(Phrase.shortList(dropped.map(\.id)))",
                     remedy: "replace or delete each of them before the upgrade"
                 )?.listing(dropped.map { "\($0.place): \($0.label)" })
             )

@@ -18,7 +18,7 @@ extension PacemakerUpgrade {
             Finding(
                 target.release == nil ? .warning : .critical,
                 at: first.place,
-                "\(release.name) does not support \(Phrase.list(affected.map(\.0.id)))",
+                "\(release.name) does not support \(Phrase.shortList(affected.map(\.0.id)))",
                 remedy: "replace them before an upgrade to it" + (furtherCheck.map { ", and \($0)" } ?? ""),
                 details: affected.map { "\($0.place): \($0.label): \($1)" }
             )

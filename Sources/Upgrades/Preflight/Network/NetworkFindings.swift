@@ -38,8 +38,7 @@ package struct NetworkFindings: Sendable {
     }
 
     private func names(_ addresses: some Collection<IPAddress>) -> String {
-        let names = Set(addresses).sorted().map(name)
-        return names.count < 2 ? names.joined() : "\(names.dropLast().joined(separator: ", ")) and \(names[names.count - 1])"
+        Phrase.list(Set(addresses).sorted().map(name))
     }
 
     // MARK: Protocol

@@ -41,12 +41,12 @@ public struct RehearsalReport: Sendable {
 
     /// The verdict in one line.
     public var result: String {
-        let steps = plan.steps.count == 1 ? "1 step" : "\(plan.steps.count) steps"
+        let steps = Phrase.count(plan.steps.count, "step")
         let critical = findings.count { $0.finding.severity == .critical }
         guard !outcomes.isEmpty else { return "Do not begin: the upgrade cannot be simulated with these files." }
         let time = virtualSeconds < 120 ? "\(virtualSeconds) seconds" : "\(virtualSeconds / 60) minutes"
         let what = "\(steps) and the rollback, \(faultCount) faults, \(time) of simulated time"
-        guard hasPassed else { return "Do not begin: \(critical) critical \(critical == 1 ? "finding" : "findings") in \(what)." }
+        guard hasPassed else { return "Do not begin: \(Phrase.count(critical, "critical finding")) in \(what)." }
         return "Rehearsal passed: \(what)."
     }
 }

@@ -1,3 +1,5 @@
+import Reporting
+
 /// A cluster's problems and its next step. If there are no problems, the next step is safe now.
 public struct Assessment: Sendable, Equatable {
     /// The next step in machine-readable form.
@@ -93,14 +95,14 @@ public struct Assessment: Sendable, Equatable {
         if relay.progress == .aside {
             let stop = "remove the drop-ins, and stop the guards, then the relays"
             if !relay.unrecorded.isEmpty {
-                advise(.wait, "wait: the relay of \(Problem.list(relay.unrecorded)) has not recorded the state of the upgrade yet")
+                advise(.wait, "wait: the relay of \(Phrase.commaList(relay.unrecorded)) has not recorded the state of the upgrade yet")
             } else if relay.completion == .reopened {
                 advise(.rollBack, "the upgrade is reopened: roll back a node, or \(stop)")
             } else {
                 advise(.stopRelays, "the relays are bypassed: \(stop)")
             }
         } else if !silent.isEmpty {
-            let text = "the relay of \(Problem.list(silent.map(\.name))) sends no keepalives, although that node is in the ring"
+            let text = "the relay of \(Phrase.commaList(silent.map(\.name))) sends no keepalives, although that node is in the ring"
             problems.append(Problem(.relay, "\(text): wait a few seconds, then run `ringbridge status` there"))
         } else if old.isEmpty {
             advise(.wait, "wait: every node is upgraded, and the relays are testing the direct paths")

@@ -1,3 +1,5 @@
+import Reporting
+
 extension CorosyncState {
     /// The ring's problems. `name` returns a node's name, and `expected` are the ring's nodes in case corosync has no
     /// nodelist.
@@ -20,7 +22,7 @@ extension CorosyncState {
         }
         let present = Set(members.map(\.id))
         let missing = Set(nodes.map(\.id) + expected).subtracting(present).sorted().map(name)
-        var others = unidentified.isEmpty ? [] : ["at least one of \(Problem.list(unidentified))"]
+        var others = unidentified.isEmpty ? [] : ["at least one of \(Phrase.commaList(unidentified))"]
         if !hasNodelist, missing.isEmpty, let quorum, quorum.total < quorum.expected {
             others = ["nodes with \(quorum.expected - quorum.total) of the \(quorum.expected) expected votes"]
         }
@@ -37,10 +39,10 @@ extension CorosyncState {
         ]
         for (state, text, remedy) in remedies {
             let names = members.filter { $0.device == state }.map { name($0.id) }
-            if !names.isEmpty { problems.append(Problem(.quorumDevice, "\(text) \(Problem.list(names)): \(remedy)")) }
+            if !names.isEmpty { problems.append(Problem(.quorumDevice, "\(text) \(Phrase.commaList(names)): \(remedy)")) }
         }
         if let running = pacemakerNodes.map(Set.init), !running.isEmpty, !present.isSubset(of: running) {
-            let names = Problem.list(present.subtracting(running).sorted().map(name))
+            let names = Phrase.commaList(present.subtracting(running).sorted().map(name))
             problems.append(Problem(.pacemakerStopped, "Pacemaker does not run on \(names): start it"))
         }
         return problems
@@ -60,7 +62,7 @@ extension PacemakerState {
         for (state, remedy) in remedies {
             let names = nodes.filter { $0.state == state && (state == .unclean || $0.id.map(running.contains) == true) }.map(\.name)
             if !names.isEmpty {
-                problems.append(Problem(.pacemakerNode, "Pacemaker reports \(Problem.list(names)) as \(state): \(remedy)"))
+                problems.append(Problem(.pacemakerNode, "Pacemaker reports \(Phrase.commaList(names)) as \(state): \(remedy)"))
             }
         }
         if isInMaintenance {
@@ -68,16 +70,16 @@ extension PacemakerState {
             problems.append(Problem(.maintenance, text))
         }
         if !failures.isEmpty {
-            let text = "Pacemaker reports failures (\(Problem.list(failures))): fix their cause, then run `crm_resource --cleanup`"
+            let text = "Pacemaker reports failures (\(Phrase.commaList(failures))): fix their cause, then run `crm_resource --cleanup`"
             problems.append(Problem(.pacemakerFailure, text))
         }
         if !failedFencing.isEmpty {
             let text =
-                "the last fencing of \(Problem.list(failedFencing)) has failed: fix the fence device, then run `stonith_admin --cleanup --broadcast --history '*'`"
+                "the last fencing of \(Phrase.commaList(failedFencing)) has failed: fix the fence device, then run `stonith_admin --cleanup --broadcast --history '*'`"
             problems.append(Problem(.pacemakerFailure, text))
         }
         if !pending.isEmpty || isIdle == false {
-            let what = pending.isEmpty ? "" : " (\(Problem.list(pending)))"
+            let what = pending.isEmpty ? "" : " (\(Phrase.commaList(pending)))"
             problems.append(Problem(.pacemakerBusy, "Pacemaker has actions pending\(what): wait with `crm_resource --wait`"))
         } else if isIdle == nil {
             problems.append(.unknown("whether Pacemaker has actions pending", "its DC \(dc) did not answer"))
@@ -90,11 +92,11 @@ extension PacemakerState {
         let name = nodes.first { $0.id == id }?.name ?? "node \(id)"
         let others = nodes.filter { $0.id.map(remaining.contains) == true }
         guard others.contains(where: { $0.state == .online }) else {
-            let states = Problem.list(others.map { "\($0.name): \($0.state)" })
+            let states = Phrase.commaList(others.map { "\($0.name): \($0.state)" })
             return Problem(.pacemakerNode, "no node but \(name) can run resources (\(states)): bring another node online")
         }
         guard let reason = pins.first(where: { $0.node == name })?.reason else { return nil }
-        let names = Problem.list(pins.filter { $0.node == name && $0.reason == reason }.map(\.resource))
+        let names = Phrase.commaList(pins.filter { $0.node == name && $0.reason == reason }.map(\.resource))
         switch reason {
         case .unmanaged:
             return Problem(
@@ -133,7 +135,7 @@ extension ClusterObservation {
         }
         if let reason = dlm.reason { problems.append(.unknown("the state of the DLM", reason)) }
         if let names = dlm.value?.filter(\.isRecovering).map(\.name), !names.isEmpty {
-            problems.append(Problem(.dlm, "the DLM is recovering \(Problem.list(names)): wait, or see `dlm_tool ls` for what it needs"))
+            problems.append(Problem(.dlm, "the DLM is recovering \(Phrase.commaList(names)): wait, or see `dlm_tool ls` for what it needs"))
         }
         return problems
     }

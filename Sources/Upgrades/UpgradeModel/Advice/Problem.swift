@@ -1,3 +1,5 @@
+import Reporting
+
 /// Something that makes the next step of an upgrade unsafe.
 public struct Problem: Sendable, Equatable {
     /// The machine-readable topic. A later version may add kinds.
@@ -21,18 +23,12 @@ public struct Problem: Sendable, Equatable {
 
     package init(_ kind: Kind, _ text: String) { (self.kind, self.text) = (kind, text) }
 
-    package static func missing(_ names: [String]) -> Problem { Problem(.nodeMissing, "not in the ring: \(list(names))") }
+    package static func missing(_ names: [String]) -> Problem { Problem(.nodeMissing, "not in the ring: \(Phrase.commaList(names))") }
 
     static func unknown(_ what: String, _ reason: String) -> Problem {
         Problem(
             .unknown,
             "\(what) is unknown (\(reason)): run `ringbridge status` again as root, and read the daemon's log if that persists"
         )
-    }
-
-    /// The first few of `names`, and how many more there are.
-    package static func list(_ names: [String]) -> String {
-        let limit = 16
-        return names.prefix(limit).joined(separator: ", ") + (names.count > limit ? " and \(names.count - limit) more" : "")
     }
 }

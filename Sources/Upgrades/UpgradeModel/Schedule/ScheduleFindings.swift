@@ -17,7 +17,7 @@ extension UpgradeSchedule {
         guard let step = steps.first(where: { !$0.indispensable.isEmpty }) else {
             return .ok("every step keeps quorum, even if one more node fails", about: "margin")
         }
-        let names = Problem.list(step.indispensable.map { nodes[$0].name })
+        let names = Phrase.commaList(step.indispensable.map { nodes[$0].name })
         return .ok("every step keeps quorum; while \(nodes[step.node].name) is offline, \(names) must stay up", about: "margin")
     }
 
